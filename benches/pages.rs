@@ -192,7 +192,7 @@ async fn add_failures(store: Arc<dyn Store>, number: usize) {
     let events: Vec<_> = (0..LANES_MAX).map(event).collect();
     store.open_appender().await.unwrap().append(&events, ReservedPermits::NONE).await.unwrap();
     for index in 0..RETRIED {
-        let claim = ClaimRequest { lane: lane(index), token: Token(1), config: None };
+        let claim = ClaimRequest::new(lane(index), Token(1), None);
         let Some(Claim::Leased(lease)) = store.claim(&[claim]).await.unwrap().pop() else { panic!("no lease") };
         let failed = Commit {
             outcome: Outcome::Failed(FailureReason::Status),
@@ -249,7 +249,7 @@ async fn fill_log(store: Arc<dyn Store>, number: usize, index: usize) {
     let event = |id: usize| event(id.to_string(), &workspace, routing_version, &lane);
     let events: Vec<_> = (0..LOG_ROWS).map(event).collect();
     store.open_appender().await.unwrap().append(&events, ReservedPermits::NONE).await.unwrap();
-    let claim = ClaimRequest { lane: lane.clone(), token: Token(1), config: None };
+    let claim = ClaimRequest::new(lane.clone(), Token(1), None);
     let Some(Claim::Leased(mut lease)) = store.claim(&[claim]).await.unwrap().pop() else { panic!("no lease") };
     loop {
         let commit = delivered(&lease);

@@ -123,7 +123,7 @@ async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {
     service.pass(Duration::from_secs(25));
     let endpoint = EndpointId::trusted(path.rsplit('/').next().unwrap());
     let lane = LaneId { workspace: WorkspaceId::trusted("acme"), endpoint, generation: 1, index: 1 };
-    let claimed = service.store.claim(&[ClaimRequest { lane, token: Token(8), config: None }]).await.unwrap();
+    let claimed = service.store.claim(&[ClaimRequest::new(lane, Token(8), None)]).await.unwrap();
     assert!(matches!(claimed[0], Claim::Held), "{claimed:?}");
     let mut browser = Browser::of(&service, "acme", true).await;
     let page = without_links(&browser.get(&path.replace("/v1", "/console")).await.text);

@@ -357,7 +357,7 @@ impl Service {
     }
 
     async fn make_attempt(&self, lane: LaneId, outcome: Outcome, next: AfterFailure, duration_ms: u64) {
-        let request = ClaimRequest { lane: lane.clone(), token: Token(7), config: None };
+        let request = ClaimRequest::new(lane.clone(), Token(7), None);
         let claimed = self.store.claim(&[request]).await.unwrap();
         let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
         let commit = Commit {

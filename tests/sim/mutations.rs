@@ -53,7 +53,7 @@ bugs! {
     commit_without_token CommitWithoutToken 80,
     commit_not_repeated CommitNotRepeated 219,
     starts_after_lease StartsAfterLease 53,
-    claims_after_outage ClaimsAfterOutage 391,
+    takeover_after_outage TakeoverAfterOutage 391,
     lost_retry LostRetry 2,
     retry_delay_from_start RetryDelayFromStart 2,
     fifth_attempt FifthAttempt 4,

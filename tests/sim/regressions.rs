@@ -3,6 +3,7 @@
 //! `regressions.txt` lists seeds. A change of [`Scenario::from_seed`] gives a seed another scenario, so the scenarios
 //! that must not get lost are written out here, in reduced form.
 
+use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::scenario::{Action, Role, Scenario};
 use crate::{assert_no_violation, check_seeds};
@@ -69,5 +70,33 @@ fn after_an_outage_a_process_that_was_paused_waits_for_the_outcomes_of_others() 
             ..empty_scenario()
         };
         assert_no_violation(&scenario);
+    }
+}
+
+/// An attempt begins just before an outage that is longer than its lease. The outage ends after 25 seconds.
+fn attempt_before_outage(fault: (u64, Action)) -> Scenario {
+    let mut actions = vec![
+        (0, Action::SetBehaviour { endpoint: 0, behaviour: Behaviour::Hangs }),
+        (3_212, Action::Publish { workspace: 0, contacts: vec![None] }),
+        (5_000, Action::StoreOutage { for_ms: 20_000 }),
+        (40_000, Action::Publish { workspace: 0, contacts: vec![None] }),
+        fault,
+    ];
+    actions.sort_by_key(|(at_ms, _)| *at_ms);
+    Scenario { slots: vec![Role::All; 2], actions, ..empty_scenario() }
+}
+
+#[test]
+fn after_an_outage_nothing_is_repeated_although_commits_fail_several_more_times() {
+    for slot in 0..2 {
+        let replies = vec![LostReply::NotApplied; 10];
+        assert_no_violation(&attempt_before_outage((24_000, Action::LoseReplies { slot, replies })));
+    }
+}
+
+#[test]
+fn a_process_that_starts_right_after_an_outage_waits_for_the_outcomes_of_others() {
+    for slot in 0..2 {
+        assert_no_violation(&attempt_before_outage((1, Action::Crash { slot, steps: 0, down_ms: 25_000 })));
     }
 }

@@ -29,5 +29,6 @@ pub mod retry_after;
 pub mod route;
 pub mod signing;
 pub mod subscription;
+pub mod takeover;
 pub mod text;
 pub mod trace;

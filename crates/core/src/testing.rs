@@ -30,8 +30,8 @@ pub enum Bug {
     CommitNotRepeated,
     /// An attempt starts even if its lease may have ended.
     StartsAfterLease,
-    /// Lanes are claimed immediately after an outage.
-    ClaimsAfterOutage,
+    /// Lanes whose lease has ended are taken over immediately after an outage.
+    TakeoverAfterOutage,
     /// A lane that waits for a retry never becomes due.
     LostRetry,
     /// The wait before a retry is measured from the start of the attempt.

@@ -173,8 +173,12 @@ impl RedisStore {
 
     /// Claims a lane again whose next event moved in its queue before it was read. The token already has the lease.
     async fn claim_next(&self, commit: &Commit) -> Result<NextStep> {
-        let request =
-            ClaimRequest { lane: commit.lane.clone(), token: commit.token, config: Some(commit.config.clone()) };
+        let request = ClaimRequest {
+            lane: commit.lane.clone(),
+            token: commit.token,
+            config: Some(commit.config.clone()),
+            may_take_over: false,
+        };
         Ok(match self.claim_lanes(&[request]).await?.pop() {
             Some(Claim::Leased(lease)) => NextStep::Next(lease),
             Some(Claim::Held) => NextStep::Held,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use futures_util::future::try_join_all;
 use redis::Value;
 
 use super::connection::ScriptCall;
@@ -30,11 +31,9 @@ const LANES_PER_CALL: usize = 128;
 impl LeaseStore for RedisStore {
     async fn due(&self, queries: &[DueQuery]) -> Result<Vec<Vec<Due>>> {
         let find = async {
-            let mut due = Vec::with_capacity(queries.len());
-            for queries in self.call_groups(queries, |query| query.partition) {
-                due.extend(self.find_due(queries).await?);
-            }
-            Ok(due)
+            let calls = self.call_groups(queries, |query| query.partition).map(|queries| self.find_due(queries));
+            let calls: Vec<_> = calls.collect();
+            Ok(try_join_all(calls).await?.into_iter().flatten().collect())
         };
         self.timed(StoreOperation::Due, find).await
     }
@@ -89,9 +88,10 @@ impl RedisStore {
         let (frame, order) = self.lanes_in_order(requests, |request| &request.lane);
         let mut arguments = Vec::new();
         for position in &order {
-            let ClaimRequest { token, config, .. } = &requests[*position];
+            let ClaimRequest { token, config, may_take_over, .. } = &requests[*position];
             let config_version = config.as_ref().map_or(0, |config| config.version);
-            ClaimArguments { token: token_bytes(*token), config_version }.encode(&mut arguments);
+            let may_take_over = u8::from(*may_take_over);
+            ClaimArguments { token: token_bytes(*token), config_version, may_take_over }.encode(&mut arguments);
         }
         let mut call = self.call(&scripts::CLAIM, &frame);
         call.arg(arguments);

@@ -72,7 +72,7 @@ impl FaultyStore {
     pub async fn deliver_all(&self, workspace: &str) -> Vec<(String, String)> {
         let id = WorkspaceId::trusted(workspace);
         let lane = LaneId { workspace: id, endpoint: endpoint(workspace), generation: 1, index: 0 };
-        let request = ClaimRequest { lane, token: Token(1), config: None };
+        let request = ClaimRequest::new(lane, Token(1), None);
         let claims = self.memory.claim(&[request]).await.unwrap();
         let Some(Claim::Leased(mut lease)) = claims.into_iter().next() else { return Vec::new() };
         let mut events = Vec::new();

@@ -100,7 +100,7 @@ async fn cost_of_idle_lanes(
         assert_eq!((appended.pre_leases.len(), appended.ready.len()), (permits, lanes.len() - permits));
         let append = usage(server).await.0;
         let requests: Vec<_> =
-            appended.ready.into_iter().map(|lane| ClaimRequest { lane, token, config: Some(config.clone()) }).collect();
+            appended.ready.into_iter().map(|lane| ClaimRequest::new(lane, token, Some(config.clone()))).collect();
         let claims = store.claim(&requests).await.expect("claim");
         let claimed = usage(server).await.0;
         let claimed_commits = claims.iter().map(|claim| match claim {
@@ -159,7 +159,7 @@ async fn what_an_event_costs_redis() {
 
     let mut leases = Vec::new();
     for (number, lane) in lanes.iter().enumerate() {
-        let request = ClaimRequest { lane: lane.clone(), token: Token(number as u64 + 1), config: None };
+        let request = ClaimRequest::new(lane.clone(), Token(number as u64 + 1), None);
         match store.claim(&[request]).await.expect("claim").pop() {
             Some(Claim::Leased(lease)) => leases.push(*lease),
             other => panic!("expected a lease: {other:?}"),

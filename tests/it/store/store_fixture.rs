@@ -238,7 +238,7 @@ impl StoreFixture {
     }
 
     pub async fn claim_as(&self, lane: &LaneId, token: Token) -> Claim {
-        let request = ClaimRequest { lane: lane.clone(), token, config: None };
+        let request = ClaimRequest::new(lane.clone(), token, None);
         let mut claims = self.store.claim(&[request]).await.expect("claim");
         claims.pop().expect("each request has a result")
     }

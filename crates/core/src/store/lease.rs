@@ -39,6 +39,7 @@ pub trait LeaseStore: Send + Sync {
     ///
     /// - **The token already holds the lease.** The request gets the same lease again, with its full duration from now.
     ///   A token holds its lease past the end, until another token takes the lane over.
+    /// - **Another token holds the lease past its end, and the request may not take over.** Nothing changes.
     /// - **The endpoint is disabled, the workspace's plan has no webhooks, or another lane is the prober of the failing
     ///   endpoint.** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
     ///   taken over, so the holder can still commit.
@@ -119,6 +120,15 @@ pub struct ClaimRequest {
     /// The endpoint's configuration that the claimer has cached. The store sends the configuration only if it has
     /// changed.
     pub config: Option<Arc<Config>>,
+    /// Whether the lane may be taken from another token whose lease has ended. See [`crate::decide::takeover`].
+    pub may_take_over: bool,
+}
+
+impl ClaimRequest {
+    /// A request that may take the lane over.
+    pub fn new(lane: LaneId, token: Token, config: Option<Arc<Config>>) -> Self {
+        Self { lane, token, config, may_take_over: true }
+    }
 }
 
 /// The result of a claim.

@@ -36,8 +36,8 @@ pub struct PollResult {
     pub lanes: Vec<(Pool, LaneId)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,
-    /// Whether the store was unavailable for at least one query. `None` if there were no queries.
-    pub unavailable: Option<bool>,
+    /// Whether the store has answered. It is not asked if there are no queries.
+    pub is_answered: bool,
 }
 
 /// Polls for due lanes. In partitions of other deliverers, it returns only lanes that are overdue.
@@ -45,16 +45,10 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     if queries.is_empty() {
         return PollResult::default();
     }
-    let replies = match context.components.store.due(&queries).await {
-        Ok(replies) => replies,
-        Err(error) => {
-            // The next poll repeats the queries.
-            let unavailable = matches!(error, StoreError::Unavailable(_) | StoreError::NotDurable(_));
-            return PollResult { unavailable: Some(unavailable), ..PollResult::default() };
-        }
-    };
+    // After an error, the next poll repeats the queries.
+    let Ok(replies) = context.components.store.due(&queries).await else { return PollResult::default() };
     let take_over_after = millis(TAKE_OVER_AFTER);
-    let mut result = PollResult { unavailable: Some(false), ..PollResult::default() };
+    let mut result = PollResult { is_answered: true, ..PollResult::default() };
     for (DueQuery { partition, pool, limit }, due) in queries.into_iter().zip(replies) {
         let mine = context.members.is_mine(partition);
         if due.len() == limit && mine {

@@ -41,7 +41,7 @@ const SHARE_WITHIN: Duration = Duration::from_millis(1);
 
 /// The pause after the first failed call. It doubles with each further failure, up to the maximum.
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
-const RETRY_PAUSE_MAX: Duration = Duration::from_secs(1);
+const RETRY_PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// How often the store may refuse a single commit before it is abandoned. The lane is due again when its lease expires.
 const REFUSALS_MAX: u32 = 3;

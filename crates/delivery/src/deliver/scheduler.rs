@@ -38,6 +38,7 @@ use super::ready::ReadyQueue;
 use super::worker::{WorkerContext, Yielded};
 use super::{Components, Options};
 use crate::decide::ids::{LaneId, Partition};
+use crate::decide::takeover::StoreAvailability;
 use crate::store::append::PreLease;
 use crate::store::lease::{Claim, ClaimRequest, Pool, Token};
 use crate::webhook::PreparedEndpoints;
@@ -117,12 +118,7 @@ pub struct Scheduler {
     slow_workers: BTreeMap<u64, Worker>,
     last_worker_id: u64,
     is_polling: bool,
-    /// Whether the last poll found the store unavailable.
-    is_unavailable: bool,
-    /// When the store last answered a poll. An outage may have begun right after that: if the process itself was paused,
-    /// its polls have seen only a part of it. `None` until the store has answered.
-    available_at: Option<Instant>,
-    claim_after: Instant,
+    store_availability: StoreAvailability,
     poll_count: u32,
     /// The number of lanes of each pool in claims that have not returned.
     claiming: [usize; 2],
@@ -179,9 +175,7 @@ impl Scheduler {
             slow_workers: BTreeMap::new(),
             last_worker_id: 0,
             is_polling: false,
-            is_unavailable: false,
-            available_at: None,
-            claim_after: Instant::now(),
+            store_availability: StoreAvailability::default(),
             poll_count: 0,
             claiming: [0, 0],
             tasks: TaskTracker::new(),
@@ -198,7 +192,6 @@ impl Scheduler {
         while !stop.is_cancelled() {
             self.dispatch();
             let due_at = self.waiting.peek().map(|Reverse((at, ..))| *at);
-            let claim_at = (self.claim_after > Instant::now()).then_some(self.claim_after);
             let slow_check = async {
                 match self.workers.is_empty() {
                     true => std::future::pending().await,
@@ -215,7 +208,6 @@ impl Scheduler {
                     poll_at = Instant::now() + POLL_EVERY;
                 }
                 () = sleep_until(due_at) => self.enqueue_due_lanes(),
-                () = sleep_until(claim_at) => {}
                 () = slow_check => {
                     self.move_slow_attempts();
                     slow_check_at = Instant::now() + SLOW_CHECK_EVERY;
@@ -269,8 +261,9 @@ impl Scheduler {
         match event {
             SchedulerEvent::Claimed { pool, requests, claims, requested_at } => {
                 self.claiming[index(pool)] -= requests.len();
-                if claims.is_empty() {
-                    self.truncated.clear(); // The store has a problem. The next regular poll is soon enough.
+                if claims.iter().all(|claim| matches!(claim, Claim::Unavailable)) {
+                    // The claim has changed nothing, so another poll may return the same lanes.
+                    self.truncated.clear();
                 }
                 for (at, request) in requests.iter().enumerate() {
                     match claims.get(at) {
@@ -298,8 +291,8 @@ impl Scheduler {
             }
             SchedulerEvent::Polled(result) => {
                 self.is_polling = false;
-                if let Some(unavailable) = result.unavailable {
-                    self.track_outage(unavailable);
+                if result.is_answered {
+                    self.store_availability.record_reply(self.now());
                 }
                 for (pool, lane) in result.lanes {
                     self.enqueue_ready(pool, lane);
@@ -324,6 +317,10 @@ impl Scheduler {
                 });
             }
         }
+    }
+
+    fn now(&self) -> Duration {
+        self.context.components.clock.monotonic()
     }
 
     fn enqueue_all(&mut self, pool: Pool, lanes: Vec<LaneId>) {

@@ -29,7 +29,8 @@ local function claim(lane, request)
   end
   local is_due = lane.due_ms > 0 and lane.due_ms <= now and lane.state ~= HELD
   local is_repeat = token_of(lane.attempt) == request.token
-  if not is_due and not is_repeat then return 'unavailable' end
+  local is_free = is_due and (request.may_take_over == 1 or token_of(lane.attempt) == NO_TOKEN)
+  if not is_free and not is_repeat then return 'unavailable' end
   local retry_at_ms = scheduled_retry(lane)
   local is_early = retry_at_ms > now and wants_head(config_of(endpoint), lane)
   local step, due_ms = admit(lane, not is_early, is_repeat)

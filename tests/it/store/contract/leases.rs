@@ -12,6 +12,7 @@ promises! {
     a_leased_lane_is_not_available_to_others,
     a_repeated_claim_gets_the_same_lease,
     a_lane_is_due_again_when_its_lease_ends,
+    a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder,
     a_commit_is_lost_after_another_token_has_taken_the_lane,
     a_late_commit_counts_if_no_other_token_has_taken_the_lane,
     an_idle_or_unknown_lane_is_not_available,
@@ -78,6 +79,21 @@ async fn a_lane_is_due_again_when_its_lease_ends(open: &Open) {
     assert_eq!(fixture.lease(&lane("ep_a")).await.attempt, 1);
 }
 
+async fn a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1"]).await;
+    let claim = async |token| {
+        let request = ClaimRequest { lane: lane("ep_a"), token, config: None, may_take_over: false };
+        fixture.store.claim(&[request]).await.expect("claim").remove(0)
+    };
+    let lease = expect_leased(claim(Token(1)).await);
+    fixture.advance(LEASE);
+    assert!(matches!(claim(Token(2)).await, Claim::Unavailable));
+    assert!(matches!(fixture.fail(&lease).await.next_step, NextStep::Waiting { .. }));
+    fixture.advance(30 * SECOND);
+    assert_eq!(expect_leased(claim(Token(2)).await).attempt, 2);
+}
+
 async fn a_commit_is_lost_after_another_token_has_taken_the_lane(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1", "2"]).await;
@@ -114,11 +130,7 @@ async fn the_results_of_a_claim_are_in_the_order_of_its_requests(open: &Open) {
     fixture.create_endpoint("ep_b", 1).await;
     fixture.publish(&["1"]).await;
     fixture.disable("ep_b").await;
-    let requests = ["ep_b", "ep_none", "ep_a"].map(|endpoint| ClaimRequest {
-        lane: lane(endpoint),
-        token: fixture.token(),
-        config: None,
-    });
+    let requests = ["ep_b", "ep_none", "ep_a"].map(|endpoint| ClaimRequest::new(lane(endpoint), fixture.token(), None));
     let claims = fixture.store.claim(&requests).await.expect("claim");
     assert!(matches!(&claims[..], [Claim::Held, Claim::Unavailable, Claim::Leased(_)]), "{claims:?}");
 }

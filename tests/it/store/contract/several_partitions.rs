@@ -54,7 +54,7 @@ fn lanes(workspaces: &[WorkspaceId]) -> Vec<LaneId> {
 
 /// Claims lanes in one call.
 async fn claim(fixture: &StoreFixture, lanes: Vec<LaneId>) -> Vec<Claim> {
-    let request = |lane| ClaimRequest { lane, token: fixture.token(), config: None };
+    let request = |lane| ClaimRequest::new(lane, fixture.token(), None);
     let requests: Vec<ClaimRequest> = lanes.into_iter().map(request).collect();
     fixture.store.claim(&requests).await.expect("claim")
 }

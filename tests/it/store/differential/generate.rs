@@ -114,7 +114,7 @@ impl Generator {
                 }
                 config if !self.chance(3) => {
                     let PreLease { lane, token, .. } = lease;
-                    self.planned.push(Op::Claim(vec![ClaimRequest { lane, token, config }]));
+                    self.planned.push(Op::Claim(vec![ClaimRequest::new(lane, token, config)]));
                 }
                 _ => {}
             }
@@ -311,7 +311,7 @@ impl Generator {
         }
         let request = |(lane, token): (LaneId, Token)| {
             let config = self.configs.get(&lane.endpoint).cloned().map(Arc::new);
-            ClaimRequest { lane, token, config }
+            ClaimRequest { lane, token, config, may_take_over: !token.0.is_multiple_of(8) }
         };
         Op::Claim(requests.into_iter().map(request).collect())
     }

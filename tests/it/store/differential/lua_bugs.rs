@@ -23,7 +23,8 @@ const BUGS: &[(&str, &str)] = &[
     ("(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
     // claim and lease
     ("retry_at_ms > now and wants_head(config_of(endpoint), lane)", "retry_at_ms > now"),
-    ("if not is_due and not is_repeat then", "if not is_due then"),
+    ("if not is_free and not is_repeat then", "if not is_free then"),
+    ("request.may_take_over == 1 or", "true or"),
     ("retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
     ("elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
     ("if event.resent then return true end", ""),

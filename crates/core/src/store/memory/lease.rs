@@ -84,9 +84,10 @@ fn claim_lane(
 ) -> Claim {
     let now_ms = operation.now_ms;
     let is_due = lane.due_ms().is_some_and(|due_ms| due_ms <= now_ms);
+    let is_free = is_due && (request.may_take_over || lane.lease.is_none());
     let is_leased_again = lane.is_leased(now_ms) && is_active(Bug::SecondLease);
     let is_repeated = lane.is_leased_to(request.token);
-    if !is_due && !is_repeated && !is_leased_again {
+    if !is_free && !is_repeated && !is_leased_again {
         return Claim::Unavailable;
     }
     // The lane became ready before the retry, because its event was no longer wanted. If it is wanted again, it waits.

@@ -130,7 +130,7 @@ impl RouterFixture {
     /// The same for one of several endpoints.
     pub(super) async fn delivered_to(&self, workspace: &str, endpoint: &str) -> Vec<String> {
         let lane = LaneId { endpoint: EndpointId::trusted(endpoint), ..lane(workspace) };
-        let request = ClaimRequest { lane, token: Token(1), config: None };
+        let request = ClaimRequest::new(lane, Token(1), None);
         let claims = self.memory.claim(&[request]).await.unwrap();
         let Some(Claim::Leased(mut lease)) = claims.into_iter().next() else { return Vec::new() };
         let mut ids = Vec::new();

@@ -6,7 +6,6 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rand::Rng;
-use tokio::time::Instant;
 
 use super::{PendingWake, Scheduler, SchedulerEvent, Worker, index};
 use crate::decide::ids::{LaneId, Partition};
@@ -24,9 +23,6 @@ const CLAIMING_MAX: usize = 4 * CLAIMS_PER_CALL_MAX;
 impl Scheduler {
     /// Claims as many ready lanes as there are free permits.
     pub(super) fn dispatch(&mut self) {
-        if Instant::now() < self.claim_after || self.is_cut_off() {
-            return;
-        }
         for pool in [Pool::Healthy, Pool::Suspect] {
             self.dispatch_pool(pool);
             let waits_for_claims = self.claiming[index(pool)] >= CLAIMING_MAX && self.permits.free_for_all(pool) > 0;
@@ -63,7 +59,8 @@ impl Scheduler {
         }
         let config = self.context.endpoints.config(&lane.endpoint);
         let token = Token(self.random.next_u64());
-        requests.push(ClaimRequest { lane, token, config });
+        let may_take_over = self.store_availability.may_take_over(self.now());
+        requests.push(ClaimRequest { lane, token, config, may_take_over });
     }
 
     /// Claims lanes. Each of them already has a permit of `pool`.

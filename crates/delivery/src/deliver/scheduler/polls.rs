@@ -1,25 +1,12 @@
-//! Polls the store for lanes that are due, and pauses claims after an outage of the store.
+//! Polls the store for lanes that are due.
 
 use std::mem;
-use std::time::Duration;
-
-use tokio::time::Instant;
 
 use super::{Scheduler, SchedulerEvent};
 use crate::decide::ids::Partition;
 use crate::deliver::claims;
 use crate::store::lease::{DueQuery, Pool};
 use crate::testing::{Bug, is_active};
-
-/// No lease can expire during a shorter outage of the store, because leases last at least [`LEASE_MARGIN`].
-///
-/// [`LEASE_MARGIN`]: crate::store::lease::LEASE_MARGIN
-const OUTAGE_MIN: Duration = Duration::from_secs(5);
-
-/// The pause in claims after such an outage. It lets all deliverers commit their pending outcomes first. Otherwise
-/// lanes with expired leases would be claimed, and their events sent again. It is longer than the longest pause between
-/// two tries of a commit.
-const PAUSE_AFTER_OUTAGE: Duration = Duration::from_secs(2);
 
 /// One in this many polls includes the partitions of other deliverers.
 const POLL_OTHERS_EVERY: u32 = 2;
@@ -68,24 +55,5 @@ impl Scheduler {
             // At shutdown the scheduler no longer receives events, and does not need this one.
             let _ = events.send(SchedulerEvent::Polled(result));
         });
-    }
-
-    pub(super) fn track_outage(&mut self, unavailable: bool) {
-        let was_cut_off = self.is_cut_off();
-        self.is_unavailable = unavailable;
-        if unavailable {
-            return;
-        }
-        let now = Instant::now();
-        self.available_at = Some(now);
-        if was_cut_off {
-            self.claim_after = if is_active(Bug::ClaimsAfterOutage) { now } else { now + PAUSE_AFTER_OUTAGE };
-        }
-    }
-
-    /// Whether the store has been unavailable for so long that leases may have expired. In that case no lane is claimed
-    /// until a poll succeeds, even after a notification from another process.
-    pub(super) fn is_cut_off(&self) -> bool {
-        self.is_unavailable && self.available_at.is_none_or(|at| at.elapsed() > OUTAGE_MIN)
     }
 }

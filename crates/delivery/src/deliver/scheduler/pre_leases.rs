@@ -25,7 +25,12 @@ impl Scheduler {
                 Some(config) if config.version == *config_version => {
                     self.start_worker(Pool::Healthy, Box::new(lease.lease(config)), requested_at);
                 }
-                config => unknown_configs.push(ClaimRequest { lane: lane.clone(), token: *token, config }),
+                config => unknown_configs.push(ClaimRequest {
+                    lane: lane.clone(),
+                    token: *token,
+                    config,
+                    may_take_over: false,
+                }),
             }
         }
         // A claim with the token of the lease returns the same lease with its configuration.
@@ -39,6 +44,6 @@ impl Scheduler {
             return;
         }
         let config = self.context.endpoints.config(&lane.endpoint);
-        self.claim_all(Pool::Healthy, vec![ClaimRequest { lane, token, config }]);
+        self.claim_all(Pool::Healthy, vec![ClaimRequest { lane, token, config, may_take_over: false }]);
     }
 }

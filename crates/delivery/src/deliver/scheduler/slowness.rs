@@ -12,7 +12,7 @@ impl Scheduler {
     /// Moves all attempts that have lasted longer than 500 ms. If lanes wait for a permit, it also moves attempts that
     /// have lasted longer than 50 ms, the oldest first, but only as many as are needed.
     pub(super) fn move_slow_attempts(&mut self) {
-        let now = self.context.components.clock.monotonic();
+        let now = self.now();
         let mut needed = [Pool::Healthy, Pool::Suspect].map(|pool| {
             let lanes = self.ready[index(pool)].len();
             lanes.saturating_sub(self.permits.free_for_all(pool))

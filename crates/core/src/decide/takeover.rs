@@ -1,0 +1,72 @@
+//! When a deliverer may take over a lane whose lease has ended (contract, section 3).
+//!
+//! A lease also ends while the store is unavailable. Its holder is then still alive, and has an outcome to commit. A
+//! takeover would send that event again. So a deliverer takes over lanes only after the store has been available for a
+//! while. A new process does not know of earlier outages, so it waits as well.
+//!
+//! Rejected: a pause of all claims. It delays lanes without a lease too, so it has to be short and cannot apply at
+//! startup.
+
+use std::time::Duration;
+
+use crate::testing::{Bug, is_active};
+
+/// If the store has not answered for longer than this, leases of live deliverers may have ended.
+const SILENCE_MAX: Duration = Duration::from_secs(5);
+
+/// How long holders get to commit. It covers a call that times out, the pause after it, and the next call.
+const COMMIT_WITHIN: Duration = Duration::from_secs(7);
+
+/// What a deliverer has seen of the store. All times are monotonic.
+#[derive(Default, Debug)]
+pub struct StoreAvailability {
+    /// The first reply after the last silence.
+    since: Duration,
+    last_reply_at: Option<Duration>,
+}
+
+impl StoreAvailability {
+    /// Records that the store has answered.
+    pub fn record_reply(&mut self, now: Duration) {
+        if self.is_silent(now) {
+            self.since = now;
+        }
+        self.last_reply_at = Some(now);
+    }
+
+    /// Whether all live holders have had time to commit.
+    pub fn may_take_over(&self, now: Duration) -> bool {
+        let available_for = self.last_reply_at.unwrap_or_default().saturating_sub(self.since);
+        !self.is_silent(now) && available_for >= COMMIT_WITHIN || is_active(Bug::TakeoverAfterOutage)
+    }
+
+    fn is_silent(&self, now: Duration) -> bool {
+        self.last_reply_at.is_none_or(|at| now.saturating_sub(at) > SILENCE_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn may_take_over(replies: &[u64], now: u64) -> bool {
+        let mut availability = StoreAvailability::default();
+        replies.iter().for_each(|second| availability.record_reply(Duration::from_secs(*second)));
+        availability.may_take_over(Duration::from_secs(now))
+    }
+
+    #[test]
+    fn a_new_process_waits_for_seven_seconds_of_replies() {
+        assert!(!may_take_over(&[], 100));
+        assert!(!may_take_over(&[100, 103, 106], 108));
+        assert!(may_take_over(&[100, 103, 107], 107));
+    }
+
+    #[test]
+    fn the_wait_begins_again_after_more_than_five_seconds_without_a_reply() {
+        assert!(may_take_over(&[0, 5, 10], 15));
+        assert!(!may_take_over(&[0, 5, 10], 16));
+        assert!(!may_take_over(&[0, 5, 10, 16, 20], 20));
+        assert!(may_take_over(&[0, 5, 10, 16, 20, 23], 23));
+    }
+}
