@@ -24,7 +24,7 @@ use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId,
 use recadero::decide::retry::AfterFailure;
 use recadero::decide::signing::{Secrets, SignedBy};
 use recadero::store::Store;
-use recadero::store::append::{Append, ReservedPermits};
+use recadero::store::append::{Append, Part, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
 use recadero::store::records::{AttemptRow, Config, PutResult, Workspace};
 use service::{Service, StoreKind, TOKEN};
@@ -215,6 +215,7 @@ fn event(id: String, workspace: &WorkspaceId, routing_version: u64, lane: &LaneI
         traceparent: None,
         routing_version,
         lanes: vec![lane.clone()],
+        part: Part::WHOLE,
     }
 }
 

@@ -20,6 +20,7 @@ use crate::clock::Clock;
 use crate::command::stop_on_signals_with;
 use crate::config::{ConfigError, Mail, Settings, StoreSettings};
 use crate::consume::amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
+use crate::consume::router::WHOLE_LANES_MAX;
 use crate::decide::policy::Policy;
 use crate::deliver::send::{HttpOptions, HttpSender};
 use crate::dns::system::SystemLookup;
@@ -267,6 +268,7 @@ fn app_options(settings: &Settings, name: String) -> app::Options {
         policy: Arc::new(settings.policy.clone()),
         event_types: Arc::new(settings.event_types.clone()),
         prefetch: settings.prefetch,
+        whole_lanes_max: WHOLE_LANES_MAX,
         event_bytes_max: settings.event_bytes_max,
         inflight_max: settings.inflight_max,
         slow_max: settings.slow_max,

@@ -19,7 +19,7 @@ use recadero::decide::retry::AfterFailure;
 use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::sensitive::Sensitive;
 use recadero::store::Store;
-use recadero::store::append::{Append, ReservedPermits};
+use recadero::store::append::{Append, Part, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
 use recadero::store::memory::MemoryStore;
 use recadero::store::records::AttemptRow;
@@ -337,6 +337,7 @@ impl Service {
             body: Bytes::from(body.to_owned()),
             routing_version: version,
             lanes,
+            part: Part::WHOLE,
         };
         let appended = self.store.open_appender().await.unwrap().append(&[item], ReservedPermits::NONE).await.unwrap();
         assert_eq!(appended.outcomes.len(), 1);

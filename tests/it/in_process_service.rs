@@ -11,6 +11,7 @@ use bytes::Bytes;
 use recadero::app::{self, Components};
 use recadero::clock::{Clock, TimeSource};
 use recadero::consume::local::LocalBroker;
+use recadero::consume::router::WHOLE_LANES_MAX;
 use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
 use recadero::decide::client_certificate::ClientCertificate;
 use recadero::decide::event_types::EventTypes;
@@ -168,6 +169,7 @@ impl InProcessService {
             policy: Arc::new(self.policy.clone()),
             event_types: Arc::new(EventTypes::new([])),
             prefetch: 512,
+            whole_lanes_max: WHOLE_LANES_MAX,
             event_bytes_max: 262_144,
             inflight_max: 64,
             slow_max: 1024,

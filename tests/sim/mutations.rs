@@ -45,6 +45,8 @@ bugs! {
     ack_before_append AckBeforeAppend 7,
     unconfirmed_append_succeeds UnconfirmedAppendSucceeds 2,
     duplicates_stored DuplicatesStored 1,
+    part_stored_twice PartStoredTwice 0,
+    partial_event_overtaken PartialEventOvertaken 0,
     stale_routing StaleRouting 1,
     stores_for_paused StoresForPaused 1,
     new_generation_ready_early NewGenerationReadyEarly 125,

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use recadero::app::{self, Components};
 use recadero::clock::Clock;
+use recadero::consume::router::WHOLE_LANES_MAX;
 use recadero::decide::event_types::EventTypes;
 use recadero::decide::policy::{Limits, Policy, Quota, QuotaScope};
 use recadero::observe::telemetry::Telemetry;
@@ -167,6 +168,8 @@ impl Simulation {
             policy: self.policy.clone(),
             event_types: Arc::new(EventTypes::new([])),
             prefetch: 8,
+            // A quarter of the scenarios append events in parts of one lane.
+            whole_lanes_max: if self.seed % 4 == 3 { 1 } else { WHOLE_LANES_MAX },
             event_bytes_max: 262_144,
             inflight_max: 16,
             slow_max: 64,

@@ -14,6 +14,10 @@ pub enum Bug {
     UnconfirmedAppendSucceeds,
     /// Events with a known id are stored again.
     DuplicatesStored,
+    /// A part of an event is stored again when its append is repeated.
+    PartStoredTwice,
+    /// Events are appended before the final part of an earlier event of their workspace.
+    PartialEventOvertaken,
     /// Events are appended with an outdated routing configuration.
     StaleRouting,
     /// Events are stored for a paused workspace.

@@ -72,6 +72,8 @@ pub struct Options {
     pub event_types: Arc<EventTypes>,
     /// Maximum number of unacknowledged events per queue.
     pub prefetch: u16,
+    /// [`router::WHOLE_LANES_MAX`]. The simulation lowers it, because it has few endpoints.
+    pub whole_lanes_max: usize,
     /// Maximum size of an event's body.
     pub event_bytes_max: usize,
     /// Maximum number of attempts that hold a permit of the healthy or suspect pool.
@@ -213,6 +215,7 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
     let router_options = router::Options {
         queue,
         prefetch: options.prefetch,
+        whole_lanes_max: options.whole_lanes_max,
         event_bytes_max: options.event_bytes_max,
         partitions: options.partitions,
         types: options.event_types.clone(),

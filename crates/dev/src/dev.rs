@@ -29,6 +29,7 @@ use crate::app::{self, Components};
 use crate::clock::Clock;
 use crate::command::{UsageError, stop_on_signals};
 use crate::consume::local::LocalBroker;
+use crate::consume::router::WHOLE_LANES_MAX;
 use crate::decide::conditions::Conditions;
 use crate::decide::event_types::EventTypes;
 use crate::decide::ids::{EndpointId, EventType, WorkspaceId};
@@ -207,6 +208,7 @@ fn app_options(timing: &Timing) -> app::Options {
         policy: Arc::new(timing.policy.clone()),
         event_types: Arc::new(EventTypes::new([])),
         prefetch: 512,
+        whole_lanes_max: WHOLE_LANES_MAX,
         event_bytes_max: EVENT_BYTES_MAX,
         inflight_max: 64,
         slow_max: 256,

@@ -11,7 +11,7 @@ use anyhow::ensure;
 use super::endpoint_config::configuration;
 use super::plan::Plan;
 use recadero::decide::ids::{EndpointId, EventId, EventType, LaneId};
-use recadero::store::append::{Append, AppendOutcome, ReservedPermits};
+use recadero::store::append::{Append, AppendOutcome, Part, ReservedPermits};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, QueryStore};
 
@@ -51,6 +51,7 @@ pub async fn add_backlog(
             body: plan.event(number).body,
             routing_version,
             lanes: vec![lane.clone()],
+            part: Part::WHOLE,
         };
         let numbers: Vec<_> = (number..events).step_by(usize::try_from(ENDPOINTS)?).collect();
         for numbers in numbers.chunks(usize::try_from(BATCH)?) {

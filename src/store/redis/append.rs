@@ -17,11 +17,11 @@ use super::keys::Keys;
 use super::lease::token_bytes;
 use super::maintenance::{Trimmed, split_path};
 use super::record::Record;
-use super::reply::{array, array_of, bytes, corrupt, number, string};
+use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
 use super::schema::{AppendArguments, AppendedEvent, PreLeaseReply};
 use super::{RedisStore, event, scripts};
 use crate::batching::fitting_prefix;
-use crate::decide::ids::{EventId, Partition, WorkspaceId};
+use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::decide::memory_pressure::usage_permille;
 use crate::decide::route::Routing;
 use crate::observe::operation::StoreOperation;
@@ -114,17 +114,25 @@ impl RedisAppender {
     async fn append_group(&self, events: &[Append], permits: ReservedPermits, appended: &mut Appended) -> Result<()> {
         let (call, frame) = self.append_call(events, permits, &appended.routings);
         let reply = call.run(&mut self.connection().await?).await;
-        let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings] =
+        let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until] =
             array_of(self.close_on_error(reply).await?)?;
         let outcomes = string(outcomes)?.chars().map(outcome).collect::<Result<Vec<_>>>()?;
         if self.store.durability_check.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
-            for event in events.iter().zip(&outcomes).filter(|(_, outcome)| **outcome != AppendOutcome::Outdated) {
+            // The final part is accepted only after the others, so it is enough to confirm that one.
+            let is_seen =
+                |outcome: &AppendOutcome| !matches!(outcome, AppendOutcome::Outdated | AppendOutcome::Partial);
+            for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| is_seen(outcome)) {
                 unconfirmed
-                    .entry(self.store.partition(&event.0.workspace))
+                    .entry(self.store.partition(&event.workspace))
                     .or_default()
-                    .push(id_digest(&event.0.workspace, &event.0.id));
+                    .push(id_digest(&event.workspace, &event.id));
             }
+        }
+        for partial in array(stored_until)? {
+            let [position, endpoint] = array_of(partial)?;
+            let position = appended.outcomes.len() + small_number(position)? as usize;
+            appended.stored_until.push((position, EndpointId::trusted(string(endpoint)?)));
         }
         appended.outcomes.extend(outcomes);
         appended.ready.extend(self.store.lanes(ready)?);
@@ -189,6 +197,8 @@ impl RedisAppender {
                     routing_version: if is_outdated { 0 } else { event.routing_version },
                     bytes: u32::try_from(event.body.len()).unwrap_or(u32::MAX),
                     lanes: to_number(event.lanes.len()),
+                    part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
+                    part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                 };
                 appended.encode(&mut header);
                 for lane in &event.lanes {
@@ -303,6 +313,7 @@ async fn check_server(connection: &mut Connection, keys: &Keys) -> Result<()> {
 fn outcome(letter: char) -> Result<AppendOutcome> {
     match letter {
         's' => Ok(AppendOutcome::Stored),
+        'p' => Ok(AppendOutcome::Partial),
         'd' => Ok(AppendOutcome::Duplicate),
         'u' => Ok(AppendOutcome::Unmatched),
         'o' => Ok(AppendOutcome::Outdated),

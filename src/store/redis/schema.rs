@@ -51,7 +51,7 @@ pub(super) const WORKSPACE_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "record, plan, default rate, URLs for notices, routing and its version, generation of tokens, numbers of endpoints",
+        "record, plan, rate, notice URLs, routing and its version, token generation, endpoint counts, partial events",
     ),
     ("configs", "hash", "the configurations of its endpoints, as JSON"),
     ("failures", "sorted set", "the window of the error quota; see lua/include/endpoint_state.lua"),
@@ -254,6 +254,9 @@ record! {
         bytes: u32,
         /// The number of its lanes.
         lanes: u16,
+        /// The fields of its `Part`, or empty.
+        part_after: String,
+        part_until: String,
     }
 }
 

@@ -121,6 +121,7 @@ includes!(
     "lease",
     "old_rows",
     "outbox",
+    "partial_events",
     "policy",
     "queue",
     "rate",

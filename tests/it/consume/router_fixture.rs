@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use recadero::clock::Clock;
 use recadero::consume::amqp::topology::Topology;
 use recadero::consume::amqp::{AmqpBroker, AmqpPublisher, AmqpUrl};
-use recadero::consume::router::{Options, Router, STORE_WAIT_MAX};
+use recadero::consume::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use recadero::consume::{Broker, ReadyNotifier};
 use recadero::decide::attempt::Outcome;
 use recadero::decide::event_types::EventTypes;
@@ -121,6 +121,7 @@ impl RunningRouter {
         let options = Options {
             queue,
             prefetch: 512,
+            whole_lanes_max: WHOLE_LANES_MAX,
             event_bytes_max: 262_144,
             partitions: PARTITIONS,
             types: Arc::new(EventTypes::new([])),

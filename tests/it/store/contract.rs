@@ -12,6 +12,7 @@ mod limits;
 mod outbox;
 mod outcomes;
 mod pace;
+mod parts;
 mod pre_leases;
 mod queries;
 mod queue_positions;

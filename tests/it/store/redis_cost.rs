@@ -13,7 +13,7 @@ use recadero::decide::policy::Policy;
 use recadero::decide::retry::AfterFailure;
 use recadero::decide::route;
 use recadero::observe::telemetry::Telemetry;
-use recadero::store::append::{Append, Appender, ReservedPermits};
+use recadero::store::append::{Append, Appender, Part, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore};
@@ -53,6 +53,7 @@ fn event(number: usize, routing_version: u64, lanes: &[LaneId]) -> Append {
         body: body(number),
         routing_version,
         lanes: vec![lane],
+        part: Part::WHOLE,
     }
 }
 

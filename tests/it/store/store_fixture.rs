@@ -12,7 +12,7 @@ use recadero::decide::notice::{DropReason, NoticeKind};
 use recadero::decide::policy::Policy;
 use recadero::decide::retry;
 use recadero::store::Store;
-use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
+use recadero::store::append::{Append, Appended, Appender, Part, ReservedPermits};
 use recadero::store::dropped_events::DroppedEvents;
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, NextStep, Pool, Token};
@@ -79,6 +79,7 @@ pub fn unmatched_event(workspace: &WorkspaceId, id: &str) -> Append {
         body: Bytes::from_static(b"{}"),
         routing_version: 1,
         lanes: Vec::new(),
+        part: Part::WHOLE,
     }
 }
 

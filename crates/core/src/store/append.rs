@@ -13,7 +13,7 @@ use super::Result;
 use super::dropped_events::DroppedEvents;
 use super::queued_event::QueuedEvent;
 use crate::decide::event::Event;
-use crate::decide::ids::{ContactHash, EventId, EventType, LaneId, Partition, WorkspaceId};
+use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::decide::policy::Plans;
 use crate::decide::route::{Routing, RoutingTable};
 
@@ -50,6 +50,11 @@ pub trait Appender: Send + Sync {
     /// **Routing.** Events whose routing version is not the current one are ignored, even if their ids were seen
     /// before, and so are all later events of their workspaces. The result is [`AppendOutcome::Outdated`], and
     /// [`Appended::routings`] has the current routing.
+    ///
+    /// **Parts.** An event for many lanes can be appended in several calls. The store remembers where the last [`Part`]
+    /// ended, and the id counts as seen only with the final one. A part that begins anywhere else is ignored like an
+    /// event with an outdated routing, and [`Appended::stored_until`] says where to continue. The caller must not append
+    /// later events of the workspace before the final part.
     ///
     /// **Ready lanes.** An idle lane becomes *ready*, whether or not its endpoint is disabled. If the endpoint has
     /// several lane generations with events, this applies only to the oldest. Lanes of newer generations store their
@@ -88,13 +93,33 @@ pub struct Append {
     pub body: Bytes,
     /// The version of the routing that determined `lanes`. Version 0 never matches, so it requests the current routing.
     pub routing_version: u64,
-    /// One lane for each endpoint that subscribes to the event. It may be empty.
+    /// One lane for each endpoint that subscribes to the event, within `part`. It may be empty.
     pub lanes: Vec<LaneId>,
+    pub part: Part,
+}
+
+/// A range of a workspace's endpoints, in the order of their ids.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Part {
+    /// The last endpoint of the previous part. `None` in the first part.
+    pub after: Option<EndpointId>,
+    /// The last endpoint of this part. `None` in the final part.
+    pub until: Option<EndpointId>,
+}
+
+impl Part {
+    /// All endpoints.
+    pub const WHOLE: Self = Self { after: None, until: None };
 }
 
 impl Append {
     /// An event with the lanes that a routing determines.
     pub fn new(event: &Event, routing: &RoutingTable, plans: &Plans) -> Self {
+        Self::of_part(event, routing.version(), routing.lanes(event, plans), Part::WHOLE)
+    }
+
+    /// An event with the lanes of one part.
+    pub fn of_part(event: &Event, routing_version: u64, lanes: Vec<LaneId>, part: Part) -> Self {
         Self {
             workspace: event.workspace.clone(),
             id: event.id.clone(),
@@ -102,8 +127,9 @@ impl Append {
             contact: event.contact,
             traceparent: event.traceparent.clone(),
             body: event.body.clone(),
-            routing_version: routing.version(),
-            lanes: routing.lanes(event, plans),
+            routing_version,
+            lanes,
+            part,
         }
     }
 
@@ -134,6 +160,9 @@ pub struct Appended {
     pub dropped: Vec<DroppedEvents>,
     /// The current routing of each workspace whose events were ignored.
     pub routings: Vec<(WorkspaceId, Routing)>,
+    /// The events that were ignored because of their part, but have stored parts: the position in the call, and the
+    /// endpoint with which the last stored part ends.
+    pub stored_until: Vec<(usize, EndpointId)>,
 }
 
 /// The memory of the store, in bytes.
@@ -152,10 +181,12 @@ pub struct MemoryUsage {
 pub enum AppendOutcome {
     /// The event is in all of its lanes.
     Stored,
+    /// The event is in the lanes of this part, and another part has to follow.
+    Partial,
     /// The id was seen before.
     Duplicate,
     /// The event has no lane. Its id is remembered as seen.
     Unmatched,
-    /// The event was ignored, because its routing version is not the current one.
+    /// The event was ignored, because its routing version or its part is not the current one.
     Outdated,
 }

@@ -7,37 +7,29 @@
 //! answered. This also holds if the store carries out a call late, after its reply was lost: the call contains either
 //! the events that come next or events that are already stored.
 
+mod calls;
 mod isolate_poison;
+mod parts;
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 
 use futures_util::future::try_join_all;
-use tokio::time::Instant;
 
 pub(super) use self::isolate_poison::Quarantine;
-use super::fair::{COSTLY_COPIES, Pause};
+use self::parts::Parts;
+use super::fair::Pause;
 use super::rejecter::Rejected;
 use super::routings::RoutingCache;
 use super::{Message, ReadyNotifier, Tag};
-use crate::batching::fitting_prefix;
 use crate::decide::event::{self, Event, Rejection};
 use crate::decide::event_types::{EventTypes, PlansByType};
 use crate::decide::ids::{Partition, WorkspaceId};
-use crate::decide::route::Routing;
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 use crate::observe::trace::{StartedSpan, Traces};
-use crate::store::append::{Append, AppendOutcome, AppendStore, Appender, ReservedPermits};
-use crate::store::{Result, StoreError};
-
-/// Maximum body bytes in one call to the store. A single larger event is sent alone.
-const APPEND_BYTES_MAX: u64 = 1 << 20;
-/// Maximum number of copies that one call writes, one per lane of each event. A single event with more is sent alone.
-/// Redis needs about 10 ms for this many and executes no other command in that time.
-const APPEND_COPIES_MAX: usize = 512;
-/// How many calls in a row may only return new routings, without storing an event.
-const STALE_MAX: usize = 8;
+use crate::store::Result;
+use crate::store::append::{AppendOutcome, AppendStore, Appender};
 
 /// What is needed to append events, besides the appender.
 pub(super) struct AppendContext<'a> {
@@ -47,6 +39,7 @@ pub(super) struct AppendContext<'a> {
     pub(super) ready_notifier: &'a dyn ReadyNotifier,
     pub(super) telemetry: &'a Telemetry,
     pub(super) pause: &'a Pause,
+    pub(super) whole_lanes_max: usize,
 }
 
 /// Turns messages into events.
@@ -90,6 +83,15 @@ struct PreparedEvent {
     filtered: AtomicUsize,
     /// The store's first answer. After a restart of the batch, later answers are just `Duplicate`.
     result: OnceLock<AppendResult>,
+    parts: Mutex<Parts>,
+    /// Whether the last append has left the event for a later batch.
+    is_unfinished: AtomicBool,
+}
+
+impl PreparedEvent {
+    fn parts(&self) -> MutexGuard<'_, Parts> {
+        self.parts.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 struct AppendResult {
@@ -129,6 +131,7 @@ impl Batch {
     pub(super) async fn append(&self, appender: &dyn Appender, context: &AppendContext<'_>) -> Result<()> {
         let mut groups: BTreeMap<(u16, bool), Vec<&PreparedEvent>> = BTreeMap::new();
         for (_, prepared) in self.pending() {
+            prepared.is_unfinished.store(false, Ordering::Relaxed);
             let partition = prepared.partition;
             let group = (context.store.call_group(partition), context.ready_notifier.may_reserve(partition));
             groups.entry(group).or_default().push(prepared);
@@ -140,6 +143,12 @@ impl Batch {
         // The first failure cancels the calls for other groups. They may still take effect.
         try_join_all(groups.values().map(|group| context.append(appender, group, self.one_by_one))).await?;
         Ok(())
+    }
+
+    /// Removes the events that need another part, and those that have to wait for them.
+    pub(super) fn take_unfinished(&mut self) -> Vec<Item> {
+        let is_unfinished = |item: &mut Item| item.pending().is_some_and(|it| it.is_unfinished.load(Ordering::Relaxed));
+        self.items.extract_if(.., is_unfinished).collect()
     }
 
     /// The events that the store refuses, with the reason.
@@ -223,108 +232,20 @@ impl Decoder<'_> {
         let (maybe_stored, filtered, result) = (message.redelivered.into(), AtomicUsize::new(0), OnceLock::new());
         Some(Item {
             message,
-            prepared: PreparedEvent { event, partition, rejection: None, span, maybe_stored, filtered, result },
+            prepared: PreparedEvent {
+                event,
+                partition,
+                rejection: None,
+                span,
+                maybe_stored,
+                filtered,
+                result,
+                parts: Mutex::default(),
+                is_unfinished: AtomicBool::new(false),
+            },
             copies: None,
         })
     }
-}
-
-impl AppendContext<'_> {
-    /// Appends events that can share a call, in order. If the store returns newer routings, the events that it has
-    /// ignored are appended again with those.
-    async fn append(&self, appender: &dyn Appender, events: &[&PreparedEvent], one_by_one: bool) -> Result<()> {
-        let mut remaining = events.to_vec();
-        let mut stale_count = 0;
-        while !remaining.is_empty() {
-            let appends = self.build_appends(&remaining[..if one_by_one { 1 } else { fitting_count(&remaining) }]);
-            let rest = remaining.split_off(appends.len());
-            let is_costly = appends[0].lanes.len() as u64 >= COSTLY_COPIES;
-            // A batch has several costly events only if the endpoints of their workspace were not known.
-            if is_costly {
-                Pause::wait_until(self.pause.ends_at()).await;
-            }
-            let started_at = Instant::now();
-            let (outdated, routings) = self.append_chunk(appender, &remaining, &appends).await?;
-            let duration = started_at.elapsed();
-            stale_count = if outdated.len() == remaining.len() { stale_count + 1 } else { 0 };
-            if let Some((workspace, _)) = routings.first().filter(|_| stale_count > STALE_MAX) {
-                let detail = format!("the routing of workspace {workspace} keeps changing during the append");
-                return Err(StoreError::Unavailable(detail));
-            }
-            routings.into_iter().for_each(|(workspace, routing)| self.routing_cache.put(workspace, routing));
-            remaining = outdated.into_iter().chain(rest).collect();
-            if is_costly {
-                self.pause.begin(duration);
-            }
-        }
-        Ok(())
-    }
-
-    /// Appends events in one call. Returns those that were ignored, and the current routings of their workspaces.
-    async fn append_chunk<'e>(
-        &self,
-        appender: &dyn Appender,
-        events: &[&'e PreparedEvent],
-        appends: &[Append],
-    ) -> Result<(Vec<&'e PreparedEvent>, Vec<(WorkspaceId, Routing)>)> {
-        let repeats: Vec<bool> = events.iter().map(|event| event.maybe_stored.swap(true, Ordering::Relaxed)).collect();
-        let may_reserve = self.ready_notifier.may_reserve(events[0].partition);
-        let reservation = may_reserve.then(|| self.ready_notifier.reserve(appends)).flatten();
-        let permits = reservation.as_ref().map_or(ReservedPermits::NONE, |reservation| reservation.permits());
-        let appended = appender.append(appends, permits).await?;
-        if let Some(reservation) = reservation {
-            reservation.use_pre_leases(appended.pre_leases);
-        }
-        if appended.outcomes.len() != events.len() {
-            let detail = format!("the store answered for {} of {} events", appended.outcomes.len(), events.len());
-            return Err(StoreError::Unavailable(detail));
-        }
-        let mut outdated = Vec::new();
-        for (((event, append), is_repeat), outcome) in events.iter().zip(appends).zip(repeats).zip(appended.outcomes) {
-            if outcome == AppendOutcome::Outdated {
-                event.maybe_stored.store(is_repeat, Ordering::Relaxed);
-                outdated.push(*event);
-            } else {
-                let _ = event.result.set(AppendResult { outcome, lanes: append.lanes.len(), is_repeat });
-            }
-        }
-        if !appended.ready.is_empty() {
-            self.ready_notifier.notify_ready(appended.ready);
-        }
-        for dropped in &appended.dropped {
-            self.telemetry.emit(&dropped.into());
-        }
-        Ok((outdated, appended.routings))
-    }
-
-    /// Prepares the next events, up to [`APPEND_COPIES_MAX`].
-    fn build_appends(&self, events: &[&PreparedEvent]) -> Vec<Append> {
-        let (mut appends, mut copies) = (Vec::with_capacity(events.len()), 0);
-        for prepared in events {
-            let append = self.build_append(prepared);
-            copies += append.lanes.len();
-            if copies > APPEND_COPIES_MAX && !appends.is_empty() {
-                break;
-            }
-            appends.push(append);
-        }
-        appends
-    }
-
-    fn build_append(&self, prepared: &PreparedEvent) -> Append {
-        let event = &prepared.event;
-        let routing = self.routing_cache.get(&event.workspace);
-        let plans = self.plans.of(&event.event_type);
-        let append = Append::new(event, &routing, plans);
-        let subscribers = routing.subscriber_count(&event.event_type, plans);
-        prepared.filtered.store(subscribers - append.lanes.len(), Ordering::Relaxed);
-        append
-    }
-}
-
-/// The number of events whose bodies fit into [`APPEND_BYTES_MAX`], at least one.
-fn fitting_count(events: &[&PreparedEvent]) -> usize {
-    fitting_prefix(events.iter().map(|prepared| prepared.event.body.len() as u64), APPEND_BYTES_MAX)
 }
 
 #[cfg(test)]

@@ -4,14 +4,14 @@ use std::collections::{HashMap, HashSet, VecDeque};
 
 use super::Message;
 use super::batch::{AppendContext, Decoder, Item};
-use super::fair::{COSTLY_COPIES, FairScheduler};
+use super::fair::FairScheduler;
 use super::rejecter::Rejected;
 use crate::batching::fitting_prefix;
 
 /// Maximum number of buffered events. Further ones stay in the broker's client.
 const BUFFER_MAX: usize = 1_024;
-/// Maximum number of copies that one batch writes, unless a single event needs more. Redis needs about 20 ms for this
-/// many, and the next batch waits for that.
+/// Maximum number of copies that one batch writes. Redis needs about 20 ms for this many, and
+/// the next batch waits for that.
 const BATCH_COPIES_MAX: u64 = 1_024;
 /// How many copies of a batch may belong to one workspace before workspaces take turns. Taking turns requires an
 /// acknowledgement per event.
@@ -19,14 +19,17 @@ const SHARE_COPIES_MAX: u64 = BATCH_COPIES_MAX / 4;
 /// The assumed cost of further events of a workspace whose endpoints are not known yet.
 const UNKNOWN_COPIES: u64 = 128;
 
-/// Events in queue order.
-#[derive(Default)]
+/// Events in queue order, except that those which were put back come first.
 pub(super) struct EventBuffer {
     events: VecDeque<Item>,
     scheduler: FairScheduler,
 }
 
 impl EventBuffer {
+    pub(super) fn new(whole_lanes_max: usize) -> Self {
+        Self { events: VecDeque::new(), scheduler: FairScheduler::new(1 + whole_lanes_max as u64) }
+    }
+
     pub(super) fn is_empty(&self) -> bool {
         self.events.is_empty()
     }
@@ -44,6 +47,11 @@ impl EventBuffer {
         rejected
     }
 
+    /// Puts back events of a batch. They are older than all others of their workspaces.
+    pub(super) fn put_back(&mut self, events: Vec<Item>) {
+        events.into_iter().rev().for_each(|event| self.events.push_front(event));
+    }
+
     /// Removes the oldest events.
     pub(super) fn take_oldest(&mut self, count_max: usize) -> Vec<Item> {
         self.events.drain(..count_max.min(self.events.len())).collect()
@@ -55,7 +63,7 @@ impl EventBuffer {
         let costs = self.costs(count_max, context);
         let fitting = fitting_prefix(costs.iter().copied(), BATCH_COPIES_MAX);
         let is_paused = context.pause.ends_at().is_some();
-        let has_costly = costs[..fitting].iter().any(|cost| *cost > COSTLY_COPIES);
+        let has_costly = costs[..fitting].iter().any(|cost| self.scheduler.is_costly(*cost));
         let is_unfair = fitting < costs.len() && self.exceeds_share(&costs[..fitting]);
         if !is_paused && !has_costly && !is_unfair {
             self.scheduler.reset();

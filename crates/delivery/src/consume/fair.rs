@@ -5,8 +5,8 @@
 //! turns by start-time fair queueing: an event's virtual start time is the finish time of the previous event of its
 //! workspace, and events with the earliest start times go first. Events of one workspace always keep their order.
 //!
-//! After a costly event, deliveries get as much time of the store as the event has taken. Other events are appended in
-//! this pause.
+//! A *costly* event is one that is appended in parts. After each part, deliveries get as much time of the store as the
+//! part has taken. Other events are appended in this pause.
 //!
 //! Rejected:
 //!
@@ -20,10 +20,6 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::decide::ids::WorkspaceId;
-
-/// An event with at least this many copies is costly. Redis needs about 5 ms for them, and executes no other command in
-/// that time.
-pub(super) const COSTLY_COPIES: u64 = 256;
 
 /// The time in which no costly event is appended.
 #[derive(Default)]
@@ -48,8 +44,9 @@ impl Pause {
 }
 
 /// Schedules events by cost. The unit of its virtual time is one copy.
-#[derive(Default)]
 pub(super) struct FairScheduler {
+    /// An event that costs more is costly. Each of its parts is charged this much.
+    costly_above: u64,
     /// The start time of the last selected event.
     virtual_time: u64,
     /// The finish time of each workspace's last selected event, if it is later than `virtual_time`.
@@ -57,6 +54,14 @@ pub(super) struct FairScheduler {
 }
 
 impl FairScheduler {
+    pub(super) fn new(costly_above: u64) -> Self {
+        Self { costly_above, virtual_time: 0, finish_times: HashMap::new() }
+    }
+
+    pub(super) fn is_costly(&self, cost: u64) -> bool {
+        cost > self.costly_above
+    }
+
     /// Selects events from `waiting`, which lists the workspace and cost of each event in queue order. Returns the
     /// indexes of at most `count_max` events, in ascending order, which cost at most `cost_max` together. A costly event is
     /// selected alone whatever it costs, and never while `is_paused`.
@@ -80,14 +85,14 @@ impl FairScheduler {
         let (mut selected, mut cost) = (Vec::new(), 0);
         for (start, index) in by_start {
             let (workspace, event_cost) = waiting[index];
-            let (is_costly, is_first) = (event_cost > COSTLY_COPIES, selected.is_empty());
+            let (is_costly, is_first) = (self.is_costly(event_cost), selected.is_empty());
             cost += event_cost;
             if selected.len() == count_max || !is_first && (is_costly || cost > cost_max) || is_costly && is_paused {
                 break;
             }
             selected.push(index);
             self.virtual_time = start;
-            self.finish_times.insert(workspace.clone(), start + event_cost);
+            self.finish_times.insert(workspace.clone(), start + event_cost.min(self.costly_above));
             if is_costly {
                 break;
             }
@@ -100,7 +105,7 @@ impl FairScheduler {
     /// Forgets all finish times. Called when no event had to wait for a turn.
     pub(super) fn reset(&mut self) {
         if !self.finish_times.is_empty() {
-            *self = Self::default();
+            *self = Self::new(self.costly_above);
         }
     }
 }
@@ -122,7 +127,7 @@ mod tests {
         let [flood, calm, ..] = &workspaces();
         let mut waiting = vec![(flood, 1_000); 300];
         waiting.push((calm, 2));
-        let mut scheduler = FairScheduler::default();
+        let mut scheduler = FairScheduler::new(256);
         assert_eq!(scheduler.select(&waiting, 2_000, 256, false), [0]);
         waiting.remove(0);
         assert_eq!(scheduler.select(&waiting, 2_000, 256, false), [299]);
@@ -135,7 +140,7 @@ mod tests {
     #[test]
     fn an_event_that_costs_more_than_a_batch_is_selected_alone() {
         let [flood, calm, ..] = &workspaces();
-        let mut scheduler = FairScheduler::default();
+        let mut scheduler = FairScheduler::new(256);
         assert_eq!(scheduler.select(&[(flood, 9_000), (flood, 9_000), (calm, 1)], 2_000, 256, false), [0]);
         assert_eq!(scheduler.select(&[(flood, 9_000), (calm, 1)], 2_000, 256, false), [1]);
         assert_eq!(scheduler.select(&[(flood, 9_000)], 2_000, 256, false), [0]);
@@ -144,7 +149,7 @@ mod tests {
     #[test]
     fn in_a_pause_only_cheap_events_are_selected() {
         let [flood, calm, ..] = &workspaces();
-        let mut scheduler = FairScheduler::default();
+        let mut scheduler = FairScheduler::new(256);
         let waiting = [(flood, 600), (flood, 600), (calm, 2), (flood, 1)];
         assert_eq!(scheduler.select(&waiting, 256, 256, false), [0]);
         assert_eq!(scheduler.select(&waiting[1..], 256, 256, true), [1], "no event overtakes one of its workspace");
@@ -165,7 +170,7 @@ mod tests {
             let names = workspaces();
             let mut waiting: VecDeque<(usize, u64)> = VecDeque::new();
             let (mut served, mut next, mut expected) = ([0; 4], [0; 4], [0; 4]);
-            let mut scheduler = FairScheduler::default();
+            let mut scheduler = FairScheduler::new(500);
             for _ in 0..100 {
                 for (workspace, next) in next.iter_mut().enumerate() {
                     for _ in waiting.iter().filter(|(owner, _)| *owner == workspace).count()..50 {

@@ -18,11 +18,14 @@
 //!   the socket, so this would save almost nothing.
 //! - Requeueing messages. A message that is returned explicitly could end up behind later ones.
 
+mod options;
+
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
+pub use self::options::{Options, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use super::batch::{AppendContext, Batch, Decoder, Quarantine};
 use super::event_buffer::EventBuffer;
 use super::fair::Pause;
@@ -32,8 +35,7 @@ use super::routings::RoutingCache;
 use super::session::{Context, Incoming, Session};
 use super::{Broker, ReadyNotifier};
 use crate::backoff::Backoff;
-use crate::decide::event_types::{EventTypes, PlansByType};
-use crate::decide::policy::Plans;
+use crate::decide::event_types::PlansByType;
 use crate::observe::telemetry::Telemetry;
 use crate::publisher::BrokerError;
 use crate::store::AppendStore;
@@ -43,39 +45,12 @@ use crate::testing::{Bug, is_active};
 
 /// Maximum number of events in a batch.
 pub(crate) const BATCH_MAX: usize = 256;
-/// How long a router holds messages that the store does not accept.
-pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);
 /// If RabbitMQ delivers nothing for this long, another process's router is probably the active consumer, and takes care
 /// of the events that the store did not accept.
 const IDLE_AFTER: Duration = Duration::from_secs(10);
 /// The shortest and longest delay before the store or RabbitMQ is tried again.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
-
-/// The settings of a router.
-#[derive(Clone, Debug)]
-pub struct Options {
-    /// The index of the queue to consume.
-    pub queue: usize,
-    /// Maximum number of unacknowledged events (`RECADERO_AMQP_PREFETCH`).
-    ///
-    /// Lower it only while the queue is empty. When a router is lost, a quorum queue puts its messages back in front of
-    /// all others. But if the next router fails too, its messages are put *behind* those of the first one that it had
-    /// not yet received. The order is only kept if it had received all of them.
-    pub prefetch: u16,
-    /// Maximum body size (`RECADERO_MAX_EVENT_BYTES`).
-    pub event_bytes_max: usize,
-    /// The number of partitions (`RECADERO_PARTITIONS`).
-    pub partitions: u16,
-    /// The accepted event types.
-    pub types: Arc<EventTypes>,
-    /// The plans that include webhooks.
-    pub plans: Plans,
-    /// See [`STORE_WAIT_MAX`].
-    pub store_wait_max: Duration,
-    /// Seeds the jitter of the delays. Must differ between routers.
-    pub seed: u64,
-}
 
 /// Moves events from one queue to the store.
 pub struct Router {
@@ -194,7 +169,7 @@ impl Router {
 
     async fn consume(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
-        let (mut buffer, mut resume_at) = (EventBuffer::default(), None);
+        let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max), None);
         loop {
             let incoming = tokio::select! {
                 biased;
@@ -239,7 +214,8 @@ impl Router {
         Ok(session.ack([]).await?)
     }
 
-    /// Processes one batch. Afterwards each of its events is acknowledged, and either stored or in `recadero.rejected`.
+    /// Processes one batch. Afterwards each of its events is back in the buffer, or it is acknowledged and either stored
+    /// or in `recadero.rejected`.
     async fn process_batch(
         &mut self,
         session: &mut Session<'_>,
@@ -252,6 +228,7 @@ impl Router {
                 session.ack(batch.tags()).await?;
             }
             self.store_batch(session, &mut batch, buffer, stop).await?;
+            buffer.put_back(batch.take_unfinished());
             session.await_rejected().await?;
             session.reject_refused(batch.refused()).await?;
             session.ack(batch.tags()).await?;
@@ -324,6 +301,7 @@ impl Router {
             ready_notifier: &*self.ready_notifier,
             telemetry: &self.telemetry,
             pause: &self.pause,
+            whole_lanes_max: self.options.whole_lanes_max,
         };
         loop {
             let mut refused =
@@ -374,6 +352,7 @@ impl Router {
             ready_notifier: &*self.ready_notifier,
             telemetry: &self.telemetry,
             pause: &self.pause,
+            whole_lanes_max: self.options.whole_lanes_max,
         }
     }
 

@@ -3,36 +3,36 @@
 -- ARGV[4]  the record `append`; then groups of events of one partition: the number of events, and for each of them the
 --          record `appended_event` and the numbers of its lanes in this call, from 1
 -- ARGV[5…] the digest of each event's id; then, for each event that has lanes, its metadata from `bytes` on, and its body
--- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings}.
---         The outcomes are a letter per event: `s` stored, `d` duplicate, `u` unmatched (it has no lane), `o` the routing
---         is outdated and the event was ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
---         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one.
+-- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings, parts}.
+--         The outcomes are a letter per event: `s` stored, `p` partial, `d` duplicate, `u` unmatched (it has no lane), `o`
+--         outdated and ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
+--         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
+--         of an ignored event, from 0, endpoint at which its stored parts end}.
 --
 --@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
 --@records append appended_event pre_lease
---@include queue backlog seen
+--@include queue backlog seen partial_events
 local append, at = read_append(ARGV[4])
 local next_argument = 5 + append.events
 local lease_end_ms = now + policy.lease_ms
 local pre_leases, permits_left = {}, append.permits
-local routings = {}
+local routings, stored_parts = {}, {}
 
--- Returns whether the workspace's routing has this version. If not, adds the current one to the reply.
-local function is_current(workspace, version)
-  if not workspace.routing_version then
-    local fields = call('HMGET', workspace.key, 'routing_version', 'plan')
-    workspace.routing_version = tonumber(fields[1] or 1)
-    workspace.is_entitled = includes_webhooks(fields[2])
-  end
-  -- Once an event of the workspace was ignored, none behind it may overtake it.
-  if workspace.is_outdated then return false end
-  if workspace.routing_version == version then return true end
+for i = 1, #workspaces do
+  local workspace = workspaces[i]
+  local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events')
+  workspace.routing_version = tonumber(fields[1] or 1)
+  workspace.is_entitled, workspace.has_partial_events = includes_webhooks(fields[2]), fields[3] or nil
+end
+
+-- Ignores an event, and all later ones of its workspace, which must not overtake it. Returns the outcome.
+local function ignore(workspace)
   workspace.is_outdated = true
   routings[#routings + 1] = {workspace_id(workspace), call('HGET', workspace.key, 'routing') or ''}
-  return false
+  return 'o'
 end
 
 -- Leases an idle lane for its only event, as a claim would. Returns false if a claim must decide.
@@ -61,11 +61,13 @@ local function push(lane, event, event_index, metadata, body)
   end
 end
 
--- Stores a body that several lanes share, and returns its id.
-local function share_body(partition, body, uses)
-  local id = call('HINCRBY', partition.key, 'last_body', 1)
-  call('HSET', partition.bodies, id, body)
-  call('HSET', partition.body_uses, id, uses)
+-- Stores a body that several lanes share, unless an earlier part has stored it as `id`. Returns its id.
+local function share_body(partition, body, uses, id)
+  if id == NO_SHARED_BODY or call('HEXISTS', partition.bodies, id) == 0 then
+    id = call('HINCRBY', partition.key, 'last_body', 1)
+    call('HSET', partition.bodies, id, body)
+  end
+  call('HINCRBY', partition.body_uses, id, uses)
   return id
 end
 
@@ -83,17 +85,26 @@ local function append_event(event, event_index, targets)
   local workspace = workspaces[event.workspace]
   local metadata, body = ARGV[next_argument], ARGV[next_argument + 1]
   if event.lanes > 0 then next_argument = next_argument + 2 end
-  if not is_current(workspace, event.routing_version) then return 'o' end
-  for i = 1, #targets do targets[i].endpoint.is_target = true end
+  if workspace.is_outdated then return 'o' end
+  if workspace.routing_version ~= event.routing_version then return ignore(workspace) end
   local digest = ARGV[5 + event_index]
+  local stored_until, body_id = read_partial_event(workspace, digest)
+  if stored_until ~= event.part_after and not seen[digest] then
+    if stored_until ~= '' then stored_parts[#stored_parts + 1] = {event_index, stored_until} end
+    return ignore(workspace)
+  end
+  for i = 1, #targets do targets[i].endpoint.is_target = true end
   if seen[digest] then return 'd' end
-  seen[digest] = true
   if #targets > 1 then
-    metadata, body = metadata .. ' ' .. share_body(workspace.partition, body, #targets), ''
+    body_id = share_body(workspace.partition, body, #targets, body_id)
+    metadata, body = metadata .. ' ' .. body_id, ''
     for i = 1, #targets do targets[i].endpoint.shares_bodies = 1 end
   end
   for i = 1, #targets do push(targets[i], event, event_index, metadata, body) end
-  return event.lanes == 0 and 'u' or 's'
+  if event.part_until ~= stored_until then save_partial_event(workspace, digest, event.part_until, body_id) end
+  if event.part_until ~= '' then return 'p' end
+  seen[digest] = true
+  return event.lanes == 0 and stored_until == '' and 'u' or 's'
 end
 
 -- Appends the events of a partition, whose digests are ARGV[first] to ARGV[last]. All ids are remembered as seen, also
@@ -118,7 +129,7 @@ local function append_to_partition(partition, first, last)
     end
     local outcome = append_event(event, argument - 5, targets)
     outcomes[#outcomes + 1] = outcome
-    if outcome ~= 'o' then remembered[#remembered + 1] = ARGV[argument] end
+    if outcome ~= 'o' and outcome ~= 'p' then remembered[#remembered + 1] = ARGV[argument] end
   end
   for from, to in chunks(1, #remembered) do call('SADD', sets[1], unpack(remembered, from, to)) end
 end
@@ -146,4 +157,4 @@ for i = 1, #endpoints do
     if exceeds_limits(endpoint) then beyond_limits[#beyond_limits + 1] = endpoint_path(endpoint) end
   end
 end
-return {table.concat(outcomes), now_text, ready_lanes, table.concat(pre_leases), beyond_limits, routings}
+return {table.concat(outcomes), now_text, ready_lanes, table.concat(pre_leases), beyond_limits, routings, stored_parts}

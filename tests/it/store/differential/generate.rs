@@ -20,7 +20,7 @@ use recadero::decide::retry;
 use recadero::decide::route::Routing;
 use recadero::decide::signing::{Secrets, SignedBy};
 use recadero::decide::subscription::SkipReason;
-use recadero::store::append::{Append, PreLease, ReservedPermits};
+use recadero::store::append::{Append, Part, PreLease, ReservedPermits};
 use recadero::store::lease::{ClaimRequest, Commit, Lease, Pool, Token};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::NoticeResult;
@@ -265,7 +265,19 @@ impl Generator {
             events.push(self.event(workspace));
         }
         let count = if self.chance(2) { self.random.random_range(1..5) } else { 0 };
+        if let Some(event) = events.last_mut().filter(|event| event.lanes.len() > 1 && event.body.len() < 40) {
+            self.split(event);
+        }
         Op::Append(events, ReservedPermits { token: Token(self.random.random()), count })
+    }
+
+    /// Reduces an event to its first part. Plans a repeat of that part, and then the final one.
+    fn split(&mut self, event: &mut Append) {
+        event.lanes.sort();
+        let lanes = event.lanes.split_off(event.lanes.len() / 2);
+        event.part.until = event.lanes.last().map(|lane| lane.endpoint.clone());
+        let rest = Append { lanes, part: Part { after: event.part.until.clone(), until: None }, ..event.clone() };
+        self.planned.extend([rest, event.clone()].map(|part| Op::Append(vec![part], ReservedPermits::NONE)));
     }
 
     fn event(&mut self, workspace: WorkspaceId) -> Append {

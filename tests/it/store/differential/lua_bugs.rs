@@ -12,9 +12,11 @@ use super::MUTATION_SEEDS;
 /// A text that occurs in exactly one place, and the wrong text in its place.
 const BUGS: &[(&str, &str)] = &[
     // append
-    ("if workspace.is_outdated then return false end", ""),
+    ("if workspace.is_outdated then return 'o' end", ""),
     ("if seen[digest] then return 'd' end", ""),
-    ("if outcome ~= 'o' then remembered", "if outcome == 's' then remembered"),
+    ("if outcome ~= 'o' and outcome ~= 'p' then", "if outcome == 's' then"),
+    ("and outcome ~= 'p' then", "then"),
+    ("if stored_until ~= event.part_after and not seen[digest] then", "if false then"),
     ("lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
     ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     ("endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),

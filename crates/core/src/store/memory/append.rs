@@ -11,7 +11,7 @@ use crate::decide::ids::{LaneId, Partition, WorkspaceId};
 use crate::decide::notice::DropReason;
 use crate::store::Result;
 use crate::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
+    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use crate::store::lease::{Lease, Pool, Token};
 use crate::testing::{Bug, is_active};
@@ -47,7 +47,7 @@ impl Appender for MemoryStore {
             let outcome = match is_outdated {
                 // An earlier event of the workspace was ignored and must not be overtaken.
                 true => AppendOutcome::Outdated,
-                false => append_event(workspace, event, permits, &mut appended.pre_leases, &mut operation),
+                false => append_event(workspace, event, permits, &mut appended, &mut operation),
             };
             appended.outcomes.push(outcome);
             if outcome != AppendOutcome::Outdated {
@@ -79,7 +79,7 @@ fn append_event(
     workspace: &mut WorkspaceState,
     event: &Append,
     permits: ReservedPermits,
-    pre_leases: &mut Vec<PreLease>,
+    appended: &mut Appended,
     operation: &mut Operation<'_>,
 ) -> AppendOutcome {
     let accepts_any_version = is_active(Bug::StaleRouting) && event.routing_version > 0;
@@ -87,25 +87,38 @@ fn append_event(
         return AppendOutcome::Outdated;
     }
     let window_ms = millis(operation.policy.limits.dedupe_window);
-    let was_seen = workspace.seen_ids.insert(&event.id, operation.now_ms, window_ms);
-    if was_seen && !is_active(Bug::DuplicatesStored) {
+    workspace.seen_ids.expire(operation.now_ms, window_ms);
+    if workspace.seen_ids.contains(&event.id) && !is_active(Bug::DuplicatesStored) {
+        workspace.seen_ids.insert(&event.id, operation.now_ms, window_ms);
         return AppendOutcome::Duplicate;
     }
-    if event.lanes.is_empty() {
-        return AppendOutcome::Unmatched;
+    let stored_until = workspace.partial_events.get(&event.id);
+    if stored_until != event.part.after.as_ref() && !is_active(Bug::PartStoredTwice) {
+        appended.stored_until.extend(stored_until.map(|endpoint| (appended.outcomes.len(), endpoint.clone())));
+        return AppendOutcome::Outdated;
+    }
+    if let Some(until) = &event.part.until {
+        workspace.partial_events.insert(event.id.clone(), until.clone());
+    } else {
+        workspace.partial_events.remove(&event.id);
+        workspace.seen_ids.insert(&event.id, operation.now_ms, window_ms);
     }
     for lane in &event.lanes {
         let Some(endpoint) = workspace.endpoints.get_mut(&lane.endpoint) else { continue };
         if !endpoint.append(lane, event.queued_event(operation.now_ms), operation.now_ms) {
             continue;
         }
-        let has_permit = pre_leases.len() < permits.count;
+        let has_permit = appended.pre_leases.len() < permits.count;
         match has_permit.then(|| pre_lease(endpoint, lane, permits.token, operation)).flatten() {
-            Some(pre_lease) => pre_leases.push(pre_lease),
+            Some(pre_lease) => appended.pre_leases.push(pre_lease),
             None => operation.ready.push(lane.clone()),
         }
     }
-    AppendOutcome::Stored
+    match event.part {
+        Part { until: Some(_), .. } => AppendOutcome::Partial,
+        Part { after: None, .. } if event.lanes.is_empty() => AppendOutcome::Unmatched,
+        _ => AppendOutcome::Stored,
+    }
 }
 
 /// Leases a lane that has become ready, unless it needs a permit for suspect lanes, or a claim may find that it has to

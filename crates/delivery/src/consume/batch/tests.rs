@@ -1,5 +1,6 @@
 use std::collections::BTreeMap;
 
+use super::calls::{APPEND_BYTES_MAX, fitting_count};
 use super::*;
 use crate::message::{Properties, WORKSPACE_HEADER};
 use crate::observe::trace::NoTraces;

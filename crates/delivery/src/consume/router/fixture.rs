@@ -6,7 +6,7 @@ use bytes::Bytes;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Faults, FlakyBroker, FlakyStore, POLL_INTERVAL, Recorder};
-use super::{Options, Router, STORE_WAIT_MAX};
+use super::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use crate::clock::Clock;
 use crate::consume::local::LocalBroker;
 use crate::decide::attempt::{ConnectTimes, Outcome};
@@ -96,6 +96,7 @@ impl RouterFixture {
             types: Arc::new(EventTypes::new([])),
             plans: Policy::default().plans,
             store_wait_max: STORE_WAIT_MAX,
+            whole_lanes_max: WHOLE_LANES_MAX,
             seed: 1,
         };
         let sink: Arc<dyn Sink> = self.recorder.clone();

@@ -160,3 +160,41 @@ async fn taking_turns_loses_repeats_and_reorders_nothing_wherever_a_router_crash
         assert_eq!(fixture.delivered_to("flood", "ep_7").await, numbered("flood", EVENTS), "{polls} polls");
     }
 }
+
+/// Three events of five parts each.
+async fn queue_of_costly_events() -> RouterFixture {
+    let fixture = RouterFixture::new().await;
+    for number in 0..300 {
+        fixture.connect_another("flood", &format!("ep_{number}")).await;
+    }
+    for id in numbered("flood", 3) {
+        fixture.publish("flood", &id).await;
+    }
+    fixture
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_for_very_many_lanes_is_appended_in_parts_of_64() {
+    let fixture = queue_of_costly_events().await;
+    let sizes = Arc::new(Mutex::new(Vec::new()));
+    let record = Arc::clone(&sizes);
+    fixture.faults.check(move |items| {
+        record.lock().unwrap().extend(items.iter().map(|item| item.lanes.len()).filter(|lanes| *lanes > 0));
+        None
+    });
+    route(&fixture).await;
+    assert_eq!(*sizes.lock().unwrap(), [64, 64, 64, 64, 44].repeat(3));
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_lane_gets_an_event_once_whichever_of_its_parts_fails() {
+    for (nth, failure) in (2..8).flat_map(|nth| [(nth, Failure::Before), (nth, Failure::After)]) {
+        let fixture = queue_of_costly_events().await;
+        *fixture.faults.plan.lock().unwrap() = vec![(Op::Append, nth, failure)];
+        route(&fixture).await;
+        for number in 0..300 {
+            let delivered = fixture.delivered_to("flood", &format!("ep_{number}")).await;
+            assert_eq!(delivered, numbered("flood", 3), "ep_{number}, call {nth}, {failure:?}");
+        }
+    }
+}

@@ -25,7 +25,7 @@ use crate::deliver::permits::AttemptSlot;
 use crate::deliver::worker::Yielded;
 use crate::deliver::{Components, Options};
 use crate::observe::telemetry::Telemetry;
-use crate::store::append::{Append, Appender, PermitReservation, PreLease, ReservedPermits};
+use crate::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
 use crate::store::lease::{DueQuery, Pool};
 use crate::store::memory::MemoryStore;
 use crate::store::records::{Config, Workspace};
@@ -155,6 +155,7 @@ fn event(id: &str, lanes: Vec<LaneId>) -> Append {
         body: "{}".into(),
         routing_version: 0,
         lanes,
+        part: Part::WHOLE,
     }
 }
 

@@ -15,12 +15,9 @@ pub struct SeenIds {
 }
 
 impl SeenIds {
-    /// Adds an id to the current bucket. Returns whether it was seen before.
-    pub fn insert(&mut self, id: &EventId, now_ms: u64, window_ms: u64) -> bool {
-        self.expire(now_ms, window_ms);
-        let was_seen = self.contains(id);
+    /// Adds an id to the current bucket.
+    pub fn insert(&mut self, id: &EventId, now_ms: u64, window_ms: u64) {
         self.buckets.entry(bucket_at(now_ms, window_ms)).or_default().insert(id.clone());
-        was_seen
     }
 
     pub fn contains(&self, id: &EventId) -> bool {

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use super::endpoint::EndpointState;
 use super::error_quota::ErrorQuota;
 use super::seen_ids::SeenIds;
-use crate::decide::ids::EndpointId;
+use crate::decide::ids::{EndpointId, EventId};
 use crate::decide::route::Routing;
 use crate::store::records::Workspace;
 
@@ -25,6 +25,8 @@ pub struct WorkspaceState {
     /// The ids of the endpoints, in the order of their creation.
     pub creation_order: Vec<EndpointId>,
     pub seen_ids: SeenIds,
+    /// Events whose final part is missing, with the endpoint at which their last part ends.
+    pub partial_events: BTreeMap<EventId, EndpointId>,
     /// The quota that all endpoints share, if that is its scope.
     pub error_quota: ErrorQuota,
 }
@@ -38,6 +40,7 @@ impl Default for WorkspaceState {
             endpoints: BTreeMap::new(),
             creation_order: Vec::new(),
             seen_ids: SeenIds::default(),
+            partial_events: BTreeMap::new(),
             error_quota: ErrorQuota::default(),
         }
     }

@@ -1,0 +1,146 @@
+//! Appends the events of a batch in calls of limited size.
+
+use std::sync::atomic::Ordering;
+
+use tokio::time::Instant;
+
+use super::{AppendContext, AppendResult, PreparedEvent};
+use crate::batching::fitting_prefix;
+use crate::consume::fair::Pause;
+use crate::store::append::{Append, AppendOutcome, Appended, Appender, Part, ReservedPermits};
+use crate::store::{Result, StoreError};
+use crate::testing::{Bug, is_active};
+
+/// Maximum body bytes in one call to the store. A single larger event is sent alone.
+pub(super) const APPEND_BYTES_MAX: u64 = 1 << 20;
+/// Maximum number of copies that one call writes, one per lane of each event.
+/// Redis needs about 10 ms for this many and executes no other command in that time.
+const APPEND_COPIES_MAX: usize = 512;
+/// How many calls in a row may only return new routings, without storing an event.
+const STALE_MAX: usize = 8;
+
+impl AppendContext<'_> {
+    /// Appends events that can share a call, in order. If the store returns newer routings, the events that it has
+    /// ignored are appended again with those.
+    ///
+    /// An event that needs another part is marked as unfinished, and so are the later ones of its workspace. With
+    /// `one_by_one`, all events are finished.
+    pub(super) async fn append(
+        &self,
+        appender: &dyn Appender,
+        events: &[&PreparedEvent],
+        one_by_one: bool,
+    ) -> Result<()> {
+        let mut remaining = events.to_vec();
+        let mut stale_count = 0;
+        while !remaining.is_empty() {
+            let appends = self.build_appends(&remaining[..if one_by_one { 1 } else { fitting_count(&remaining) }]);
+            let rest = remaining.split_off(appends.len());
+            let Appended { outcomes, routings, .. } = self.call(appender, &remaining, &appends).await?;
+            let is_stale = outcomes.iter().all(|outcome| *outcome == AppendOutcome::Outdated);
+            stale_count = if is_stale { stale_count + 1 } else { 0 };
+            if let Some((workspace, _)) = routings.first().filter(|_| stale_count > STALE_MAX) {
+                let detail = format!("the routing of workspace {workspace} keeps changing during the append");
+                return Err(StoreError::Unavailable(detail));
+            }
+            routings.into_iter().for_each(|(workspace, routing)| self.routing_cache.put(workspace, routing));
+            let partial = remaining.last().copied().filter(|_| outcomes.last() == Some(&AppendOutcome::Partial));
+            let again = remaining.into_iter().zip(outcomes).filter_map(|(event, outcome)| {
+                matches!(outcome, AppendOutcome::Outdated | AppendOutcome::Partial).then_some(event)
+            });
+            remaining = again.chain(rest).collect();
+            if let Some(PreparedEvent { event: partial, .. }) = partial.filter(|_| !one_by_one) {
+                let waits = |other: &mut &PreparedEvent| match is_active(Bug::PartialEventOvertaken) {
+                    true => other.event.id == partial.id,
+                    false => other.event.workspace == partial.workspace,
+                };
+                remaining.extract_if(.., waits).for_each(|event| event.is_unfinished.store(true, Ordering::Relaxed));
+            }
+        }
+        Ok(())
+    }
+
+    /// Appends events in one call, and records what became of each.
+    async fn call(&self, appender: &dyn Appender, events: &[&PreparedEvent], appends: &[Append]) -> Result<Appended> {
+        let repeats: Vec<bool> = events.iter().map(|event| event.maybe_stored.swap(true, Ordering::Relaxed)).collect();
+        let mut appended = if appends.iter().any(|append| append.part != Part::WHOLE) {
+            self.call_between_pauses(appender, appends).await?
+        } else if self.ready_notifier.may_reserve(events[0].partition)
+            && let Some(reservation) = self.ready_notifier.reserve(appends)
+        {
+            let mut appended = appender.append(appends, reservation.permits()).await?;
+            reservation.use_pre_leases(std::mem::take(&mut appended.pre_leases));
+            appended
+        } else {
+            appender.append(appends, ReservedPermits::NONE).await?
+        };
+        if appended.outcomes.len() != events.len() {
+            let detail = format!("the store answered for {} of {} events", appended.outcomes.len(), events.len());
+            return Err(StoreError::Unavailable(detail));
+        }
+        for (position, (event, is_repeat)) in events.iter().zip(repeats).enumerate() {
+            let mut parts = event.parts();
+            match appended.outcomes[position] {
+                AppendOutcome::Outdated => {
+                    event.maybe_stored.store(is_repeat, Ordering::Relaxed);
+                    let stored = appended.stored_until.iter().find(|(other, _)| *other == position);
+                    parts.stored_until = stored.map(|(_, endpoint)| endpoint.clone());
+                }
+                AppendOutcome::Partial => parts.stored_until.clone_from(&appends[position].part.until),
+                outcome => drop(event.result.set(AppendResult { outcome, lanes: parts.lane_count(), is_repeat })),
+            }
+        }
+        if !appended.ready.is_empty() {
+            self.ready_notifier.notify_ready(std::mem::take(&mut appended.ready));
+        }
+        for dropped in &appended.dropped {
+            self.telemetry.emit(&dropped.into());
+        }
+        Ok(appended)
+    }
+
+    /// Makes a call with a part. It leases no lanes, so the deliverer decides when they start.
+    async fn call_between_pauses(&self, appender: &dyn Appender, appends: &[Append]) -> Result<Appended> {
+        // A batch has several parts only if the endpoints of their workspaces were not known.
+        Pause::wait_until(self.pause.ends_at()).await;
+        let started_at = Instant::now();
+        let appended = appender.append(appends, ReservedPermits::NONE).await?;
+        if appended.routings.is_empty() {
+            self.pause.begin(started_at.elapsed());
+        }
+        Ok(appended)
+    }
+
+    /// Prepares the next events, up to [`APPEND_COPIES_MAX`]. An event that needs another part is the last one.
+    fn build_appends(&self, events: &[&PreparedEvent]) -> Vec<Append> {
+        let (mut appends, mut copies) = (Vec::with_capacity(events.len()), 0);
+        for prepared in events {
+            let append = self.build_append(prepared);
+            copies += append.lanes.len();
+            if copies > APPEND_COPIES_MAX && !appends.is_empty() {
+                break;
+            }
+            let needs_another_part = append.part.until.is_some();
+            appends.push(append);
+            if needs_another_part {
+                break;
+            }
+        }
+        appends
+    }
+
+    fn build_append(&self, prepared: &PreparedEvent) -> Append {
+        let event = &prepared.event;
+        let (routing, plans) = (self.routing_cache.get(&event.workspace), self.plans.of(&event.event_type));
+        let mut parts = prepared.parts();
+        parts.route(event, &routing, plans);
+        let subscribers = routing.subscriber_count(&event.event_type, plans);
+        prepared.filtered.store(subscribers.saturating_sub(parts.lane_count()), Ordering::Relaxed);
+        parts.next(event, self.whole_lanes_max)
+    }
+}
+
+/// The number of events whose bodies fit into [`APPEND_BYTES_MAX`], at least one.
+pub(super) fn fitting_count(events: &[&PreparedEvent]) -> usize {
+    fitting_prefix(events.iter().map(|prepared| prepared.event.body.len() as u64), APPEND_BYTES_MAX)
+}

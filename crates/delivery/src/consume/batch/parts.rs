@@ -1,0 +1,47 @@
+//! Divides an event for many lanes into parts, so events of other workspaces can be appended in between
+//! (`docs/adr/0029-bursts-are-spread-out.md`).
+//!
+//! Parts follow the order of the endpoints' ids, which stays the same when endpoints are created or deleted. Only the store
+//! knows for certain which parts it has. If the router is wrong, the store ignores the part and says where to continue.
+
+use crate::decide::event::Event;
+use crate::decide::ids::{EndpointId, LaneId};
+use crate::decide::policy::Plans;
+use crate::decide::route::RoutingTable;
+use crate::store::append::{Append, Part};
+
+/// The lanes of an event, and how many of them have it.
+#[derive(Default)]
+pub(super) struct Parts {
+    /// The version of the routing that determined `lanes`, or 0.
+    routing_version: u64,
+    /// In the order of their endpoints.
+    lanes: Vec<LaneId>,
+    /// The endpoint at which the last stored part ends.
+    pub(super) stored_until: Option<EndpointId>,
+}
+
+impl Parts {
+    /// Determines the lanes, unless they are those of this routing already.
+    pub(super) fn route(&mut self, event: &Event, routing: &RoutingTable, plans: &Plans) {
+        if self.routing_version != routing.version() {
+            (self.routing_version, self.lanes) = (routing.version(), routing.lanes(event, plans));
+            self.lanes.sort_unstable_by(|a, b| a.endpoint.cmp(&b.endpoint));
+        }
+    }
+
+    /// The number of lanes in all parts.
+    pub(super) fn lane_count(&self) -> usize {
+        self.lanes.len()
+    }
+
+    /// The next part. It is the whole event if that has at most `whole_lanes_max` lanes. Otherwise it has half as many.
+    pub(super) fn next(&self, event: &Event, whole_lanes_max: usize) -> Append {
+        let after = self.stored_until.clone();
+        let rest = &self.lanes[self.lanes.partition_point(|lane| Some(&lane.endpoint) <= after.as_ref())..];
+        let count = if self.lanes.len() > whole_lanes_max { whole_lanes_max.div_ceil(2) } else { rest.len() };
+        let (lanes, later) = rest.split_at(count.min(rest.len()));
+        let until = lanes.last().filter(|_| !later.is_empty()).map(|lane| lane.endpoint.clone());
+        Append::of_part(event, self.routing_version, lanes.to_vec(), Part { after, until })
+    }
+}
