@@ -21,6 +21,7 @@
 
 pub mod announce;
 mod claims;
+mod cold_starts;
 mod commits;
 mod descriptors;
 mod maintenance;

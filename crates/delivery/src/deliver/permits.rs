@@ -35,6 +35,7 @@ pub struct AttemptSlot {
     /// When the current attempt began, in monotonic milliseconds plus one; 0 between attempts.
     begun: AtomicU64,
     is_slow: AtomicBool,
+    is_warm: AtomicBool,
 }
 
 impl AttemptSlot {
@@ -43,8 +44,9 @@ impl AttemptSlot {
         self.begun.store(millis(now).saturating_add(1), Ordering::Relaxed);
     }
 
-    /// Records that the attempt ended.
-    pub fn end(&self) {
+    /// Records that the attempt ended, and whether it delivered its event without a new connection.
+    pub fn end(&self, is_warm: bool) {
+        self.is_warm.store(is_warm, Ordering::Relaxed);
         self.begun.store(0, Ordering::Relaxed);
     }
 
@@ -57,6 +59,11 @@ impl AttemptSlot {
     /// Whether the worker was moved to the slow pool.
     pub fn is_slow(&self) -> bool {
         self.is_slow.load(Ordering::Relaxed)
+    }
+
+    /// Whether the last attempt delivered its event without a new connection.
+    pub fn is_warm(&self) -> bool {
+        self.is_warm.load(Ordering::Relaxed)
     }
 
     fn mark_slow(&self) {

@@ -10,13 +10,13 @@
 mod dispatch;
 mod polls;
 mod pre_leases;
+mod queues;
 mod slowness;
 #[cfg(test)]
 mod tests;
 mod waker;
 
-use std::cmp::Reverse;
-use std::collections::{BTreeMap, BTreeSet, BinaryHeap};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -28,8 +28,10 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::queues::Timers;
 pub use self::waker::Waker;
 use super::claims::{self, PollResult};
+use super::cold_starts::ColdStarts;
 use super::commits::CommitQueue;
 use super::members::Members;
 use super::permits::{AttemptSlot, Permits, index};
@@ -45,9 +47,6 @@ use crate::webhook::PreparedEndpoints;
 
 /// How often this process polls its partitions. A poll finds the lanes whose notification was lost.
 const POLL_EVERY: Duration = Duration::from_millis(500);
-
-/// The maximum number of lanes with a timer here. Polls find any others when they are due.
-const TIMERS_MAX: usize = 65_536;
 
 /// How often to look for slow attempts while any are in progress.
 const SLOW_CHECK_EVERY: Duration = Duration::from_millis(20);
@@ -103,13 +102,17 @@ pub struct Scheduler {
     random: StdRng,
     grace: Duration,
     ready: [ReadyQueue; 2],
-    /// The lanes in `ready`.
+    cold_starts: ColdStarts,
+    /// Cold lanes that wait for their start, and how many of them each partition has.
+    delayed: Timers,
+    delayed_counts: Vec<usize>,
+    /// The lanes in `ready` and `delayed`.
     queued: BTreeSet<LaneId>,
     /// The lanes that have a worker here. They are never claimed: their lease may have expired while the commit waits
     /// for the store.
     busy: BTreeMap<LaneId, PendingWake>,
-    /// Lanes that are due later, with their pools.
-    waiting: BinaryHeap<Reverse<(Instant, LaneId, Pool)>>,
+    /// Lanes that are due later.
+    waiting: Timers,
     /// Where the last poll did not return all lanes that are due.
     truncated: BTreeSet<(Partition, Pool)>,
     /// Workers with a healthy or suspect permit, by id.
@@ -167,9 +170,12 @@ impl Scheduler {
             random,
             grace: options.grace,
             ready: [ReadyQueue::new(Pool::Healthy), ReadyQueue::new(Pool::Suspect)],
+            cold_starts: ColdStarts::default(),
+            delayed: Timers::default(),
+            delayed_counts: vec![0; options.partitions.into()],
             queued: BTreeSet::new(),
             busy: BTreeMap::new(),
-            waiting: BinaryHeap::new(),
+            waiting: Timers::default(),
             truncated: BTreeSet::new(),
             workers: BTreeMap::new(),
             slow_workers: BTreeMap::new(),
@@ -191,7 +197,7 @@ impl Scheduler {
         let mut slow_check_at = Instant::now();
         while !stop.is_cancelled() {
             self.dispatch();
-            let due_at = self.waiting.peek().map(|Reverse((at, ..))| *at);
+            let due_at = self.waiting.next_at().into_iter().chain(self.delayed.next_at()).min();
             let slow_check = async {
                 match self.workers.is_empty() {
                     true => std::future::pending().await,
@@ -279,7 +285,8 @@ impl Scheduler {
             }
             SchedulerEvent::PreLeased { leases, requested_at } => self.accept_pre_leases(leases, requested_at),
             SchedulerEvent::Yielded { worker, yielded } => {
-                let (Worker { pool, lane, .. }, pending) = self.remove_worker(worker);
+                let (Worker { pool, lane, slot }, pending) = self.remove_worker(worker);
+                self.cold_starts.record_end(&lane, slot.is_warm(), self.now());
                 match (yielded, pending) {
                     // An event arrived after the worker had found the lane empty.
                     (_, PendingWake::Leased(token)) => self.claim_pre_leased(lane, token),
@@ -297,7 +304,10 @@ impl Scheduler {
                 for (pool, lane) in result.lanes {
                     self.enqueue_ready(pool, lane);
                 }
-                self.truncated.extend(result.truncated);
+                // Delayed lanes are still due, so another poll would return them again.
+                let has_no_delayed =
+                    |(partition, _): &(Partition, Pool)| self.delayed_counts[usize::from(partition.0)] == 0;
+                self.truncated.extend(result.truncated.into_iter().filter(has_no_delayed));
             }
         }
     }
@@ -321,41 +331,6 @@ impl Scheduler {
 
     fn now(&self) -> Duration {
         self.context.components.clock.monotonic()
-    }
-
-    fn enqueue_all(&mut self, pool: Pool, lanes: Vec<LaneId>) {
-        for lane in lanes {
-            self.enqueue_ready(pool, lane);
-        }
-    }
-
-    /// Adds a lane to a ready queue. The pool may be wrong; the claim returns the right one.
-    fn enqueue_ready(&mut self, pool: Pool, lane: LaneId) {
-        if let Some(pending) = self.busy.get_mut(&lane) {
-            if let PendingWake::Nothing = pending {
-                *pending = PendingWake::Ready;
-            }
-            return;
-        }
-        if !self.queued.contains(&lane) && self.ready[index(pool)].push(lane.clone()) {
-            self.queued.insert(lane);
-        }
-    }
-
-    /// Sets a timer for a lane that is due later. Beyond the maximum number of timers, a poll will find the lane.
-    fn wait(&mut self, pool: Pool, lane: LaneId, wait: Duration) {
-        if self.waiting.len() < TIMERS_MAX {
-            self.waiting.push(Reverse((Instant::now() + wait, lane, pool)));
-        }
-    }
-
-    fn enqueue_due_lanes(&mut self) {
-        let now = Instant::now();
-        while self.waiting.peek().is_some_and(|Reverse((at, ..))| *at <= now) {
-            if let Some(Reverse((_, lane, pool))) = self.waiting.pop() {
-                self.enqueue_ready(pool, lane);
-            }
-        }
     }
 }
 

@@ -140,7 +140,10 @@ async fn attempt(
     let signed_at = clock.unix();
     slot.begin(now);
     let result = context.endpoints.send(lease, signed_at, begin_by).await;
-    slot.end();
+    slot.end(result.as_ref().is_ok_and(|attempted| {
+        attempted.transport.connect_times.is_empty()
+            && attempted.result.outcome(context.policy.success) == Outcome::Delivered
+    }));
     let attempted = match result {
         Err(Postponed(shortage)) if is_active(Bug::PostponedAsFailure) => {
             let answer = AttemptResult::Failed { reason: FailureReason::Timeout, detail: shortage.as_str().to_owned() };

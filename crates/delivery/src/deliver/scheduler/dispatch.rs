@@ -103,6 +103,7 @@ impl Scheduler {
                 return;
             }
         }
+        self.cold_starts.record_start(workspace, requested_at);
         self.last_worker_id += 1;
         let id = self.last_worker_id;
         let slot = Arc::new(AttemptSlot::default());

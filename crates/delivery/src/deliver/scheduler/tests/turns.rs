@@ -6,7 +6,7 @@ use std::time::Duration;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 
-use super::{SchedulerFixture, append, endpoint_config, home, lane};
+use super::{SchedulerFixture, append, endpoint_config, home, lane, until_delivered};
 use crate::decide::ids::{LaneId, WorkspaceId};
 use crate::deliver::worker::skipped_commit;
 use crate::store::lease::{Lease, Pool};
@@ -57,4 +57,18 @@ async fn a_commit_does_not_wait_for_a_thousand_of_another_workspace() {
     let committed: Vec<LaneId> = lanes.map(commit).collect::<FuturesUnordered<_>>().collect().await;
     let position = committed.iter().position(|lane| *lane == lane_of("calm", 0)).unwrap();
     assert!(position < 64, "{position} commits were recorded before it");
+}
+
+#[tokio::test(start_paused = true)]
+async fn cold_lanes_of_a_workspace_start_one_by_one_while_another_is_active() {
+    let fixture = SchedulerFixture::new(16).await;
+    fixture.append("1").await;
+    let mut scheduler = until_delivered(fixture, "1/1").await.scheduler;
+    // A poll reports the same lanes again.
+    scheduler.enqueue_all(Pool::Healthy, (0..200).map(|index| lane_of("loud", index % 100)).collect());
+    for (wait_ms, ready) in [(0, 8), (20, 18), (1_000, 100)] {
+        tokio::time::advance(Duration::from_millis(wait_ms)).await;
+        scheduler.enqueue_due_lanes();
+        assert_eq!(scheduler.ready[0].len(), ready);
+    }
 }
