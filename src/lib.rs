@@ -28,7 +28,7 @@ pub mod store;
 mod swagger_ui;
 pub mod tls;
 
-use recadero_core::{backoff, batching};
+use recadero_core::{backoff, batching, sha256};
 pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, webhook};
 pub use recadero_delivery::deliver;
 pub use recadero_dev::{app, command, dev};

@@ -11,7 +11,18 @@ use super::{File, files, is_source};
 
 /// The top-level modules, lowest level first. Modules of the same level do not use each other.
 const LEVELS: [&[&str]; 14] = [
-    &["backoff", "batching", "clock", "command", "keyed_permits", "rate_limiter", "sensitive", "testing", "tls"],
+    &[
+        "backoff",
+        "batching",
+        "clock",
+        "command",
+        "keyed_permits",
+        "rate_limiter",
+        "sensitive",
+        "sha256",
+        "testing",
+        "tls",
+    ],
     &["decide"],
     &["message", "observe"],
     &["publisher", "store"],

@@ -15,6 +15,7 @@ pub mod publisher;
 pub mod rate_limiter;
 pub mod rejects;
 pub mod sensitive;
+pub mod sha256;
 pub mod store;
 pub mod testing;
 pub mod webhook;

@@ -9,12 +9,12 @@
 //!   twice at worst, and the store recognises its id.
 
 use async_trait::async_trait;
-use sha2::{Digest, Sha256};
 
 use crate::decide::event::{self, Header, RejectReason, Rejection};
 use crate::decide::event_types::EventTypes;
 use crate::message::{FieldValue, Message, WORKSPACE_HEADER};
 use crate::publisher::{BrokerError, OutgoingMessage};
+use crate::sha256;
 
 /// The exchange and queue for messages that can never be delivered (contract, section 2).
 pub const REJECTED: &str = "recadero.rejected";
@@ -94,13 +94,8 @@ pub fn id(message: &Message) -> String {
         Header::Absent | Header::Other => String::new(),
     };
     let message_id = message.properties.message_id.as_deref().unwrap_or_default();
-    let mut digest = Sha256::new();
-    for part in [&message.routing_key, message_id, &text(WORKSPACE_HEADER), &reason(message), &detail(message)] {
-        digest.update((part.len() as u64).to_be_bytes());
-        digest.update(part);
-    }
-    digest.update(&message.body);
-    let mut id = format!("{:x}", digest.finalize());
+    let texts = [&message.routing_key, message_id, &text(WORKSPACE_HEADER), &reason(message), &detail(message)];
+    let mut id = sha256::hex(sha256::digest(&[&sha256::with_lengths(&texts), &message.body]));
     id.truncate(ID_DIGITS);
     id
 }

@@ -5,6 +5,6 @@ mod console;
 pub mod public_port;
 
 use recadero_core::{
-    clock, decide, failures, keyed_permits, message, observe, publisher, rate_limiter, rejects, sensitive, store,
-    webhook, wording,
+    clock, decide, failures, keyed_permits, message, observe, publisher, rate_limiter, rejects, sensitive, sha256,
+    store, webhook, wording,
 };

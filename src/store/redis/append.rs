@@ -7,7 +7,6 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use sha2::{Digest, Sha256};
 use tokio::sync::Mutex;
 
 use super::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
@@ -25,6 +24,7 @@ use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::decide::memory_pressure::usage_permille;
 use crate::decide::route::Routing;
 use crate::observe::operation::StoreOperation;
+use crate::sha256;
 use crate::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
 };
@@ -322,9 +322,9 @@ fn outcome(letter: char) -> Result<AppendOutcome> {
 }
 
 pub(super) fn id_digest(workspace: &WorkspaceId, event: &EventId) -> IdDigest {
-    let hash = Sha256::new().chain_update(workspace.as_str()).chain_update([0]).chain_update(event.as_str());
+    let hash = sha256::digest(&[workspace.as_str().as_bytes(), &[0], event.as_str().as_bytes()]);
     let mut digest = IdDigest::default();
-    digest.copy_from_slice(&hash.finalize()[..size_of::<IdDigest>()]);
+    digest.copy_from_slice(&hash[..size_of::<IdDigest>()]);
     digest
 }
 

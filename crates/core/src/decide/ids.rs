@@ -7,7 +7,8 @@ use std::fmt;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
-use sha2::{Digest, Sha256};
+
+use crate::sha256;
 
 /// Maximum length of a workspace id or event id, in bytes (contract, section 2).
 pub const ID_BYTES_MAX: usize = 128;
@@ -160,7 +161,7 @@ impl ContactHash {
     /// The hash of this hash and a key. Without the key, nobody can find out by trying which contact it stands for.
     #[must_use]
     pub fn keyed(self, key: u64) -> Self {
-        let digest = Sha256::new().chain_update(key.to_be_bytes()).chain_update(self.0.to_be_bytes()).finalize();
+        let digest = sha256::digest(&[&key.to_be_bytes(), &self.0.to_be_bytes()]);
         Self(digest.iter().take(8).fold(0, |hash, byte| hash << 8 | u64::from(*byte)))
     }
 }

@@ -8,9 +8,9 @@ use std::fmt;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use sha2::{Digest, Sha256};
 
 use super::Result;
+use crate::sha256;
 
 /// Stores short texts under a key until they expire.
 #[async_trait]
@@ -34,12 +34,7 @@ pub struct EphemeralKey(String);
 impl EphemeralKey {
     /// Derives a key from its parts. Different parts always give different keys. The first part is the kind of text.
     pub fn of(parts: &[&str]) -> Self {
-        let mut digest = Sha256::new();
-        for part in parts {
-            digest.update((part.len() as u64).to_be_bytes());
-            digest.update(part);
-        }
-        Self(format!("{:x}", digest.finalize()))
+        Self(sha256::hex(sha256::digest(&[&sha256::with_lengths(parts)])))
     }
 
     /// The key, as 64 hexadecimal digits.

@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use ring::digest::{SHA256, digest};
 use rustls::crypto::ring::sign::any_supported_type;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
@@ -14,6 +13,7 @@ use x509_cert::spki::SubjectPublicKeyInfoRef;
 use crate::clock::{millis, rfc3339};
 use crate::decide::client_certificate::ClientCertificate;
 use crate::decide::text::one_line;
+use crate::sha256;
 
 /// The longest chain and the longest private key, in characters. The largest keys that are supported have 3,300.
 pub const PEM_CHARS_MAX: usize = 16 * 1024;
@@ -78,7 +78,7 @@ pub fn check(chain: String, private_key: String, now_ms: u64) -> Result<ClientCe
     Ok(ClientCertificate {
         subject: one_line(&certificate.subject.to_string(), NAME_CHARS_MAX),
         issuer: one_line(&certificate.issuer.to_string(), NAME_CHARS_MAX),
-        fingerprint: digest(&SHA256, der).as_ref().iter().map(|byte| format!("{byte:02x}")).collect(),
+        fingerprint: sha256::hex(sha256::digest(&[der])),
         valid_from_ms: millis(certificate.validity.not_before.to_unix_duration()),
         expires_ms,
         chain,

@@ -15,9 +15,9 @@ use std::sync::Arc;
 use base64::Engine as _;
 use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig, STANDARD};
 use base64::engine::{DecodePaddingMode, general_purpose};
-use hmac::{Hmac, Mac as _};
-use sha2::Sha256;
 use subtle::ConstantTimeEq as _;
+
+use crate::sha256::{Digest, HmacKey};
 
 mod diagnose;
 mod ed25519;
@@ -42,16 +42,14 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
-type HmacSha256 = Hmac<Sha256>;
-
 /// A secret shared with a receiver. Only [`Secret::expose`] shows it; `Debug` does not.
 #[derive(Clone)]
 pub struct Secret {
     text: Arc<str>,
-    /// The HMAC state for the key of `X-Webhook-Signature`.
-    body_key: HmacSha256,
-    /// The HMAC state for the key of `webhook-signature`; `None` if the text does not begin with `whsec_`.
-    standard_key: Option<HmacSha256>,
+    /// The key of `X-Webhook-Signature`.
+    body_key: HmacKey,
+    /// The key of `webhook-signature`; `None` if the text does not begin with `whsec_`.
+    standard_key: Option<HmacKey>,
 }
 
 /// Why a text is not a valid secret. The message never contains the text.
@@ -104,21 +102,19 @@ impl Secret {
 
     /// The value of `X-Webhook-Signature`, which signs only the body.
     pub fn sign_body(&self, body: &[u8]) -> Signature {
-        Signature::of(self.body_key.clone().chain_update(body))
+        Signature::of(self.body_key.sign(&[body]))
     }
 
     /// A signature for `webhook-signature`, without the prefix `v1,`. It signs `id.timestamp.body`, with the timestamp
     /// in Unix seconds. Returns `None` if the secret does not begin with `whsec_`.
     pub fn sign_standard(&self, id: &str, timestamp: &str, body: &[u8]) -> Option<Signature> {
-        let mac = self.standard_key.clone()?;
-        Some(Signature::of(
-            mac.chain_update(id).chain_update(b".").chain_update(timestamp).chain_update(b".").chain_update(body),
-        ))
+        let mac = self.standard_key.as_ref()?.sign(&[id.as_bytes(), b".", timestamp.as_bytes(), b".", body]);
+        Some(Signature::of(mac))
     }
 
     fn with_key(text: Arc<str>, standard_key: Option<&[u8]>) -> Self {
-        let body_key = hmac(text.as_bytes());
-        Self { text, body_key, standard_key: standard_key.map(hmac) }
+        let body_key = HmacKey::new(text.as_bytes());
+        Self { text, body_key, standard_key: standard_key.map(HmacKey::new) }
     }
 }
 
@@ -152,11 +148,9 @@ impl Signature {
         self.0.ct_eq(other.as_bytes()).into()
     }
 
-    fn of(mac: HmacSha256) -> Self {
+    fn of(mac: Digest) -> Self {
         let mut text = [0; SIGNATURE_BYTES];
-        general_purpose::STANDARD
-            .encode_slice(mac.finalize().into_bytes(), &mut text)
-            .expect("32 bytes are 44 characters of base64");
+        general_purpose::STANDARD.encode_slice(mac, &mut text).expect("32 bytes are 44 characters of base64");
         Self(text)
     }
 }
@@ -165,10 +159,6 @@ impl fmt::Debug for Signature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
     }
-}
-
-fn hmac(key: &[u8]) -> HmacSha256 {
-    HmacSha256::new_from_slice(key).expect("HMAC accepts keys of any length")
 }
 
 #[cfg(test)]
@@ -197,7 +187,7 @@ mod tests {
         let secret = Secret::parse(STANDARD_SECRET).unwrap();
         let without_prefix = Secret::parse(&STANDARD_SECRET[PREFIX.len()..]).unwrap();
         assert_ne!(secret.sign_body(b"{}").as_str(), without_prefix.sign_body(b"{}").as_str());
-        let expected = Signature::of(hmac(STANDARD_SECRET.as_bytes()).chain_update(b"{}"));
+        let expected = Signature::of(HmacKey::new(STANDARD_SECRET.as_bytes()).sign(&[b"{}"]));
         assert_eq!(secret.sign_body(b"{}").as_str(), expected.as_str());
     }
 

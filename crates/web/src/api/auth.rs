@@ -8,7 +8,6 @@ use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
-use sha2::{Digest, Sha256};
 use subtle::ConstantTimeEq;
 
 use super::auth_rate_limiter::AuthRateLimiter;
@@ -20,6 +19,7 @@ use super::{Api, Code, Problem, ProblemReason, audit};
 use crate::api::grant::Grant;
 use crate::decide::ids::WorkspaceId;
 use crate::sensitive::Sensitive;
+use crate::sha256;
 
 /// The authenticated caller. Every request behind `authenticate` has one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -106,7 +106,7 @@ impl AdminTokens {
 }
 
 fn digest(token: &str) -> [u8; 32] {
-    Sha256::digest(token.as_bytes()).into()
+    sha256::digest(&[token.as_bytes()])
 }
 
 /// The state of [`authenticate`].

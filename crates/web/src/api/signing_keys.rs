@@ -6,8 +6,8 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hmac::{Hmac, Mac};
-use sha2::Sha256;
+
+use crate::sha256::HmacKey;
 
 /// The longest text that is verified, in bytes.
 const TEXT_BYTES_MAX: usize = 512;
@@ -25,7 +25,7 @@ pub(crate) struct KeyIndex(usize);
 
 /// A list of keys. The first one signs new texts, and all of them verify.
 #[derive(Clone)]
-pub(crate) struct SigningKeys(Vec<Hmac<Sha256>>);
+pub(crate) struct SigningKeys(Vec<HmacKey>);
 
 /// The content of a text with a valid signature, and the key that signed it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -36,8 +36,7 @@ pub(crate) struct Verified {
 
 impl SigningKeys {
     pub fn new<K: AsRef<[u8]>>(keys: impl IntoIterator<Item = K>) -> Self {
-        let keyed = |key: K| Hmac::new_from_slice(key.as_ref()).expect("HMAC takes keys of any length");
-        Self(keys.into_iter().map(keyed).collect())
+        Self(keys.into_iter().map(|key| HmacKey::new(key.as_ref())).collect())
     }
 
     /// All keys, in their original order.
@@ -51,7 +50,7 @@ impl SigningKeys {
     }
 
     pub fn sign(&self, KeyIndex(key): KeyIndex, purpose: Purpose, bytes: &[u8]) -> String {
-        let mac = self.0[key].clone().chain_update(purpose.0).chain_update(bytes).finalize().into_bytes();
+        let mac = self.0[key].sign(&[purpose.0, bytes]);
         URL_SAFE_NO_PAD.encode([&mac[..], bytes].concat())
     }
 
@@ -64,8 +63,7 @@ impl SigningKeys {
         let (mac, bytes) = signed.split_at_checked(MAC_BYTES)?;
         let mut verified_by = None;
         for (index, key) in self.0.iter().enumerate() {
-            let is_valid = key.clone().chain_update(purpose.0).chain_update(bytes).verify_slice(mac).is_ok();
-            if is_valid {
+            if key.verify(&[purpose.0, bytes], mac) {
                 verified_by = Some(KeyIndex(index));
             }
         }

@@ -10,9 +10,9 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use sha2::{Digest, Sha256};
 
 use crate::api::Api;
+use crate::sha256;
 
 const HASH_CHARS: usize = 16;
 
@@ -41,7 +41,7 @@ const ASSETS: [Asset; 4] = [
 
 static HASHES: LazyLock<[String; ASSETS.len()]> = LazyLock::new(|| {
     ASSETS.map(|asset| {
-        let digest: String = Sha256::digest(asset.text).iter().map(|byte| format!("{byte:02x}")).collect();
+        let digest = sha256::hex(sha256::digest(&[asset.text.as_ref()]));
         digest[..HASH_CHARS].to_owned()
     })
 });

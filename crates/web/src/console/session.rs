@@ -17,14 +17,13 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use hmac::{Hmac, Mac};
-use sha2::Sha256;
 
 use super::problem;
 use crate::api::signing_keys::{KeyIndex, Purpose};
 use crate::api::tokens::SignedGrant;
 use crate::api::{Api, Caller, Code, Grant, Problem, ProblemReason};
 use crate::decide::ids::WorkspaceId;
+use crate::sha256::HmacKey;
 use crate::store::ephemeral::EphemeralKey;
 
 const SESSION_LIFETIME_MAX: Duration = Duration::from_secs(12 * 60 * 60);
@@ -56,7 +55,7 @@ pub struct Session {
     pub customer: Option<Caller>,
     record: EphemeralKey,
     /// Keyed with the cookie's value, so only those who can read the cookie can make a valid MAC.
-    mac: Hmac<Sha256>,
+    key: HmacKey,
 }
 
 #[derive(Clone)]
@@ -95,8 +94,7 @@ impl Session {
         }
         let record = claims.record();
         let is_active = api.store.get(&record).await? == Some(claims.id());
-        let mac = Hmac::new_from_slice(cookie.as_bytes()).expect("HMAC takes keys of any length");
-        let session = || Self { caller: claims.caller, customer: None, record, mac: mac.chain_update(FORM_DOMAIN) };
+        let session = || Self { caller: claims.caller, customer: None, record, key: HmacKey::new(cookie.as_bytes()) };
         Ok(is_active.then(session))
     }
 
@@ -122,13 +120,13 @@ impl Session {
 
     /// The MAC of a text for this session.
     pub fn mac(&self, text: &[u8]) -> String {
-        URL_SAFE_NO_PAD.encode(self.mac.clone().chain_update(text).finalize().into_bytes())
+        URL_SAFE_NO_PAD.encode(self.key.sign(&[FORM_DOMAIN, text]))
     }
 
     /// Verifies a MAC in constant time.
     pub fn verify_mac(&self, text: &[u8], mac: &str) -> bool {
         let mac = URL_SAFE_NO_PAD.decode(mac).unwrap_or_default();
-        self.mac.clone().chain_update(text).verify_slice(&mac).is_ok()
+        self.key.verify(&[FORM_DOMAIN, text], &mac)
     }
 }
 

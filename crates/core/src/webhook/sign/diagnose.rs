@@ -9,12 +9,12 @@
 
 use std::time::Duration;
 
-use hmac::Mac as _;
 use http::{HeaderMap, HeaderName};
 
-use super::{Received, Secret, Signature, hmac};
+use super::{Received, Secret, Signature};
 use crate::decide::ids::EndpointId;
 use crate::decide::json::{self, JsonWriter};
+use crate::sha256::HmacKey;
 use crate::webhook::header_names::{WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_SIGNATURE};
 
 mod claimed;
@@ -281,8 +281,8 @@ impl<'a> Search<'a> {
             if self.hashed_bytes > HASHED_BYTES_MAX {
                 return None;
             }
-            let mac = hmac(&key.of(secret)?);
-            let signature = Signature::of(mac.chain_update(&self.prefix).chain_update(body));
+            let mac = HmacKey::new(&key.of(secret)?);
+            let signature = Signature::of(mac.sign(&[self.prefix.as_ref(), body]));
             self.claimed.iter().find(|claimed| signature.matches(&claimed.base64)).map(|claimed| claimed.encoding)
         })
     }

@@ -11,9 +11,9 @@ use std::fmt;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
-use sha2::{Digest as _, Sha256};
 
 use crate::decide::ids::EndpointId;
+use crate::sha256;
 
 /// The number of random bytes of a private key.
 pub const SEED_BYTES: usize = 32;
@@ -68,8 +68,8 @@ impl KeyPair {
     }
 
     fn sign_v2a(&self, id: &str, timestamp: &str, body: &[u8]) -> String {
-        let content = Sha256::new().chain_update(format!("{}.{id}.{timestamp}.", self.endpoint)).chain_update(body);
-        format!("v2a,{}", STANDARD.encode(self.pair.sign(&content.finalize())))
+        let content = sha256::digest(&[format!("{}.{id}.{timestamp}.", self.endpoint).as_bytes(), body]);
+        format!("v2a,{}", STANDARD.encode(self.pair.sign(&content)))
     }
 }
 

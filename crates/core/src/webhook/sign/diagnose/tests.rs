@@ -1,6 +1,5 @@
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use hmac::Mac as _;
 use http::{HeaderMap, HeaderValue};
 use proptest::prelude::*;
 
@@ -59,8 +58,11 @@ fn with_signatures(standard: &str, body: &str) -> HeaderMap {
 
 /// Signs both contents with any key.
 fn signed_with(key: &[u8], body: &str) -> HeaderMap {
-    let standard = Signature::of(hmac(key).chain_update(format!("{ID}.{}.{body}", NOW.as_secs())));
-    with_signatures(&format!("v1,{}", standard.as_str()), Signature::of(hmac(key).chain_update(body)).as_str())
+    let standard = Signature::of(HmacKey::new(key).sign(&[format!("{ID}.{}.{body}", NOW.as_secs()).as_bytes()]));
+    with_signatures(
+        &format!("v1,{}", standard.as_str()),
+        Signature::of(HmacKey::new(key).sign(&[body.as_bytes()])).as_str(),
+    )
 }
 
 fn to_hexadecimal(base64: &str) -> String {
