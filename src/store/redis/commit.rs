@@ -4,6 +4,7 @@
 //! out, and groups with another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller repeats
 //! the whole group. What was committed before then has the same result again.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -14,9 +15,11 @@ use super::event_reader::HeadRequest;
 use super::lease::token_bytes;
 use super::record::Record;
 use super::reply::{array, array_of, bytes, corrupt, number, small_number};
-use super::schema::{AttemptRecord, CommitArguments, CommitReply, LeaseReply, OutcomeCode, ScopeCode, Step};
+use super::schema::{
+    AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, LeaseReply, OutcomeCode, ScopeCode, Step,
+};
 use super::scripts::Script;
-use super::{RedisStore, scripts};
+use super::{RedisStore, frame, scripts};
 use crate::clock::millis;
 use crate::decide::attempt::Outcome;
 use crate::decide::health::{FailureScope, failure_scope};
@@ -45,16 +48,50 @@ impl RedisStore {
         if !commits.iter().all(is_usual) {
             return Ok(commits.iter().map(|_| None).collect());
         }
-        let keys = commits.iter().flat_map(|commit| {
-            let partition = self.partition(&commit.lane.workspace);
-            self.keys.of_delivery(partition, &commit.lane)
-        });
-        let arguments = vec![self.now(), self.policy_argument.clone()];
-        let mut call = ScriptCall { script: &scripts::DELIVER, keys: keys.collect(), arguments };
         let commits: Vec<&Commit> = commits.iter().collect();
-        self.add_commits(&mut call, &commits);
+        let mut call = self.deliver_call(&commits);
+        self.add_rows(&mut call, &commits);
         let (results, _) = self.run_commits(&call, &commits).await?;
         results.into_iter().map(|reply| CommittedLane::decode_if_any(&bytes(reply)?)).collect()
+    }
+
+    /// A call of the script `deliver`, without the rows.
+    fn deliver_call(&self, commits: &[&Commit]) -> ScriptCall {
+        let lane_key_count = 3 * commits.len();
+        let (mut keys, mut shared_keys, mut records) = (Vec::with_capacity(lane_key_count), Vec::new(), Vec::new());
+        let mut share = |key: String| {
+            shared_keys.push(key);
+            frame::number(lane_key_count + shared_keys.len())
+        };
+        let (mut partitions, mut workspaces) = (BTreeMap::new(), BTreeMap::new());
+        for commit in commits {
+            let LaneId { workspace, generation, index, .. } = &commit.lane;
+            let (partition, lane_id) = (self.partition(workspace), format!("{generation}.{index}"));
+            keys.extend(self.keys.of_delivery(partition, &commit.lane, &lane_id));
+            let partition_at = *partitions.entry(partition).or_insert_with(|| {
+                let position = share(self.keys.partition(partition));
+                share(self.keys.of_partition(partition, "due_healthy"));
+                position
+            });
+            let workspace_at =
+                *workspaces.entry(workspace).or_insert_with(|| share(self.keys.workspace(partition, workspace)));
+            let CommitArguments { attempt, ended_ago_ms, duration_bucket, body_bytes, wants_next, .. } =
+                commit_arguments(commit, self.policy.gone);
+            let delivery = DeliveryArguments {
+                attempt,
+                ended_ago_ms,
+                duration_bucket,
+                body_bytes,
+                wants_next,
+                partition_at,
+                workspace_at,
+                lane_id,
+            };
+            delivery.encode(&mut records);
+        }
+        keys.extend(shared_keys);
+        let arguments = vec![self.now(), self.policy_argument.clone(), records.into()];
+        ScriptCall { script: &scripts::DELIVER, keys, arguments }
     }
 
     /// Runs a script for commits in this order. Returns its results, and the store's time.
@@ -68,11 +105,8 @@ impl RedisStore {
         Ok((array(results)?, number(now_ms)?))
     }
 
-    /// Adds what scripts need to know about commits: their records, then the rows for the attempts log.
-    fn add_commits(&self, call: &mut ScriptCall, commits: &[&Commit]) {
-        let mut arguments = Vec::new();
-        commits.iter().for_each(|commit| commit_arguments(commit, self.policy.gone).encode(&mut arguments));
-        call.arg(arguments);
+    /// Adds the rows for the attempts logs.
+    fn add_rows(&self, call: &mut ScriptCall, commits: &[&Commit]) {
         for commit in commits {
             call.arg(self.log_rows(&commit.lane.workspace, &commit.lane.endpoint).encode(&commit.row, commit.seq));
         }
@@ -110,7 +144,9 @@ impl RedisStore {
         let (frame, order) = self.lanes_in_order(&others, |position| &commits[*position].lane);
         let mut call = self.call(script, &frame);
         let in_order: Vec<&Commit> = order.iter().map(|other| &commits[others[*other]]).collect();
-        self.add_commits(&mut call, &in_order);
+        let mut records = Vec::new();
+        in_order.iter().for_each(|commit| commit_arguments(commit, self.policy.gone).encode(&mut records));
+        self.add_rows(call.arg(records), &in_order);
         let (results, now_ms) = self.run_commits(&call, &in_order).await?;
         for (other, reply) in order.into_iter().zip(results) {
             let lane = CommittedLane::decode_if_any(&bytes(reply)?)?;

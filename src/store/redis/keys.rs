@@ -93,17 +93,14 @@ impl Keys {
         format!("{}queue:{lane}", self.partition_prefix(partition))
     }
 
-    /// The keys that the script `deliver` needs of a lane.
-    pub fn of_delivery(&self, partition: Partition, lane: &LaneId) -> [String; 6] {
+    /// The keys that the script `deliver` needs of a lane. `id` is `<generation>.<index>`.
+    pub fn of_delivery(&self, partition: Partition, lane: &LaneId, id: &str) -> [String; 3] {
         let prefix = self.partition_prefix(partition);
-        let LaneId { workspace, endpoint, .. } = lane;
+        let (workspace, endpoint) = (lane.workspace.as_str(), lane.endpoint.as_str());
         [
-            [&prefix, "partition"].concat(),
-            [&prefix, "due_healthy"].concat(),
-            [&prefix, "workspace:", workspace.as_str()].concat(),
-            [&prefix, "endpoint:", workspace.as_str(), "/", endpoint.as_str()].concat(),
-            [&prefix, "log:", workspace.as_str(), "/", endpoint.as_str()].concat(),
-            format!("{prefix}queue:{lane}"),
+            [&prefix, "endpoint:", workspace, "/", endpoint].concat(),
+            [&prefix, "log:", workspace, "/", endpoint].concat(),
+            [&prefix, "queue:", workspace, "/", endpoint, ".", id].concat(),
         ]
     }
 

@@ -8,8 +8,13 @@
 //! The keys of a kind of thing are listed with their types and contents below. A script requests those that it needs with
 //! `--@keys <kind> <name> …`, and finds them in the fields of the same name.
 
+mod calls;
+
 use bytes::Bytes;
 
+pub(super) use self::calls::{
+    AppendArguments, AppendedEvent, ClaimArguments, CommitArguments, DeliveryArguments, LeaseReply, PreLeaseReply,
+};
 use super::record::{Record, lua_enum, nested_records, record};
 use crate::clock::millis;
 use crate::decide::policy::{Policy, QuotaScope};
@@ -178,7 +183,7 @@ record! {
 
 record! {
     /// An attempt. A commit names it, so the record also identifies a repeated commit.
-    pub(super) struct AttemptRecord as "attempt" {
+    pub struct AttemptRecord as "attempt" {
         /// The fencing token of the lease, or zeros.
         token: [u8; 8],
         /// The number of the event, or 0.
@@ -236,87 +241,6 @@ record! {
 }
 
 record! {
-    /// The beginning of the arguments of `append`.
-    pub(super) struct AppendArguments as "append" {
-        token: [u8; 8],
-        /// The number of lanes that may be leased to the token.
-        permits: u32,
-        events: u32,
-    }
-}
-
-record! {
-    /// An event to append.
-    pub(super) struct AppendedEvent as "appended_event" {
-        /// The number of its workspace in the call, from 1.
-        workspace: u16,
-        routing_version: u64,
-        bytes: u32,
-        /// The number of its lanes.
-        lanes: u16,
-        /// The fields of its `Part`, or empty.
-        part_after: String,
-        part_until: String,
-    }
-}
-
-record! {
-    /// A lane that `append` has leased.
-    pub(super) struct PreLeaseReply as "pre_lease" {
-        /// The number of the lane in the call, from 1.
-        lane: u16,
-        /// The position of the event in the call, from 0.
-        event: u32,
-        seq: u64,
-        enable_epoch: u64,
-        config_version: u64,
-    }
-}
-
-record! {
-    pub(super) struct ClaimArguments as "claim_request" {
-        token: [u8; 8],
-        /// The version of the configuration that the caller has, or 0.
-        config_version: u64,
-        may_take_over: u8,
-    }
-}
-
-record! {
-    /// A lease.
-    pub(super) struct LeaseReply as "lease" {
-        attempt: AttemptRecord,
-        enable_epoch: u64,
-        pool: u8,
-        config_version: u64,
-        /// The events in front of the head in the lane's queue.
-        kept_events: u32,
-        /// The events from the head on.
-        waiting_events: u32,
-    }
-}
-
-record! {
-    /// The outcome of an attempt, or a skipped event.
-    pub(super) struct CommitArguments as "commit_request" {
-        attempt: AttemptRecord,
-        enable_epoch: u64,
-        outcome: u8,
-        /// What a failure says about the endpoint.
-        scope: u8,
-        /// How long the receiver asks to wait, or 0.
-        retry_after_ms: u64,
-        is_last_attempt: u8,
-        retry_delay_ms: u64,
-        ended_ago_ms: u64,
-        duration_bucket: u8,
-        body_bytes: u32,
-        wants_next: u8,
-        config_version: u64,
-    }
-}
-
-record! {
     pub(super) struct CommitReply as "commit_result" {
         step: u8,
         is_disabled: u8,
@@ -350,7 +274,7 @@ type Definition = (&'static str, fn() -> String);
 
 /// The Lua code for a record or enum, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let definitions: [Definition; 17] = [
+    let definitions: [Definition; 18] = [
         (PolicyRecord::NAME, PolicyRecord::lua),
         (EndpointRecord::NAME, EndpointRecord::lua),
         (LaneRecord::NAME, LaneRecord::lua),
@@ -364,6 +288,7 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
         (ClaimArguments::NAME, ClaimArguments::lua),
         (LeaseReply::NAME, LeaseReply::lua),
         (CommitArguments::NAME, CommitArguments::lua),
+        (DeliveryArguments::NAME, DeliveryArguments::lua),
         (CommitReply::NAME, CommitReply::lua),
         (OutcomeCode::NAME, OutcomeCode::lua),
         (ScopeCode::NAME, ScopeCode::lua),

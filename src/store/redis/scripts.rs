@@ -156,14 +156,22 @@ impl Script {
     }
 }
 
-/// Leaves out functions of one line that are not used, such as many of those for records. Redis would create them on each
-/// call.
+/// Leaves out the functions that a script includes but does not use. Redis would create them on each call.
 fn without_unused(text: &str) -> String {
-    let is_used = |line: &&str| {
-        let name = line.strip_prefix("local function ").and_then(|rest| rest.split('(').next());
-        !line.ends_with(" end") || name.is_none_or(|name| text.matches(name).count() > 1)
-    };
-    text.lines().filter(is_used).fold(String::with_capacity(text.len()), |text, line| text + line + "\n")
+    // A function is defined before its uses, so one pass from the end finds all of them.
+    let (mut lines, mut kept) = (text.lines().collect::<Vec<_>>(), Vec::new());
+    let mut used_names = BTreeSet::new();
+    while !lines.is_empty() {
+        // A statement begins at a line without indentation.
+        let begins_statement = |line: &&str| !line.is_empty() && !line.starts_with(' ') && *line != "end";
+        let statement = lines.split_off(lines.iter().rposition(begins_statement).unwrap_or(0));
+        let function = statement[0].strip_prefix("local function ").and_then(|rest| rest.split('(').next());
+        if function.is_none_or(|name| used_names.contains(name)) {
+            used_names.extend(statement.iter().flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_')));
+            kept.push(statement.join("\n") + "\n");
+        }
+    }
+    kept.into_iter().rev().collect()
 }
 
 /// A directive that inserts something once.
@@ -268,6 +276,13 @@ mod tests {
             assert!(script.text.starts_with("#!lua"), "{file}");
             assert!(!script.text.contains("--@"), "{file}: a directive is indented or misspelt");
         }
+    }
+
+    #[test]
+    fn a_function_is_left_out_if_only_unused_functions_call_it() {
+        let used = "local function inner() end\nlocal function outer()\n  inner()\nend\n";
+        let unused = "local function out() end\nlocal function unused()\n  if true then\n\n    out()\n  end\nend\n";
+        assert_eq!(without_unused(&format!("{used}{unused}outer()\n")), format!("{used}outer()\n"));
     }
 
     #[test]

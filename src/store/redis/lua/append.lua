@@ -19,7 +19,7 @@ local append, at = read_append(ARGV[4])
 local next_argument = 5 + append.events
 local lease_end_ms = now + policy.lease_ms
 local pre_leases, permits_left = {}, append.permits
-local routings, stored_parts = {}, {}
+local routings, stored_parts, lane_numbers = {}, {}, {}
 
 for i = 1, #workspaces do
   local workspace = workspaces[i]
@@ -45,7 +45,7 @@ local function pre_lease(lane, event_index)
   set_state(lane, LEASED, lease_end_ms)
   permits_left = permits_left - 1
   pre_leases[#pre_leases + 1] =
-    make_pre_lease(lane.number, event_index, endpoint.last_seq, endpoint.enable_epoch, endpoint.config_version)
+    make_pre_lease(lane_numbers[lane], event_index, endpoint.last_seq, endpoint.enable_epoch, endpoint.config_version)
   return true
 end
 
@@ -74,7 +74,7 @@ end
 -- A script that fails keeps what it has written, and its events would be appended again. So check first whether any key
 -- has the wrong type.
 for i = 1, #lanes do
-  lanes[i].number = i
+  lane_numbers[lanes[i]] = i
   call('LLEN', lanes[i].queue)
 end
 
@@ -110,9 +110,9 @@ end
 -- Appends the events of a partition, whose digests are ARGV[first] to ARGV[last]. All ids are remembered as seen, also
 -- those of duplicates: a batch may be repeated for longer than the dedupe window until it is durable.
 local function append_to_partition(partition, first, last)
-  local sets = seen_sets(partition)
-  for i = 1, #sets do
-    for from, to in chunks(first, last) do
+  local sets, current_set = seen_sets(partition)
+  for from, to in chunks(first, last) do
+    for i = 1, #sets do
       local found = call('SMISMEMBER', sets[i], unpack(ARGV, from, to))
       for n = 1, #found do
         if found[n] == 1 then seen[ARGV[from + n - 1]] = true end
@@ -131,7 +131,7 @@ local function append_to_partition(partition, first, last)
     outcomes[#outcomes + 1] = outcome
     if outcome ~= 'o' and outcome ~= 'p' then remembered[#remembered + 1] = ARGV[argument] end
   end
-  for from, to in chunks(1, #remembered) do call('SADD', sets[1], unpack(remembered, from, to)) end
+  for from, to in chunks(1, #remembered) do call('SADD', current_set, unpack(remembered, from, to)) end
 end
 
 local first_digest = 5

@@ -2,16 +2,18 @@
 -- `commit`, which covers all cases. Most commits are usual ones, and this script has only the functions and tables that
 -- they need. Redis creates these on each call, so a call with a single lane takes a quarter less time than `commit`.
 --
--- KEYS[1…] per lane the keys of its partition, due healthy lanes, workspace, endpoint, attempts log and queue
--- ARGV[3]  per lane the record `commit_request`
--- ARGV[4…] per lane the row for the attempts log, as JSON
+-- KEYS     per lane the keys of its endpoint, attempts log and queue; then the keys that lanes share: the hash and the due
+--          healthy lanes of each partition, and the hash of each workspace
+-- ARGV[3]  per lane the record `delivery`
+-- ARGV[4…] per lane the row for the attempts log
 -- Returns the same as `commit`. A result is empty if the case is not the usual one. Then nothing was written.
 --
 --@flags allow-oom
 --@include time policy states attempts_log statistics
---@records endpoint lane attempt commit_request commit_result lease outcome step
+--@records endpoint lane attempt delivery commit_result lease step
 local lease_end_ms = now + policy.lease_ms
-local LANE_NAME_AT = #KEYS[1] - #'partition' + #'queue:' + 1
+local LANES = #ARGV - 3
+local LANE_NAME_AT = #KEYS[3 * LANES + 1] - #'partition' + #'queue:' + 1
 local TURN_ENDS, NEXT = make_commit_result(STEP_IDLE, 0, 0, 0, 0), make_commit_result(STEP_NEXT, 0, 0, 0, 0)
 local deliveries, entitled = {}, {}
 
@@ -21,17 +23,17 @@ local function is_entitled(workspace)
   return entitled[workspace]
 end
 
-local function deliver(request, row, partition, due_healthy, workspace, endpoint_key, log, queue)
-  local lane_id = string.match(queue, '%d+%.%d+$')
+local function deliver(request, row, endpoint_key, log, queue)
+  local partition, due_healthy, lane_id = KEYS[request.partition_at], KEYS[request.partition_at + 1], request.lane_id
   local records = call('HMGET', endpoint_key, 'record', lane_id)
   local endpoint, lane = read_endpoint(records[1]), read_lane(records[2])
   local waiting_events, kept_events = lane.waiting_events - 1, lane.kept_events + 1
   -- An attempt begins with its fencing token.
-  local is_usual = lane.attempt == request.attempt and request.outcome == OUTCOME_DELIVERED and lane.pool == HEALTHY
+  local is_usual = lane.attempt == request.attempt and lane.pool == HEALTHY
     and lane.state == LEASED and endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and endpoint.generations == 1
     and (kept_events <= KEPT_MAX or endpoint.shares_bodies == 0)
     and call('LLEN', queue) == 2 * (kept_events + waiting_events)
-    and (waiting_events == 0 or request.wants_next == 1 and is_entitled(workspace))
+    and (waiting_events == 0 or request.wants_next == 1 and is_entitled(KEYS[request.workspace_at]))
   if not is_usual then return '' end
 
   if kept_events > KEPT_MAX then
@@ -43,12 +45,15 @@ local function deliver(request, row, partition, due_healthy, workspace, endpoint
     call('ZREM', due_healthy, string.sub(queue, LANE_NAME_AT))
     lane.state, lane.due_ms, lane.attempt = IDLE, 0, NO_ATTEMPT
   else
-    local seq = tonumber(string.match(call('LINDEX', queue, 2 * kept_events), '^%d+'))
+    local delivered = read_attempt(request.attempt)
+    -- If the lane has all later events of its endpoint, their numbers have no gaps.
+    local seq = delivered.seq + waiting_events == endpoint.last_seq and delivered.seq + 1
+      or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), '^%d+'))
     if lane.due_ms < lease_end_ms - policy.lease_renewal_ms then
-      call('ZADD', due_healthy, lease_end_ms, string.sub(queue, LANE_NAME_AT))
+      call('ZADD', due_healthy, decimal(lease_end_ms), string.sub(queue, LANE_NAME_AT))
       lane.due_ms = lease_end_ms
     end
-    lane.attempt, lane.enable_epoch = make_attempt(token_of(request.attempt), seq, 1, 1), endpoint.enable_epoch
+    lane.attempt, lane.enable_epoch = make_attempt(delivered.token, seq, 1, 1), endpoint.enable_epoch
     lane.seen_failures = endpoint.counted_failures
     result = NEXT
     lease = make_lease(lane.attempt, lane.enable_epoch, HEALTHY, endpoint.config_version, kept_events, waiting_events)
@@ -65,13 +70,12 @@ end
 
 -- If an error ends the work on a lane, the others go on. `commit` repeats it and reports the error.
 local results, long_logs, at = {}, {}, 1
-for i = 1, #KEYS / 6 do
-  local first, last = 6 * i - 5, 6 * i
+for i = 1, LANES do
   local request, is_ok, result, has_old_rows
-  request, at = read_commit_request(ARGV[3], at)
-  is_ok, result, has_old_rows = pcall(deliver, request, ARGV[3 + i], unpack(KEYS, first, last))
+  request, at = read_delivery(ARGV[3], at)
+  is_ok, result, has_old_rows = pcall(deliver, request, ARGV[3 + i], KEYS[3 * i - 2], KEYS[3 * i - 1], KEYS[3 * i])
   results[i] = is_ok and result or ''
   if is_ok and has_old_rows then long_logs[#long_logs + 1] = i end
 end
-for partition, count in pairs(deliveries) do call('HINCRBY', partition, 'waiting_events', -count) end
+for partition, count in pairs(deliveries) do call('HINCRBY', partition, 'waiting_events', decimal(-count)) end
 return {results, long_logs, now_text}

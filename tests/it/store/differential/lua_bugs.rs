@@ -21,7 +21,7 @@ const BUGS: &[(&str, &str)] = &[
     ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     ("endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
     // seen
-    ("for age = 0, SEEN_SETS - 1 do", "for age = 0, SEEN_SETS - 2 do"),
+    ("for i = 1, #sets do", "for i = 2, #sets do"),
     ("(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
     // claim and lease
     ("retry_at_ms > now and wants_head(config_of(endpoint), lane)", "retry_at_ms > now"),
@@ -39,12 +39,16 @@ const BUGS: &[(&str, &str)] = &[
     ("if has_failed then lane.hour = add(lane.hour, FAILED, 1) end", ""),
     ("if saved_hour == hour.hour then", "if false then"),
     // usual deliveries
-    ("lane.attempt == request.attempt and request.outcome", "request.outcome"),
+    ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
     ("and endpoint.generations == 1", ""),
-    ("request.outcome == OUTCOME_DELIVERED and lane.pool == HEALTHY", "request.outcome == OUTCOME_DELIVERED"),
+    ("request.attempt and lane.pool == HEALTHY", "request.attempt"),
+    ("delivered.seq + waiting_events == endpoint.last_seq", "true"),
     ("lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
     ("count_attempt(lane, request.duration_bucket, false, false)", ""),
-    ("call('HINCRBY', partition, 'waiting_events', -count)", "call('HINCRBY', partition, 'waiting_events', 0)"),
+    (
+        "call('HINCRBY', partition, 'waiting_events', decimal(-count))",
+        "call('HINCRBY', partition, 'waiting_events', 0)",
+    ),
     // failures and the error quota
     ("if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
     ("'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),
@@ -108,7 +112,7 @@ const BUGS: &[(&str, &str)] = &[
     ),
     ("pattern)) + log_age_ms > now", "pattern)) + log_age_ms > now - 60000"),
     ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
-    ("removed + i .. ' ' .. rows[i]", "removed .. ' ' .. rows[i]"),
+    ("decimal(removed + i) .. ' ' .. rows[i]", "removed .. ' ' .. rows[i]"),
     ("if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
     ("if age >= policy.log_payloads then return nil end", ""),
     ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),

@@ -33,6 +33,7 @@ local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
     local attempt = newest_attempt(endpoint)
     if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
   end
-  local rows = call('RPUSH', endpoint.log, (ended_ms == now and now_text or ended_ms) .. ' ' .. retry_at_ms .. ' ' .. row)
+  local ended, retry_at = ended_ms == now and now_text or decimal(ended_ms), retry_at_ms == 0 and '0' or decimal(retry_at_ms)
+  local rows = call('RPUSH', endpoint.log, ended .. ' ' .. retry_at .. ' ' .. row)
   return rows > policy.log_attempts + LOG_SLACK
 end

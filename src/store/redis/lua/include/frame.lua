@@ -102,7 +102,7 @@ end
 local function save()
   for i = 1, #endpoints do save_endpoint(endpoints[i]) end
   for partition, change in pairs(waiting_change) do
-    if change ~= 0 then call('HINCRBY', partition.key, 'waiting_events', change) end
+    if change ~= 0 then call('HINCRBY', partition.key, 'waiting_events', decimal(change)) end
   end
   waiting_change = {}
 end

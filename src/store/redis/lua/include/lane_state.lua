@@ -10,7 +10,7 @@ end
 -- Puts a lane into a state. `due_ms` is its place in the set of due lanes; without it, the lane leaves the set.
 local function set_state(lane, state, due_ms)
   if due_ms then
-    call('ZADD', due_set(lane), due_ms, lane_name(lane))
+    call('ZADD', due_set(lane), decimal(due_ms), lane_name(lane))
   elseif lane.due_ms > 0 and lane.state ~= HELD then
     call('ZREM', due_set(lane), lane_name(lane))
   end

@@ -18,11 +18,11 @@ local function move_old_rows(endpoint)
   local removed = tonumber(call('HGET', endpoint.key, 'log_removed') or 0)
   local rows, failures, summaries = call('LRANGE', endpoint.log, 0, excess - 1), {}, {}
   for i = 1, #rows do
-    local numbered = removed + i .. ' ' .. rows[i]
+    local numbered = decimal(removed + i) .. ' ' .. rows[i]
     if is_failure(rows[i]) then
       failures[#failures + 1] = numbered
     else
-      summaries[#summaries + 1] = string.match(numbered, '^[^\n]*')
+      summaries[#summaries + 1] = string.sub(numbered, 1, (string.find(numbered, '\n', 1, true) or 0) - 1)
     end
   end
   push_all(endpoint.log_failures, failures)

@@ -38,7 +38,7 @@ local function push_event(lane, bytes, rest, body)
   endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
   lane.waiting_events, lane.waiting_bytes, lane.changed = lane.waiting_events + 1, lane.waiting_bytes + bytes, true
   count_waiting(endpoint, 1)
-  return call('RPUSH', lane.queue, endpoint.last_seq .. ' ' .. now_text .. ' ' .. rest, body)
+  return call('RPUSH', lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
 end
 
 -- Returns the shared body of the event with this metadata, or an empty text if it has its own.
@@ -49,7 +49,7 @@ end
 
 -- Releases a shared body. When its last event has gone, the body is deleted.
 local function release_body(partition, body_id)
-  if body_id ~= NO_SHARED_BODY and call('HINCRBY', partition.body_uses, body_id, -1) <= 0 then
+  if body_id ~= NO_SHARED_BODY and call('HINCRBY', partition.body_uses, body_id, '-1') <= 0 then
     call('HDEL', partition.body_uses, body_id)
     call('HDEL', partition.bodies, body_id)
   end

@@ -6,20 +6,19 @@
 --@include frame
 local SEEN_SETS = 5
 
--- Returns the keys of the sets, beginning with the current one. Clears those that are due for reuse.
+-- Returns the keys of all sets, and that of the current one. Clears those that are due for reuse.
 local function seen_sets(partition)
+  local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
   local fields = call('HMGET', partition.key, 'seen_set', 'seen_set_ends_ms')
   local current, ends_ms = tonumber(fields[1] or 0), tonumber(fields[2] or 0)
   if now >= ends_ms then
     local next_sets = math.min(math.floor((now - ends_ms) / policy.dedupe_period_ms) + 1, SEEN_SETS)
     for _ = 1, next_sets do
       current = (current + 1) % SEEN_SETS
-      call('UNLINK', partition['seen_' .. current])
+      call('UNLINK', sets[current + 1])
     end
     ends_ms = (math.floor(now / policy.dedupe_period_ms) + 1) * policy.dedupe_period_ms
-    call('HSET', partition.key, 'seen_set', current, 'seen_set_ends_ms', string.format('%.0f', ends_ms))
+    call('HSET', partition.key, 'seen_set', current, 'seen_set_ends_ms', decimal(ends_ms))
   end
-  local sets = {}
-  for age = 0, SEEN_SETS - 1 do sets[age + 1] = partition['seen_' .. (current - age) % SEEN_SETS] end
-  return sets
+  return sets, sets[current + 1]
 end

@@ -4,4 +4,8 @@ if not now then
   local time = redis.call('TIME')
   now = time[1] * 1000 + math.floor(time[2] / 1000)
 end
-local now_text = string.format('%.0f', now)
+
+-- An integer as text. Lua and Redis convert numbers as floating point, which costs as much as half a command.
+local function decimal(integer) return string.format('%d', integer) end
+
+local now_text = decimal(now)

@@ -1,0 +1,101 @@
+//! The records in the arguments and replies of scripts. They are not stored.
+
+use super::AttemptRecord;
+use crate::store::redis::record::record;
+
+record! {
+    /// The beginning of the arguments of `append`.
+    pub struct AppendArguments as "append" {
+        token: [u8; 8],
+        /// The number of lanes that may be leased to the token.
+        permits: u32,
+        events: u32,
+    }
+}
+
+record! {
+    /// An event to append.
+    pub struct AppendedEvent as "appended_event" {
+        /// The number of its workspace in the call, from 1.
+        workspace: u16,
+        routing_version: u64,
+        bytes: u32,
+        /// The number of its lanes.
+        lanes: u16,
+        /// The fields of its `Part`, or empty.
+        part_after: String,
+        part_until: String,
+    }
+}
+
+record! {
+    /// A lane that `append` has leased.
+    pub struct PreLeaseReply as "pre_lease" {
+        /// The number of the lane in the call, from 1.
+        lane: u16,
+        /// The position of the event in the call, from 0.
+        event: u32,
+        seq: u64,
+        enable_epoch: u64,
+        config_version: u64,
+    }
+}
+
+record! {
+    pub struct ClaimArguments as "claim_request" {
+        token: [u8; 8],
+        /// The version of the configuration that the caller has, or 0.
+        config_version: u64,
+        may_take_over: u8,
+    }
+}
+
+record! {
+    /// A lease.
+    pub struct LeaseReply as "lease" {
+        attempt: AttemptRecord,
+        enable_epoch: u64,
+        pool: u8,
+        config_version: u64,
+        /// The events in front of the head in the lane's queue.
+        kept_events: u32,
+        /// The events from the head on.
+        waiting_events: u32,
+    }
+}
+
+record! {
+    /// The outcome of an attempt, or a skipped event.
+    pub struct CommitArguments as "commit_request" {
+        attempt: AttemptRecord,
+        enable_epoch: u64,
+        outcome: u8,
+        /// What a failure says about the endpoint.
+        scope: u8,
+        /// How long the receiver asks to wait, or 0.
+        retry_after_ms: u64,
+        is_last_attempt: u8,
+        retry_delay_ms: u64,
+        ended_ago_ms: u64,
+        duration_bucket: u8,
+        body_bytes: u32,
+        wants_next: u8,
+        config_version: u64,
+    }
+}
+
+record! {
+    /// A delivery, for the script `deliver`.
+    pub struct DeliveryArguments as "delivery" {
+        attempt: AttemptRecord,
+        ended_ago_ms: u64,
+        duration_bucket: u8,
+        body_bytes: u32,
+        wants_next: u8,
+        /// The positions of the partition's and the workspace's hash among the keys, from 1.
+        partition_at: u16,
+        workspace_at: u16,
+        /// `<generation>.<index>`
+        lane_id: String,
+    }
+}
