@@ -13,8 +13,10 @@
 --@keys endpoint key dropped dropped_bodies resent
 --@keys lane queue kept
 --@include kept backlog retry waiting
--- A call examines about this many events and bytes.
-local EVENTS_PER_CALL, BYTES_PER_CALL = 1000, 1048576
+-- A call examines about this many events and bytes. It has to find its start in each lane, so it examines more if there
+-- are many.
+local EVENTS_PER_CALL = math.min(1000, math.max(64, 16 * #lanes))
+local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
 local endpoint, id, from = endpoints[1], ARGV[4], tonumber(ARGV[5])
 if not exists(endpoint) then return {'missing'} end
 
@@ -68,8 +70,8 @@ local function find_in_backlog()
     local start = 2 * (lane.kept_events + first)
     local elements = first <= last and call('LRANGE', lane.queue, start, 2 * (lane.kept_events + last) + 1) or {}
     for i = 1, #elements, 2 do
-      local event = parse_metadata(elements[i])
-      if event.id == id and not is_erased(event) and (not lowest or event.seq < lowest) then
+      local event = string.find(elements[i], id, 1, true) and parse_metadata(elements[i])
+      if event and event.id == id and not is_erased(event) and (not lowest or event.seq < lowest) then
         found_lane, position, lowest = lane, first + (i - 1) / 2, event.seq
       end
     end

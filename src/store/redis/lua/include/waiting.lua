@@ -5,7 +5,11 @@
 
 -- Returns the position of a lane's first waiting event with this number or a higher one, and its number.
 local function first_from(lane, seq)
-  local low, high = 0, lane.waiting_events
+  local head = lane.waiting_events > 0 and waiting_metadata(lane, 0)
+  if not head then return 0 end
+  -- There cannot be more events in front of it, or behind it, than numbers. Without gaps, nothing is left to search.
+  local high = math.max(0, math.min(lane.waiting_events, seq - seq_of(head)))
+  local low = math.max(0, math.min(high, lane.waiting_events - (lane.endpoint.last_seq - seq + 1)))
   while low < high do
     local middle = math.floor((low + high) / 2)
     local metadata = waiting_metadata(lane, middle)
