@@ -5,6 +5,8 @@
 //! - Outcomes that arrive while a call is in flight share the next one.
 //! - An outcome is *urgent* if events wait behind it in its lane, or if the attempt failed. Others wait for up to
 //!   [`SHARE_WITHIN`] for company. They also leave with the next append of this process, which wakes Redis anyway.
+//! - A lane is *quiet* if this process has appended its only event, and none since. Its next event will come through this
+//!   process too, so its outcome can wait until then, for up to [`QUIET_SHARE_WITHIN`].
 //!
 //! If a call fails, the same group is sent again until the store answers. That is safe because commits are idempotent.
 //! A lease that has expired can still commit, unless another process has claimed the lane.
@@ -15,17 +17,19 @@
 //! Rejected: a connection per worker, which costs a round trip for each attempt
 //! (`docs/adr/0004-one-script-per-operation.md`).
 
+use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 
 use super::Components;
 use super::turns::Turns;
 use crate::backoff::Backoff;
 use crate::decide::attempt::Outcome;
-use crate::decide::ids::Partition;
+use crate::decide::ids::{LaneId, Partition};
 use crate::store::lease::{Commit, CommitResult, NextStep};
 use crate::store::{Result, StoreError};
 use crate::testing::{Bug, is_active};
@@ -38,6 +42,12 @@ const CALLS_IN_FLIGHT_MAX: usize = 4;
 
 /// How long an outcome that is not urgent waits for others.
 const SHARE_WITHIN: Duration = Duration::from_millis(1);
+
+/// The same for a quiet lane.
+const QUIET_SHARE_WITHIN: Duration = Duration::from_millis(5);
+
+/// The maximum number of quiet lanes of a call group. If there are more, all are forgotten.
+const QUIET_LANES_MAX: usize = 4_096;
 
 /// The pause after the first failed call. It doubles with each further failure, up to the maximum.
 const RETRY_PAUSE_MIN: Duration = Duration::from_millis(20);
@@ -59,15 +69,18 @@ struct GroupQueue {
     state: Mutex<QueueState>,
     /// The number of calls that are being repeated.
     retrying: AtomicUsize,
-    /// Wakes a call that waits for more commits.
+    /// Wakes a call that waits for more commits, after `send_at` has changed.
     flush: Notify,
 }
 
 #[derive(Default)]
 struct QueueState {
     waiting: Turns<PendingCommit>,
-    /// Whether one of them is urgent.
-    is_urgent: bool,
+    /// When they have to be sent. `None` if there are none.
+    send_at: Option<Instant>,
+    /// Whether one of them is not of a quiet lane.
+    leaves_with_append: bool,
+    quiet_lanes: HashSet<LaneId>,
     calls_in_flight: usize,
 }
 
@@ -92,27 +105,41 @@ impl CommitQueue {
         let group = self.group(partition);
         let starts_call = {
             let mut queue = group.lock();
+            let is_quiet = queue.quiet_lanes.contains(&commit.lane);
+            queue.leaves_with_append |= !is_quiet;
             queue.waiting.push(commit.lane.workspace.clone(), PendingCommit { commit, ended_at, reply });
-            queue.is_urgent |= is_urgent;
             let is_full = queue.waiting.len() >= COMMITS_PER_CALL_MAX;
+            let share_within = if is_quiet { QUIET_SHARE_WITHIN } else { SHARE_WITHIN };
+            group.send_within(&mut queue, if is_urgent || is_full { Duration::ZERO } else { share_within });
             let starts_call = queue.calls_in_flight == 0 || is_full && queue.calls_in_flight < CALLS_IN_FLIGHT_MAX;
             queue.calls_in_flight += usize::from(starts_call);
             starts_call
         };
         if starts_call {
             tokio::spawn(self.clone().send_calls(partition));
-        } else if is_urgent {
-            group.flush.notify_one();
         }
         // `send_calls` replies to every commit, unless the runtime is shutting down.
         result.await.unwrap_or(LOST)
     }
 
-    /// Sends the outcomes that wait for others.
-    pub fn flush(&self) {
-        for group in self.groups.iter().filter(|group| !group.lock().waiting.is_empty()) {
-            group.flush.notify_one();
+    /// Records that events are about to be appended to lanes of this partition's group. Sends the outcomes that these
+    /// events may have to wait for.
+    pub fn before_append<'a>(&self, partition: Partition, lanes: impl Iterator<Item = &'a LaneId>) {
+        let group = self.group(partition);
+        let mut queue = group.lock();
+        let were_quiet = lanes.filter(|lane| queue.quiet_lanes.remove(*lane)).count();
+        if were_quiet > 0 || queue.leaves_with_append {
+            group.send_within(&mut queue, Duration::ZERO);
         }
+    }
+
+    /// Records that this process has appended the only events of lanes of this partition's group.
+    pub fn mark_quiet(&self, partition: Partition, lanes: impl Iterator<Item = LaneId>) {
+        let mut queue = self.group(partition).lock();
+        if queue.quiet_lanes.len() >= QUIET_LANES_MAX {
+            queue.quiet_lanes.clear();
+        }
+        queue.quiet_lanes.extend(lanes);
     }
 
     /// Whether a failed call of this partition's group is being repeated. No lane of the partition may be claimed in that
@@ -125,12 +152,8 @@ impl CommitQueue {
     async fn send_calls(self, partition: Partition) {
         let group = self.group(partition);
         loop {
-            let can_wait = {
-                let queue = group.lock();
-                !queue.is_urgent && (1..COMMITS_PER_CALL_MAX).contains(&queue.waiting.len())
-            };
-            if can_wait {
-                let _ = tokio::time::timeout(SHARE_WITHIN, group.flush.notified()).await;
+            while let Some(at) = group.waits_until() {
+                let _ = tokio::time::timeout_at(at, group.flush.notified()).await;
             }
             let mut commits = {
                 let mut queue = group.lock();
@@ -140,7 +163,12 @@ impl CommitQueue {
                     queue.calls_in_flight -= 1;
                     return;
                 }
-                queue.is_urgent = !queue.waiting.is_empty();
+                for pending in &commits {
+                    queue.quiet_lanes.remove(&pending.commit.lane);
+                }
+                if queue.waiting.is_empty() {
+                    (queue.send_at, queue.leaves_with_append) = (None, false);
+                }
                 commits
             };
             let results = self.commit_group(partition, &mut commits).await;
@@ -211,6 +239,20 @@ impl CommitQueue {
 }
 
 impl GroupQueue {
+    /// Makes sure that the waiting commits are sent within this time.
+    fn send_within(&self, queue: &mut QueueState, wait: Duration) {
+        let at = Instant::now() + wait;
+        if !queue.waiting.is_empty() && queue.send_at.is_none_or(|planned| at < planned) {
+            queue.send_at = Some(at);
+            self.flush.notify_one();
+        }
+    }
+
+    /// Until when the commits wait for others. `None` if they do not.
+    fn waits_until(&self) -> Option<Instant> {
+        self.lock().send_at.filter(|at| *at > Instant::now())
+    }
+
     fn lock(&self) -> std::sync::MutexGuard<'_, QueueState> {
         // No code under this lock can panic in the middle of a change, so the state is consistent even if poisoned.
         self.state.lock().unwrap_or_else(PoisonError::into_inner)

@@ -1,5 +1,6 @@
 //! Tests of reservations, and of the leases that an append takes with them.
 
+mod quiet_lanes;
 mod turns;
 
 use std::sync::atomic::Ordering;

@@ -4,7 +4,7 @@
 //! An append with reserved permits can lease idle lanes at once, which saves a claim
 //! (`docs/adr/0005-appends-lease-idle-lanes.md`).
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -15,7 +15,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::{SchedulerEvent, index};
-use crate::decide::ids::LaneId;
+use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::claims;
 use crate::deliver::permits::PoolPermits;
 use crate::deliver::worker::WorkerContext;
@@ -76,22 +76,25 @@ impl Waker {
     /// is nothing to reserve. This process must own the partitions.
     pub fn reserve(&self, items: &[Append]) -> Option<Box<dyn PermitReservation>> {
         let context = &self.context;
-        // Commits that wait for others to share their call can be sent with the append.
-        context.commits.flush();
+        let partition = Partition::of(&items.first()?.workspace, context.partitions);
+        context.commits.before_append(partition, items.iter().flat_map(|item| &item.lanes));
         let is_contended = context.contended[index(Pool::Healthy)].load(Ordering::Relaxed);
         if is_contended || context.draining.load(Ordering::Relaxed) {
             return None;
         }
-        let lanes: BTreeSet<&LaneId> = items.iter().flat_map(|item| &item.lanes).collect();
+        let mut lanes = BTreeMap::new();
+        for lane in items.iter().flat_map(|item| &item.lanes) {
+            *lanes.entry(lane.clone()).or_default() += 1;
+        }
         let count = if lanes.len() > RESERVED_LANES_MAX { 0 } else { self.permits.reserve(lanes.len()) };
         if count == 0 {
             return None;
         }
         let token = Token(self.random.lock().unwrap_or_else(PoisonError::into_inner).next_u64());
         let requested_at = context.components.clock.monotonic();
-        let (waker, lanes) = (self.clone(), lanes.into_iter().cloned().collect());
         Some(Box::new(Reservation {
-            waker,
+            waker: self.clone(),
+            partition,
             lanes,
             requested_at,
             permits: ReservedPermits { token, count },
@@ -103,8 +106,10 @@ impl Waker {
 /// Permits reserved for one append.
 struct Reservation {
     waker: Waker,
-    /// The lanes of the append.
-    lanes: Vec<LaneId>,
+    /// A partition of the append's call group.
+    partition: Partition,
+    /// The lanes of the append, and how many events each gets.
+    lanes: BTreeMap<LaneId, usize>,
     /// When the reservation was made, in monotonic time. No lease can have begun earlier.
     requested_at: Duration,
     permits: ReservedPermits,
@@ -121,7 +126,9 @@ impl PermitReservation for Reservation {
         self.is_answered = true;
         let (reserved, used) = (self.permits.count, pre_leases.len());
         if used > 0 {
-            let lanes = pre_leases.iter().map(|lease| lease.lane.clone()).collect();
+            let lanes: Vec<_> = pre_leases.iter().map(|lease| lease.lane.clone()).collect();
+            let quiet = lanes.iter().filter(|lane| self.lanes.get(*lane) == Some(&1));
+            self.waker.context.commits.mark_quiet(self.partition, quiet.cloned());
             let event = SchedulerEvent::PreLeased { leases: pre_leases, requested_at: self.requested_at };
             if self.waker.events.send(event).is_err() {
                 self.give_back(lanes); // The deliverer has ended.
@@ -148,7 +155,7 @@ impl Drop for Reservation {
     /// If the append did not return, it may have leased any of its lanes.
     fn drop(&mut self) {
         if !self.is_answered {
-            let lanes = std::mem::take(&mut self.lanes);
+            let lanes = std::mem::take(&mut self.lanes).into_keys().collect();
             self.give_back(lanes);
             self.waker.permits.end_reservation(self.permits.count, 0);
         }

@@ -1,0 +1,31 @@
+//! Tests of how long the outcome of a quiet lane waits for others.
+
+use std::time::Duration;
+
+use tokio::time::{Instant, sleep};
+
+use super::{SchedulerFixture, event, lane, until_delivered};
+use crate::decide::ids::LaneId;
+
+/// The time until a delivery is recorded, if an append to `next` begins after two milliseconds.
+async fn recorded_after(next: LaneId) -> Duration {
+    let fixture = SchedulerFixture::new(16).await;
+    let (waker, started_at) = (fixture.waker.clone(), Instant::now());
+    fixture.append("1").await;
+    tokio::spawn(async move {
+        sleep(Duration::from_millis(2)).await;
+        waker.reserve(&[event("2", vec![next])]).expect("permits are free").use_pre_leases(Vec::new());
+    });
+    until_delivered(fixture, "1/1").await;
+    started_at.elapsed()
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_outcome_of_a_quiet_lane_waits_for_five_milliseconds() {
+    assert_eq!(recorded_after(LaneId { index: 1, ..lane() }).await, Duration::from_millis(5));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_next_event_of_a_quiet_lane_ends_the_wait() {
+    assert_eq!(recorded_after(lane()).await, Duration::from_millis(2));
+}
