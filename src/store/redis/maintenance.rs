@@ -34,8 +34,8 @@ const REPAIRS_PER_STEP: usize = 100;
 const WORKSPACES_PER_STEP: usize = 100;
 /// After this many endpoints, a step of maintenance visits no further workspace.
 const ENDPOINTS_PER_STEP: usize = 256;
-/// The maximum number of lanes in one call, unless a single endpoint has more.
-const LANES_PER_CALL: usize = 256;
+/// A call ends with the endpoint that brings it to this many lanes. Redis needs about a millisecond for them.
+const LANES_PER_CALL: usize = 16;
 
 /// The result of enforcing limits.
 #[derive(Default)]

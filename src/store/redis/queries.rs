@@ -30,7 +30,7 @@ use crate::store::seek::Seek;
 use crate::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
 /// The maximum number of lanes in one call, unless a single endpoint has more.
-const LANES_PER_CALL: u64 = 256;
+const LANES_PER_CALL: u64 = 32;
 
 #[async_trait]
 impl QueryStore for RedisStore {
