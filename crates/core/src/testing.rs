@@ -16,8 +16,6 @@ pub enum Bug {
     DuplicatesStored,
     /// A part of an event is stored again when its append is repeated.
     PartStoredTwice,
-    /// Events are appended before the final part of an earlier event of their workspace.
-    PartialEventOvertaken,
     /// Events are appended with an outdated routing configuration.
     StaleRouting,
     /// Events are stored for a paused workspace.

@@ -9,7 +9,6 @@ use crate::batching::fitting_prefix;
 use crate::consume::fair::Pause;
 use crate::store::append::{Append, AppendOutcome, Appended, Appender, Part, ReservedPermits};
 use crate::store::{Result, StoreError};
-use crate::testing::{Bug, is_active};
 
 /// Maximum body bytes in one call to the store. A single larger event is sent alone.
 pub(super) const APPEND_BYTES_MAX: u64 = 1 << 20;
@@ -50,10 +49,7 @@ impl AppendContext<'_> {
             });
             remaining = again.chain(rest).collect();
             if let Some(PreparedEvent { event: partial, .. }) = partial.filter(|_| !one_by_one) {
-                let waits = |other: &mut &PreparedEvent| match is_active(Bug::PartialEventOvertaken) {
-                    true => other.event.id == partial.id,
-                    false => other.event.workspace == partial.workspace,
-                };
+                let waits = |other: &mut &PreparedEvent| other.event.workspace == partial.workspace;
                 remaining.extract_if(.., waits).for_each(|event| event.is_unfinished.store(true, Ordering::Relaxed));
             }
         }

@@ -53,15 +53,24 @@ impl RouterFixture {
 
     /// Adds an endpoint that is subscribed to all events.
     pub(super) async fn connect_another(&self, workspace: &str, endpoint: &str) {
+        self.connect_to(workspace, endpoint, "*").await;
+    }
+
+    pub(super) async fn connect_to(&self, workspace: &str, endpoint: &str, event_type: &str) {
+        let config = Config { events: vec![EventType::trusted(event_type)], ..endpoint_config() };
         let id = WorkspaceId::trusted(workspace);
         let record = Workspace { plan: "advanced".to_owned(), ..Workspace::default() };
         self.memory.put_workspace(&id, &record).await.unwrap();
-        let put = self.memory.put_endpoint(&id, &EndpointId::trusted(endpoint), &endpoint_config()).await.unwrap();
+        let put = self.memory.put_endpoint(&id, &EndpointId::trusted(endpoint), &config).await.unwrap();
         assert_eq!(put, PutResult::Done);
     }
 
     pub(super) async fn publish(&self, workspace: &str, id: &str) {
-        let (workspace, event_type) = (WorkspaceId::trusted(workspace), EventType::trusted("message.sent"));
+        self.publish_as(workspace, id, "message.sent").await;
+    }
+
+    pub(super) async fn publish_as(&self, workspace: &str, id: &str, event_type: &str) {
+        let (workspace, event_type) = (WorkspaceId::trusted(workspace), EventType::trusted(event_type));
         let message =
             OutgoingMessage::event(EXCHANGE, &workspace, &event_type, Some(&EventId::trusted(id)), "{}".into());
         self.broker.publish(vec![message]).await.unwrap();

@@ -165,7 +165,7 @@ async fn taking_turns_loses_repeats_and_reorders_nothing_wherever_a_router_crash
 async fn queue_of_costly_events() -> RouterFixture {
     let fixture = RouterFixture::new().await;
     for number in 0..300 {
-        fixture.connect_another("flood", &format!("ep_{number}")).await;
+        fixture.connect_to("flood", &format!("ep_{number}"), "message.sent").await;
     }
     for id in numbered("flood", 3) {
         fixture.publish("flood", &id).await;
@@ -197,4 +197,13 @@ async fn each_lane_gets_an_event_once_whichever_of_its_parts_fails() {
             assert_eq!(delivered, numbered("flood", 3), "ep_{number}, call {nth}, {failure:?}");
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_event_for_one_lane_does_not_overtake_the_final_part_of_an_earlier_one() {
+    let fixture = queue_of_costly_events().await;
+    fixture.connect_another("flood", "ep_last").await;
+    fixture.publish_as("flood", "flood-3", "contact.created").await;
+    route(&fixture).await;
+    assert_eq!(fixture.delivered_to("flood", "ep_last").await, numbered("flood", 4));
 }
