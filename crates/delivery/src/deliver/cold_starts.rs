@@ -24,7 +24,7 @@ const BURST: u32 = 8;
 const DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// How long a workspace counts as active after one of its lanes has started.
-const ACTIVE_FOR: Duration = Duration::from_secs(1);
+const ACTIVE_FOR: Duration = Duration::from_secs(60);
 
 /// A lane stays warm for one to two periods. Idle connections are kept for one.
 const PERIOD: Duration = Duration::from_secs(4);
