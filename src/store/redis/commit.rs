@@ -43,9 +43,7 @@ impl RedisStore {
     /// Commits usual deliveries, which are most of all outcomes. The result is `None` for others. If the group has an
     /// outcome other than a delivery, this leaves all of it to the next script, so that one call is enough.
     async fn commit_deliveries(&self, commits: &[Commit]) -> Result<Vec<Option<CommittedLane>>> {
-        let is_usual =
-            |commit: &Commit| commit.outcome == Outcome::Delivered && (commit.wants_next || !commit.has_more);
-        if !commits.iter().all(is_usual) {
+        if commits.iter().any(|commit| commit.outcome != Outcome::Delivered) {
             return Ok(commits.iter().map(|_| None).collect());
         }
         let commits: Vec<&Commit> = commits.iter().collect();

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use std::time::Duration;
+
 use async_trait::async_trait;
 use redis::{Pipeline, Value};
 
@@ -36,6 +38,8 @@ const WORKSPACES_PER_STEP: usize = 100;
 const ENDPOINTS_PER_STEP: usize = 256;
 /// A call ends with the endpoint that brings it to this many lanes. Redis needs about a millisecond for them.
 const LANES_PER_CALL: usize = 16;
+/// The longest pause after such a call.
+const PAUSE_MAX: Duration = Duration::from_millis(10);
 
 /// The result of enforcing limits.
 #[derive(Default)]
@@ -207,7 +211,11 @@ impl RedisStore {
             lanes += generations.lane_count();
             group.push((endpoint, generations));
             if lanes >= LANES_PER_CALL {
+                let started_at = self.clock.monotonic();
                 self.maintain_endpoints(workspace, &std::mem::take(&mut group), step).await?;
+                // A delivery needs several calls. Without a pause, each of them would wait for one of these.
+                let duration = self.clock.monotonic().saturating_sub(started_at);
+                tokio::time::sleep((2 * duration).min(PAUSE_MAX)).await;
                 lanes = 0;
             }
         }

@@ -1,4 +1,4 @@
--- Records deliveries in the usual case: the lane continues with its next event or becomes idle. The results are those of
+-- Records deliveries in the usual case: the lane continues, ends its turn or becomes idle. The results are those of
 -- `commit`, which covers all cases. Most commits are usual ones, and this script has only the functions and tables that
 -- they need. Redis creates these on each call, so a call with a single lane takes a quarter less time than `commit`.
 --
@@ -14,7 +14,7 @@
 local lease_end_ms = now + policy.lease_ms
 local LANES = #ARGV - 3
 local LANE_NAME_AT = #KEYS[3 * LANES + 1] - #'partition' + #'queue:' + 1
-local TURN_ENDS, NEXT = make_commit_result(STEP_IDLE, 0, 0, 0, 0), make_commit_result(STEP_NEXT, 0, 0, 0, 0)
+local EMPTY, NEXT = make_commit_result(STEP_IDLE, 0, 0, 0, 0), make_commit_result(STEP_NEXT, 0, 0, 0, 0)
 local deliveries, entitled = {}, {}
 
 -- Whether the workspace's plan includes webhooks.
@@ -33,17 +33,21 @@ local function deliver(request, row, endpoint_key, log, queue)
     and lane.state == LEASED and endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and endpoint.generations == 1
     and (kept_events <= KEPT_MAX or endpoint.shares_bodies == 0)
     and call('LLEN', queue) == 2 * (kept_events + waiting_events)
-    and (waiting_events == 0 or request.wants_next == 1 and is_entitled(KEYS[request.workspace_at]))
+    and (waiting_events == 0 or is_entitled(KEYS[request.workspace_at]))
   if not is_usual then return '' end
 
   if kept_events > KEPT_MAX then
     call('LTRIM', queue, 2 * (kept_events - policy.log_payloads), -1)
     kept_events = policy.log_payloads
   end
-  local result, lease = TURN_ENDS, ''
+  local result, lease = EMPTY, ''
   if waiting_events == 0 then
     call('ZREM', due_healthy, string.sub(queue, LANE_NAME_AT))
     lane.state, lane.due_ms, lane.attempt = IDLE, 0, NO_ATTEMPT
+  elseif request.wants_next == 0 then
+    call('ZADD', due_healthy, now_text, string.sub(queue, LANE_NAME_AT))
+    lane.state, lane.due_ms, lane.attempt = READY, now, NO_ATTEMPT
+    result = make_commit_result(STEP_READY, 0, 0, 0, 0)
   else
     local delivered = read_attempt(request.attempt)
     -- If the lane has all later events of its endpoint, their numbers have no gaps.

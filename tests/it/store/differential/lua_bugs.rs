@@ -40,6 +40,7 @@ const BUGS: &[(&str, &str)] = &[
     ("if saved_hour == hour.hour then", "if false then"),
     // usual deliveries
     ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
+    ("elseif request.wants_next == 0 then", "elseif false then"),
     ("and endpoint.generations == 1", ""),
     ("request.attempt and lane.pool == HEALTHY", "request.attempt"),
     ("delivered.seq + waiting_events == endpoint.last_seq", "true"),
