@@ -90,15 +90,19 @@ impl AttackFixture {
         let mut fixture = Self { service, receiver, endpoint, client, token, latency_before: Duration::ZERO };
         // The first events open the connections, and are not measured.
         fixture.publish_steadily("first", async {}).await;
-        fixture.latency_before = fixture.publish_steadily("calm", async {}).await.1;
+        // `calm` does the same as during the attack, because its own requests delay its events too.
+        let (requests, latency) =
+            fixture.publish_steadily("calm", fixture.use_everything("before", sized(1, ROUNDS))).await;
+        requests.expect("every request succeeds");
+        fixture.latency_before = latency;
         fixture
     }
 
     /// Uses the API, the console and the probes as `calm` does, and publishes events, during the attack. Checks that
     /// every request succeeds and that every event arrives without a failed attempt.
     pub async fn assert_others_are_served(&self, attackers: usize) {
-        let (durations, attacked) = self.publish_steadily("attacked", self.use_everything()).await;
-        let mut durations = durations.expect("every request succeeds");
+        let (durations, attacked) = self.publish_steadily("attacked", self.use_everything("during", ROUNDS)).await;
+        let durations = durations.expect("every request succeeds");
         self.service.until_idle(&self.endpoint).await;
         let failed = self.service.call_endpoint(&self.endpoint, "GET", "/attempts?outcome=failed", Value::Null).await;
         assert_eq!(
@@ -106,7 +110,6 @@ impl AttackFixture {
             (&json!([]), 0),
             "failed attempts of `calm`"
         );
-        durations.sort();
         report(&[
             ("attackers", attackers.into()),
             ("events of others", self.receiver.count().into()),
@@ -115,18 +118,18 @@ impl AttackFixture {
             ("before the attack", format_duration(self.latency_before)),
             ("requests of others", durations.len().into()),
             ("refused", 0.into()),
-            ("99 % answered within", format_duration(durations[durations.len() * 99 / 100])),
+            ("99 % answered within", format_duration(p99("requests", durations))),
         ]);
     }
 
     /// Sends requests to the API, the console and the probes. Returns the duration of each.
-    fn use_everything(&self) -> JoinHandle<Vec<Duration>> {
+    fn use_everything(&self, phase: &'static str, rounds: usize) -> JoinHandle<Vec<Duration>> {
         let (http, ops) = (self.service.process.http(), self.service.process.ops());
         let (client, token) = (self.client.clone(), self.token.clone());
         users().spawn(async move {
             let mut durations = Vec::new();
-            for round in 0..ROUNDS {
-                let event = json!({"event_type": "message.received", "event_id": format!("api-{round}")});
+            for round in 0..rounds {
+                let event = json!({"event_type": "message.received", "event_id": format!("api-{phase}-{round}")});
                 let api = |method, path: &str| {
                     client.request(method, format!("{http}/v1/workspaces/calm{path}")).bearer_auth(&token)
                 };
@@ -184,10 +187,15 @@ impl AttackFixture {
         let arrived: Vec<_> = requests.iter().map(|request| request.header("webhook-id").unwrap()).collect();
         assert_eq!(arrived, ids);
         let due = (0..).map(|number| started + EVENT_INTERVAL * number);
-        let mut durations: Vec<_> = requests.iter().zip(due).map(|(request, due)| request.at - due).collect();
-        durations.sort();
-        (result, durations[durations.len() * 99 / 100])
+        (result, p99(name, requests.iter().zip(due).map(|(request, due)| request.at - due).collect()))
     }
+}
+
+/// Returns the 99th percentile. Prints all values, which show whether a delay was short or lasting.
+pub fn p99(name: &str, mut durations: Vec<Duration>) -> Duration {
+    println!("latencies of `{name}` in ms: {:?}", durations.iter().map(Duration::as_millis).collect::<Vec<_>>());
+    durations.sort();
+    durations[durations.len() * 99 / 100]
 }
 
 pub async fn create_token(service: &Service, workspace: &str) -> String {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 use futures_util::{StreamExt, stream};
 use serde_json::{Value, json};
 
-use crate::attack_fixture::attackers;
+use crate::attack_fixture::{attackers, p99};
 use crate::faults::figures::{format_duration, report};
 use crate::faults::sized;
 use crate::rig::recadero::ADMIN_TOKEN;
@@ -63,9 +63,7 @@ async fn publish_calm_events(service: &Service, receiver: &Receiver, phase: &str
     let requests = receiver.wait_for(before + events, TIMEOUT).await.split_off(before);
     let ids: Vec<_> = requests.iter().map(|request| request.header("webhook-id").unwrap()).collect();
     assert_eq!(ids, published.iter().map(|(id, _)| id).collect::<Vec<_>>());
-    let mut durations: Vec<_> = requests.iter().zip(&published).map(|(request, (_, at))| request.at - *at).collect();
-    durations.sort();
-    durations[events * 99 / 100]
+    p99(phase, requests.iter().zip(&published).map(|(request, (_, at))| request.at - *at).collect())
 }
 
 /// Publishes the flood by HTTP. Returns the number of accepted events. All others must be refused with `Retry-After`.
@@ -89,6 +87,8 @@ async fn publish_flood(http: String) -> usize {
 #[tokio::test]
 async fn a_flood_of_events_for_hundreds_of_endpoints_delays_no_other_workspace_for_long_and_loses_nothing() {
     let (service, receiver) = start_service().await;
+    // The first events open the connections, and are not measured.
+    publish_calm_events(&service, &receiver, "first").await;
     let before = publish_calm_events(&service, &receiver, "before").await;
     let flood = attackers().spawn(publish_flood(service.process.http()));
     let (accepted, during_http) = tokio::join!(flood, publish_calm_events(&service, &receiver, "http"));
@@ -107,7 +107,7 @@ async fn a_flood_of_events_for_hundreds_of_endpoints_delays_no_other_workspace_f
     assert_eq!(service.failures("calm").await, 0);
     report(&[
         ("copies of the flood", (ENDPOINTS * (accepted + FLOOD)).into()),
-        ("events of others", (3 * calm_events()).into()),
+        ("events of others", (4 * calm_events()).into()),
         ("failed attempts", 0.into()),
         ("99 % arrived within", format_duration(during_http.max(during_amqp))),
         ("before the attack", format_duration(before)),

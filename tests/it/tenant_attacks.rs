@@ -40,7 +40,7 @@ struct Requests {
 }
 
 impl Requests {
-    /// Starts the clients. Each repeats these requests in a loop.
+    /// Starts the clients. Each repeats these requests in a loop, and deletes what they have created.
     async fn start(fixture: &AttackFixture, requests: Vec<(reqwest::Method, String, Value)>) -> Self {
         let token = create_token(&fixture.service, "loud").await;
         let (completed, mut clients) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
@@ -53,7 +53,13 @@ impl Requests {
                     let request = client.request(method.clone(), format!("{http}{path}")).bearer_auth(&token);
                     let request = if body.is_null() { request } else { request.body(body.to_string()) };
                     if let Ok(response) = request.send().await {
-                        let _ = response.bytes().await;
+                        let is_created = response.status() == 201;
+                        let body = response.bytes().await.unwrap_or_default();
+                        if let Some(created) = is_created.then(|| serde_json::from_slice::<Value>(&body).ok()).flatten()
+                        {
+                            let url = format!("{http}{path}/{}", created["id"].as_str().unwrap());
+                            let _ = client.delete(url).bearer_auth(&token).send().await;
+                        }
                         completed.fetch_add(1, Ordering::SeqCst);
                     }
                 }
