@@ -26,7 +26,7 @@ use super::backends::{Open, open_memory, open_redis};
 const OPS: u64 = 10_000;
 
 /// The seed, unless `RECADERO_DIFF_SEED` is set.
-const SEED: u64 = 11;
+const SEED: u64 = 15;
 
 /// At least one of these seeds must detect a wrong store. They are odd, because odd seeds use the quota scope
 /// `workspace`.
@@ -137,6 +137,8 @@ const EXPECTED_RESULTS: &[&str] = &[
     "BacklogAge",
     "Discarded",
     "Retries",
+    "Partial",
+    "stored_until: [(",
     "Conflict",
     "LimitReached",
     "Missing",
