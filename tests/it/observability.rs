@@ -75,7 +75,7 @@ async fn the_log_says_what_runs_and_what_is_in_progress_when_it_stops() {
 }
 
 #[tokio::test]
-async fn the_metrics_tell_what_can_be_delivered_and_what_waits_in_rabbitmq() {
+async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
     let mut service = Service::start(&[]).await;
     let receiver = Receiver::ok().await;
     let endpoint = service.connect("acme", &receiver.url()).await;

@@ -149,42 +149,42 @@ async fn json_of(response: reqwest::Response) -> Value {
 }
 
 #[tokio::test]
-async fn connections_of_one_address_that_never_read_their_answers_keep_nobody_out() {
+async fn connections_of_one_address_that_never_read_responses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: GET_LARGE_FILE.repeat(16), repeated: GET_LARGE_FILE };
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 1, script)).await;
 }
 
 #[tokio::test]
-async fn connections_of_many_addresses_that_never_read_their_answers_keep_nobody_out() {
+async fn connections_of_many_addresses_that_never_read_responses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: GET_LARGE_FILE.repeat(16), repeated: GET_LARGE_FILE };
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
 #[tokio::test]
-async fn idle_connections_of_one_address_keep_nobody_out() {
+async fn idle_connections_of_one_address_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: String::new(), repeated: "" };
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 1, script)).await;
 }
 
 #[tokio::test]
-async fn idle_connections_of_many_addresses_keep_nobody_out() {
+async fn idle_connections_of_many_addresses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: String::new(), repeated: "" };
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
 #[tokio::test]
-async fn heads_that_come_slowly_keep_nobody_out() {
+async fn slow_request_heads_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: "GET / HTTP/1.1\r\nHost: t\r\nX-Long: ".to_owned(), repeated: "x" };
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
 #[tokio::test]
-async fn forms_that_come_slowly_from_somebody_not_signed_in_keep_nobody_out() {
+async fn slow_anonymous_forms_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let form = |path: &str| Script {
         initial: format!(
@@ -200,14 +200,14 @@ async fn forms_that_come_slowly_from_somebody_not_signed_in_keep_nobody_out() {
 }
 
 #[tokio::test]
-async fn event_bodies_of_one_tenant_that_come_slowly_keep_nobody_out() {
+async fn slow_event_bodies_of_one_tenant_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
     let script = Script { initial: fixture.request_head("/events", 1_000).await, repeated: "x" };
     fixture.assert_unaffected_by(fixture.start_attack(REQUESTS, 3, script)).await;
 }
 
 #[tokio::test]
-async fn test_events_of_one_tenant_that_hang_are_refused_to_that_tenant_alone() {
+async fn hanging_test_events_of_one_tenant_do_not_block_others() {
     /// The number of concurrent test events that one tenant may send.
     const TENANT_MAX: usize = 4;
     const COUNT: usize = 40;

@@ -108,7 +108,7 @@ async fn publish_to_endpoints(
 }
 
 #[tokio::test]
-async fn reading_without_a_pause_slows_nobody_else() {
+async fn reading_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[]).await;
     let path = create_backlog(&fixture, 500).await.path();
     let reads = [
@@ -125,7 +125,7 @@ async fn reading_without_a_pause_slows_nobody_else() {
 }
 
 #[tokio::test]
-async fn disabling_and_enabling_without_a_pause_delays_nobody_elses_notices() {
+async fn disabling_and_enabling_without_a_pause_does_not_delay_the_notices_of_others() {
     let smtp = Smtp::start(Options::default()).await;
     let fixture = AttackFixture::start(&[
         ("RECADERO_SMTP_URL", &smtp.url()),
@@ -153,7 +153,7 @@ async fn disabling_and_enabling_without_a_pause_delays_nobody_elses_notices() {
 }
 
 #[tokio::test]
-async fn making_and_deleting_endpoints_without_a_pause_slows_nobody_else() {
+async fn creating_and_deleting_endpoints_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[]).await;
     fixture.service.set_advanced_plan("loud").await;
     let body = json!({"url": "http://127.0.0.1:1/", "events": ["*"], "lanes": 64});
@@ -163,7 +163,7 @@ async fn making_and_deleting_endpoints_without_a_pause_slows_nobody_else() {
 }
 
 #[tokio::test]
-async fn recovering_dropped_events_without_a_pause_slows_nobody_else() {
+async fn recovering_dropped_events_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_BACKLOG_MAX_EVENTS", "500")]).await;
     let endpoint = fixture.service.connect("loud", "http://127.0.0.1:1/").await;
     fixture.service.call_endpoint(&endpoint, "POST", "/disable", Value::Null).await;
@@ -207,7 +207,7 @@ fn start_name_server() -> (SocketAddr, Arc<Mutex<HashSet<Vec<u8>>>>) {
 }
 
 #[tokio::test]
-async fn names_that_never_resolve_hold_up_nobody_else() {
+async fn names_that_never_resolve_do_not_delay_others() {
     /// The number of endpoints whose host names never resolve.
     const ENDPOINTS_WITHOUT_ADDRESS: usize = 700;
     /// The limit of file descriptors of the process. It allows 256 concurrent lookups.
@@ -235,7 +235,7 @@ async fn names_that_never_resolve_hold_up_nobody_else() {
 }
 
 #[tokio::test]
-async fn receivers_that_never_end_their_tls_handshake_hold_up_nobody_else() {
+async fn unfinished_tls_handshakes_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let port = silent.local_addr().unwrap().port();
@@ -281,7 +281,7 @@ async fn send_pings(acceptor: TlsAcceptor, stream: TcpStream, connections: Arc<A
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn http2_receivers_that_flood_their_connections_hold_up_nobody_else() {
+async fn http2_receivers_that_flood_their_connections_do_not_delay_others() {
     const RECEIVERS: usize = 32;
     let ca = Ca::new();
     let fixture = AttackFixture::start(&[
@@ -306,7 +306,7 @@ async fn http2_receivers_that_flood_their_connections_hold_up_nobody_else() {
 }
 
 #[tokio::test]
-async fn responses_without_an_end_hold_up_nobody_else() {
+async fn endless_response_bodies_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;
     let endless =
         Receiver::of_attacker(|_| Response::ok().slow_body(vec![b'x'; 10_000], Duration::from_millis(10))).await;
@@ -316,7 +316,7 @@ async fn responses_without_an_end_hold_up_nobody_else() {
 }
 
 #[tokio::test]
-async fn response_heads_without_an_end_hold_up_nobody_else() {
+async fn endless_response_heads_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;
     let head = format!("HTTP/1.1 200 OK\r\nX-Long: {}", "x".repeat(4 << 20));
     let endless = Receiver::of_attacker(move |_| Response::raw(head.clone())).await;

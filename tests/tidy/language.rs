@@ -126,6 +126,28 @@ fn an_old_phrase_is_found() {
     assert!(violations("src/a.rs", "let url = \"https://anew.example\";").is_empty());
 }
 
+fn old_phrases_in_names(file: &File) -> Vec<String> {
+    let phrases = OLD_PHRASES.iter().chain(&[("nobody", "others"), ("goes on", "continues")]);
+    let violations = phrases.flat_map(|(old, new)| {
+        lines(file, &format!("\"{old}\": write \"{new}\""), |line| {
+            let function = line.trim_start().trim_start_matches("async ").strip_prefix("fn ");
+            function.is_some_and(|function| has_word(&function.replace('_', " "), old))
+        })
+    });
+    violations.collect()
+}
+
+#[test]
+fn the_names_of_tests_are_in_plain_english() {
+    check(|file| file.path.ends_with(".rs"), old_phrases_in_names);
+}
+
+#[test]
+fn an_old_phrase_in_a_name_is_found() {
+    let violations = |text: &str| old_phrases_in_names(&File::new("tests/a.rs", text)).len();
+    assert_eq!((violations("async fn it_is_written_anew() {"), violations("fn a_new_one() {")), (1, 0));
+}
+
 // Lines of Markdown are short.
 
 const MARKDOWN_LINE_MAX: usize = 160;

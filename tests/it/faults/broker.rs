@@ -18,7 +18,7 @@ const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 /// RabbitMQ closes the channel of a router that does not acknowledge messages in time, and the router consumes them
 /// again. In the full form the timeout is one minute, as long as the router itself waits for the store.
 #[tokio::test]
-async fn a_store_away_for_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats_nothing() {
+async fn a_store_outage_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats_nothing() {
     let timeout = Duration::from_secs(sized(2, 60));
     let limit = format!("consumer_timeout = {}", timeout.as_millis());
     let lines = [&*limit, "-rabbit channel_tick_interval 1000"];
@@ -50,7 +50,7 @@ async fn a_store_away_for_longer_than_rabbitmqs_consumer_timeout_loses_and_repea
 
 /// RabbitMQ blocks connections that publish. Connections that only consume and acknowledge are not affected.
 #[tokio::test]
-async fn during_rabbitmqs_memory_alarm_what_is_confirmed_goes_on_and_nothing_is_lost() {
+async fn during_rabbitmqs_memory_alarm_confirmed_events_are_delivered_and_nothing_is_lost() {
     let cluster = Cluster::start(1, &[]);
     let (receiver, redis, cluster) = tokio::join!(receiver(), Redis::start(Options::default()), cluster);
     let rabbit = &cluster.nodes[0];
@@ -84,7 +84,7 @@ async fn during_rabbitmqs_memory_alarm_what_is_confirmed_goes_on_and_nothing_is_
 
 /// The publisher and Recadero connect through a load balancer.
 #[tokio::test]
-async fn of_three_nodes_the_queues_leader_is_killed_and_nothing_is_lost_or_repeated() {
+async fn killing_the_queues_leader_loses_and_repeats_nothing() {
     let (receiver, redis, mut cluster) =
         tokio::join!(receiver(), Redis::start(Options::default()), Cluster::start(3, &[]));
     let port = |node: &Rabbit| url::Url::parse(node.url()).unwrap().port().unwrap();

@@ -28,7 +28,7 @@ fn repeats(receiver: &Receiver, tenant: usize) -> usize {
 }
 
 #[tokio::test]
-async fn a_primary_of_a_cluster_killed_loses_at_most_what_its_replica_lacked() {
+async fn killing_a_cluster_primary_loses_at_most_what_its_replica_lacked() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (mut cluster, rabbit) = tokio::join!(RedisCluster::start(), Rabbit::shared());
     let process = Installation::new(&cluster.urls(), rabbit.url()).serve().await;

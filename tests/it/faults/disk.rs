@@ -19,7 +19,7 @@ const FREE_BYTES: u64 = 64 << 10;
 const UNSYNCED_BYTES: u64 = 64 << 10;
 
 #[tokio::test]
-async fn a_full_disk_pauses_the_intake_and_all_goes_on_when_there_is_room() {
+async fn a_full_disk_pauses_the_intake_until_there_is_room() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (redis, rabbit) =
         tokio::join!(Redis::start(Options { aof: Aof::Everysec, ..Options::default() }), Rabbit::shared());
@@ -57,7 +57,7 @@ async fn a_full_disk_pauses_the_intake_and_all_goes_on_when_there_is_room() {
 }
 
 #[tokio::test]
-async fn a_redis_that_ends_by_its_full_disk_has_what_was_acknowledged_when_it_is_back() {
+async fn acknowledged_events_survive_when_redis_exits_on_a_full_disk() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (mut redis, rabbit) =
         tokio::join!(Redis::start(Options { aof: Aof::Always, ..Options::default() }), Rabbit::shared());
@@ -129,19 +129,19 @@ async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
 }
 
 #[tokio::test]
-async fn disk_by_appendfsync_always_keeps_what_was_acknowledged_over_a_loss_of_power() {
+async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_power_failure() {
     assert_eq!(lose_power(Aof::Always, "disk", 0).await, 0);
 }
 
 #[tokio::test]
-async fn disk_by_waitaof_keeps_what_was_acknowledged_over_a_loss_of_power() {
+async fn disk_by_waitaof_keeps_acknowledged_events_after_a_power_failure() {
     if has_waitaof(&Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await).await {
         assert_eq!(lose_power(Aof::Everysec, "disk", 0).await, 0);
     }
 }
 
 #[tokio::test]
-async fn memory_loses_at_a_loss_of_power_what_was_not_synced() {
+async fn memory_loses_unsynced_events_in_a_power_failure() {
     assert!(
         lose_power(Aof::Everysec, "memory", UNSYNCED_BYTES).await > 0,
         "no event was lost, so the tests of `disk` are not meaningful"

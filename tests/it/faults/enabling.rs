@@ -165,7 +165,7 @@ fn ids(ledger: &Ledger, contact: u64) -> Vec<String> {
 }
 
 #[tokio::test]
-async fn a_workspace_of_thousands_of_lanes_that_goes_on_is_killed_in_the_middle_and_all_of_it_comes_in_order() {
+async fn a_crash_while_thousands_of_lanes_resume_loses_and_reorders_nothing() {
     const CONTACTS: u64 = 60;
     let endpoints = sized(400, 600);
     let receiver = Receiver::ok().await;

@@ -36,7 +36,7 @@ fn latency(ledger: &Ledger, receiver: &Receiver) -> (Duration, Duration) {
 }
 
 #[tokio::test]
-async fn thousands_of_endpoints_that_begin_to_hang_at_once_hold_up_nobody_else() {
+async fn thousands_of_endpoints_that_begin_to_hang_at_once_do_not_delay_others() {
     // As many endpoints per permit as 10,000 endpoints with the default options.
     let (hanging, permits) = sized((1_000, "64"), (6_000, "400"));
     let receiver = Receiver::ok().await;
@@ -83,7 +83,7 @@ async fn thousands_of_endpoints_that_begin_to_hang_at_once_hold_up_nobody_else()
 }
 
 #[tokio::test]
-async fn a_dead_endpoint_with_a_full_backlog_holds_up_nobody_else() {
+async fn a_dead_endpoint_with_a_full_backlog_does_not_delay_others() {
     const BACKLOG_MAX: u64 = 200;
     let receiver = Receiver::start(|request| match request.path.as_str() {
         "/w0" => Response::hang(),

@@ -68,7 +68,7 @@ async fn connections_that_are_reset_lose_and_repeat_nothing() {
 }
 
 #[tokio::test]
-async fn a_network_that_swallows_everything_is_noticed_and_loses_and_repeats_nothing() {
+async fn a_network_that_drops_all_traffic_is_detected_and_loses_and_repeats_nothing() {
     let service = ProxiedService::start().await;
     let plan = TrafficPlan { pause: ms(40), ..TrafficPlan::new(LANES.len(), sized(2_500, 20_000)) };
     let traffic = Traffic::start(service.rabbit.url(), plan);
@@ -89,7 +89,7 @@ async fn a_network_that_swallows_everything_is_noticed_and_loses_and_repeats_not
 }
 
 #[tokio::test]
-async fn a_network_in_which_everything_trickles_loses_and_repeats_nothing() {
+async fn a_very_slow_network_loses_and_repeats_nothing() {
     let service = ProxiedService::start().await;
     service.proxy.set_mode(Mode::Throttle(300));
     let traffic = Traffic::start(service.rabbit.url(), TrafficPlan::new(LANES.len(), sized(400, 4_000)));

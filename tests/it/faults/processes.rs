@@ -31,7 +31,7 @@ async fn servers(delay: Duration) -> (Redis, Rabbit, Receiver) {
 }
 
 #[tokio::test]
-async fn of_two_that_share_the_work_one_is_killed_and_each_lane_repeats_at_most_one_event() {
+async fn killing_one_of_two_processes_repeats_at_most_one_event_per_lane() {
     let (redis, rabbit, receiver) = servers(ms(20)).await;
     let installation = Installation::new(&redis.url(), rabbit.url());
     let (mut one, two) = tokio::join!(installation.serve(), installation.serve());

@@ -41,7 +41,7 @@ async fn one_id_published_three_times_at_once_is_delivered_once() {
 }
 
 #[tokio::test]
-async fn the_31st_failure_arriving_on_two_processes_at_once_disables_once_and_tells_once() {
+async fn the_31st_failure_arriving_on_two_processes_at_once_disables_and_notifies_once() {
     // The responses to all requests are sent at the same time, two seconds after the first request.
     let release = OnceLock::new();
     let receiver = Receiver::start(move |_| {

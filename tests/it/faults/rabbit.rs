@@ -159,7 +159,7 @@ async fn no_crash_loop_with_a_full_prefetch_dead_letters_a_healthy_event() {
 }
 
 #[tokio::test]
-async fn a_queue_that_was_deleted_is_made_again_and_what_is_confirmed_then_arrives() {
+async fn a_deleted_queue_is_declared_again_and_later_events_arrive() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
     let redis = Redis::start(Options::default()).await;
     let process = Installation::new(&redis.url(), rabbit.url()).serve().await;

@@ -55,7 +55,7 @@ async fn redis_killed_in_the_middle_of_its_writes_loses_and_repeats_nothing_when
 }
 
 #[tokio::test]
-async fn redis_killed_in_the_middle_of_its_writes_loses_and_repeats_nothing_once_its_log_is_written_anew() {
+async fn redis_killed_in_the_middle_of_its_writes_loses_and_repeats_nothing_once_its_log_is_rewritten() {
     torn_writes(true).await;
 }
 

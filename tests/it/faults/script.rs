@@ -14,7 +14,7 @@ use crate::rig::until;
 const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 
 #[tokio::test]
-async fn events_whose_script_fails_every_time_are_rejected_and_disturb_nobody() {
+async fn events_whose_script_fails_every_time_are_rejected_without_affecting_others() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
     let redis = Redis::start(Options::default()).await;
     let process = Installation::new(&redis.url(), rabbit.url()).serve().await;

@@ -45,7 +45,7 @@ async fn a_deliverer_stopped_in_mid_post_past_its_lease_repeats_one_event_per_la
 }
 
 #[tokio::test]
-async fn a_router_stopped_until_another_took_its_queue_disturbs_nothing_when_it_goes_on() {
+async fn a_router_stopped_until_another_took_its_queue_disturbs_nothing_when_it_resumes() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(5))).await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let amqp = format!("{}?heartbeat=2", rabbit.url());

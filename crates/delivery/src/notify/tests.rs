@@ -196,7 +196,7 @@ async fn notices_of_an_endpoint_arrive_in_order_also_after_a_failure() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn support_learns_whether_the_owner_was_told() {
+async fn support_sees_whether_the_owner_was_notified() {
     let store = store_with_disabled(1).await;
     let status = async || notice_status::find(&store, &EndpointId::trusted("ep_0"), 1, Channel::Mail).await.unwrap();
     let mail = Arc::new(RecoveringChannel(Mutex::new((1, Vec::new()))));
