@@ -14,6 +14,7 @@ mod parts;
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
+use std::time::Duration;
 
 use futures_util::future::try_join_all;
 
@@ -40,6 +41,9 @@ pub(super) struct AppendContext<'a> {
     pub(super) telemetry: &'a Telemetry,
     pub(super) pause: &'a Pause,
     pub(super) whole_lanes_max: usize,
+    /// How long the previous batch took to become durable. A batch appends further parts for as long, or else each part
+    /// could have to wait for the disk.
+    pub(super) persist_time: Duration,
 }
 
 /// Turns messages into events.

@@ -49,7 +49,10 @@ impl EventBuffer {
 
     /// Puts back events of a batch. They are older than all others of their workspaces.
     pub(super) fn put_back(&mut self, events: Vec<Item>) {
-        events.into_iter().rev().for_each(|event| self.events.push_front(event));
+        for event in events.into_iter().rev() {
+            self.scheduler.refund(event.workspace());
+            self.events.push_front(event);
+        }
     }
 
     /// Removes the oldest events.

@@ -45,7 +45,7 @@ impl Pause {
 
 /// Schedules events by cost. The unit of its virtual time is one copy.
 pub(super) struct FairScheduler {
-    /// An event that costs more is costly. Each of its parts is charged this much.
+    /// An event that costs more is costly.
     costly_above: u64,
     /// The start time of the last selected event.
     virtual_time: u64,
@@ -92,7 +92,7 @@ impl FairScheduler {
             }
             selected.push(index);
             self.virtual_time = start;
-            self.finish_times.insert(workspace.clone(), start + event_cost.min(self.costly_above));
+            self.finish_times.insert(workspace.clone(), start + event_cost);
             if is_costly {
                 break;
             }
@@ -100,6 +100,13 @@ impl FairScheduler {
         self.finish_times.retain(|_, finish| *finish > self.virtual_time);
         selected.sort_unstable();
         selected
+    }
+
+    /// Takes back most of the cost of a workspace's last selected event, because only a part of it was stored.
+    pub(super) fn refund(&mut self, workspace: &WorkspaceId) {
+        if let Some(finish) = self.finish_times.get_mut(workspace) {
+            *finish = (*finish).min(self.virtual_time + self.costly_above);
+        }
     }
 
     /// Forgets all finish times. Called when no event had to wait for a turn.

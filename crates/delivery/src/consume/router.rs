@@ -23,6 +23,7 @@ mod options;
 use std::sync::Arc;
 use std::time::Duration;
 
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub use self::options::{Options, STORE_WAIT_MAX, WHOLE_LANES_MAX};
@@ -66,6 +67,7 @@ pub struct Router {
     appender: Option<Box<dyn Appender>>,
     quarantine: Quarantine,
     pause: Pause,
+    persist_time: Duration,
     broker_backoff: Backoff,
     intake_health: Arc<IntakeHealth>,
 }
@@ -106,6 +108,7 @@ impl Router {
             appender,
             quarantine,
             pause: Pause::default(),
+            persist_time: Duration::ZERO,
             broker_backoff,
             intake_health,
         }
@@ -302,6 +305,7 @@ impl Router {
             telemetry: &self.telemetry,
             pause: &self.pause,
             whole_lanes_max: self.options.whole_lanes_max,
+            persist_time: self.persist_time,
         };
         loop {
             let mut refused =
@@ -313,7 +317,9 @@ impl Router {
                 };
                 match batch.append(&*appender, &context).await {
                     Ok(()) => {
+                        let appended_at = Instant::now();
                         appender.persist().await?;
+                        self.persist_time = appended_at.elapsed();
                         self.appender = Some(appender);
                         return Ok(());
                     }
@@ -353,6 +359,7 @@ impl Router {
             telemetry: &self.telemetry,
             pause: &self.pause,
             whole_lanes_max: self.options.whole_lanes_max,
+            persist_time: self.persist_time,
         }
     }
 

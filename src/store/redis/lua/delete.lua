@@ -11,7 +11,7 @@
 --@keys partition key disabled backlogs oldest releasing replaying purging workspaces
 --@keys workspace key configs failures
 --@keys endpoint key failures
---@include endpoint_state backlog token_generation
+--@include endpoint_state backlog token_generation partial_events
 local workspace, deletes_workspace = workspaces[1], ARGV[7] == '1'
 if (call('HGET', workspace.key, 'routing_version') or '1') ~= ARGV[4] then return {'changed', 0} end
 if deletes_workspace then
@@ -46,6 +46,7 @@ call('HSET', workspace.key, 'routing_version', ARGV[5], 'routing', ARGV[6])
 if deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
   raise_token_generation(workspace.key)
+  forget_partial_events(workspace)
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))

@@ -1,6 +1,6 @@
 //! Events that are appended in several parts.
 
-use recadero::store::append::AppendOutcome::{Duplicate, Outdated, Partial, Stored};
+use recadero::store::append::AppendOutcome::{Duplicate, Outdated, Partial, Stored, Unmatched};
 use recadero::store::append::{Append, Part};
 
 use crate::store::backends::Open;
@@ -12,6 +12,7 @@ promises! {
     a_part_is_ignored_if_the_store_has_lost_the_previous_one,
     the_parts_of_two_events_do_not_affect_each_other,
     the_final_part_has_the_body_after_the_lanes_of_the_first_were_emptied,
+    the_parts_of_a_deleted_workspace_are_forgotten,
 }
 
 const ENDPOINTS: [&str; 4] = ["ep_a", "ep_b", "ep_c", "ep_d"];
@@ -87,4 +88,12 @@ async fn the_final_part_has_the_body_after_the_lanes_of_the_first_were_emptied(o
     }
     fixture.append(&last).await;
     assert_eq!(fixture.lease(&lane("ep_d")).await.event.body, first[0].body);
+}
+
+async fn the_parts_of_a_deleted_workspace_are_forgotten(open: &Open) {
+    let fixture = four_endpoints(open).await;
+    let [first, _] = halves(&fixture, "1").await;
+    fixture.append(&first).await;
+    fixture.store.delete_workspace(&first[0].workspace).await.expect("delete");
+    assert_eq!(fixture.publish(&["1"]).await.outcomes, [Unmatched]);
 }

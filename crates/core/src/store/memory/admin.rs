@@ -53,6 +53,7 @@ impl AdminStore for MemoryStore {
             workspace.creation_order.clear();
         }
         workspace.record = None;
+        workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
         workspace.routing_version += 1;
         workspace.raise_token_generation(now_ms);

@@ -31,7 +31,7 @@ impl AppendContext<'_> {
         one_by_one: bool,
     ) -> Result<()> {
         let mut remaining = events.to_vec();
-        let mut stale_count = 0;
+        let (mut stale_count, started_at) = (0, Instant::now());
         while !remaining.is_empty() {
             let appends = self.build_appends(&remaining[..if one_by_one { 1 } else { fitting_count(&remaining) }]);
             let rest = remaining.split_off(appends.len());
@@ -48,7 +48,8 @@ impl AppendContext<'_> {
                 matches!(outcome, AppendOutcome::Outdated | AppendOutcome::Partial).then_some(event)
             });
             remaining = again.chain(rest).collect();
-            if let Some(PreparedEvent { event: partial, .. }) = partial.filter(|_| !one_by_one) {
+            let is_turn_over = !one_by_one && started_at.elapsed() >= self.persist_time;
+            if let Some(PreparedEvent { event: partial, .. }) = partial.filter(|_| is_turn_over) {
                 let waits = |other: &mut &PreparedEvent| other.event.workspace == partial.workspace;
                 remaining.extract_if(.., waits).for_each(|event| event.is_unfinished.store(true, Ordering::Relaxed));
             }

@@ -159,9 +159,10 @@ impl Batch {
             quarantine.0.insert(key(successor), detail.clone());
             suspects.push((index, detail));
         }
-        // All were refused, so none is stored. If there was a quarantine before, an earlier call without a reply may
-        // have stored one.
-        if !was_quarantined {
+        // All were refused, so none is stored, unless the store accepted its first parts. If there was a quarantine before,
+        // an earlier call without a reply may have stored one.
+        let is_partly_stored = |(index, _): &Suspect| self.items[*index].prepared.parts().stored_until.is_some();
+        if !was_quarantined && !suspects[1..].iter().any(is_partly_stored) {
             quarantine.0.clear();
         }
         Ok(Vec::new())

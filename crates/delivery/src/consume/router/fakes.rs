@@ -61,6 +61,7 @@ pub(super) struct Faults {
     back_at: Mutex<Option<Instant>>,
     pub(super) memory_usage: Mutex<MemoryUsage>,
     pub(super) append_duration: Mutex<Duration>,
+    pub(super) persist_duration: Mutex<Duration>,
     /// Its reference count shows how many publishes of rejected messages are in progress.
     pub(super) rejecting: Arc<()>,
     /// Whether the broker refuses publishes.
@@ -234,6 +235,10 @@ impl Appender for FlakyAppender {
     }
 
     async fn persist(&self) -> Result<()> {
+        let duration = *self.1.persist_duration.lock().unwrap();
+        if !duration.is_zero() {
+            tokio::time::sleep(duration).await;
+        }
         self.assert_usable();
         match self.1.next_failure(Op::Persist).await {
             None => self.0.persist().await,

@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
 use super::fixture::RouterFixture;
+use crate::store::StoreError;
 
 /// The number of endpoints of the workspace that floods the queue.
 const ENDPOINTS: usize = 100;
@@ -206,4 +207,29 @@ async fn an_event_for_one_lane_does_not_overtake_the_final_part_of_an_earlier_on
     fixture.publish_as("flood", "flood-3", "contact.created").await;
     route(&fixture).await;
     assert_eq!(fixture.delivered_to("flood", "ep_last").await, numbered("flood", 4));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_refused_event_does_not_follow_the_first_part_of_a_later_one() {
+    let fixture = queue_of_costly_events().await;
+    let repaired_at = Instant::now() + Duration::from_secs(30);
+    fixture.faults.check(move |items| {
+        let mut routed = items.iter().filter(|item| !item.lanes.is_empty());
+        let is_refused = routed.any(|item| item.id.as_str() == "flood-0" || item.part.after.is_some());
+        (is_refused && Instant::now() < repaired_at).then(|| StoreError::Refused("wrong type".to_owned()))
+    });
+    tokio::join!(route(&fixture), async {
+        tokio::time::sleep_until(repaired_at + Duration::from_secs(10)).await;
+        fixture.publish("acme", "control").await;
+    });
+    assert_eq!(fixture.delivered_to("flood", "ep_0").await, ["flood-1", "flood-2"]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_parts_of_an_event_do_not_each_wait_for_a_slow_disk() {
+    let fixture = queue_of_costly_events().await;
+    *fixture.faults.persist_duration.lock().unwrap() = Duration::from_secs(1);
+    let started_at = Instant::now();
+    route(&fixture).await;
+    assert!(started_at.elapsed() < Duration::from_secs(5), "fifteen parts took {:?}", started_at.elapsed());
 }

@@ -21,3 +21,9 @@ local function save_partial_event(workspace, digest, endpoint, body_id)
     workspace.has_partial_events = true
   end
 end
+
+local function forget_partial_events(workspace)
+  for _, field in ipairs(call('HKEYS', workspace.key)) do
+    if string.find(field, '^partial') then call('HDEL', workspace.key, field) end
+  end
+end
