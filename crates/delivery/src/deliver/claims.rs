@@ -36,8 +36,8 @@ pub struct PollResult {
     pub lanes: Vec<(Pool, LaneId)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,
-    /// Whether the store has answered. It is not asked if there are no queries.
-    pub is_answered: bool,
+    /// Whether all partitions have answered. In a Cluster, some can be unavailable while others are not.
+    pub covers_store: bool,
 }
 
 /// Polls for due lanes. In partitions of other deliverers, it returns only lanes that are overdue.
@@ -48,7 +48,8 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     // After an error, the next poll repeats the queries.
     let Ok(replies) = context.components.store.due(&queries).await else { return PollResult::default() };
     let take_over_after = millis(TAKE_OVER_AFTER);
-    let mut result = PollResult { is_answered: true, ..PollResult::default() };
+    let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
+    let mut result = PollResult { covers_store, ..PollResult::default() };
     for (DueQuery { partition, pool, limit }, due) in queries.into_iter().zip(replies) {
         let mine = context.members.is_mine(partition);
         if due.len() == limit && mine {

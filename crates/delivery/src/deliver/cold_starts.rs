@@ -14,13 +14,13 @@ use std::time::Duration;
 
 use crate::decide::ids::{LaneId, WorkspaceId};
 
-/// The time between two cold starts of a workspace.
+/// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
 const INTERVAL: Duration = Duration::from_millis(2);
 
 /// How many cold lanes of a workspace can start at once.
 const BURST: u32 = 8;
 
-/// The longest delay. It is enough for a thousand lanes.
+/// The longest delay.
 const DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// How long a workspace counts as active after one of its lanes has started.
@@ -75,7 +75,8 @@ impl ColdStarts {
         }
         let used_until = self.used_until.entry(lane.workspace.clone()).or_default();
         let free_until = now + BURST * INTERVAL;
-        *used_until = (now.max(*used_until) + INTERVAL).min(free_until + DELAY_MAX);
+        let room = DELAY_MAX.saturating_sub(used_until.saturating_sub(free_until));
+        *used_until = now.max(*used_until) + INTERVAL.mul_f64(room.div_duration_f64(DELAY_MAX));
         used_until.saturating_sub(free_until)
     }
 
@@ -106,14 +107,14 @@ mod tests {
     }
 
     fn delays_ms(starts: &mut ColdStarts, lanes: u16, now: Duration) -> Vec<u128> {
-        (0..lanes).map(|index| starts.reserve(&lane("loud", index), now).as_millis()).collect()
+        (0..lanes).map(|index| starts.reserve(&lane("loud", index), now).as_micros().div_ceil(1_000)).collect()
     }
 
     #[test]
     fn after_a_burst_cold_lanes_start_one_by_one_but_wait_for_at_most_two_seconds() {
         let mut starts = with_active(&["calm", "loud", "loud"]);
-        let delays = delays_ms(&mut starts, 3_000, NOW);
-        assert_eq!((&delays[6..11], delays[2_999]), (&[0, 0, 2, 4, 6][..], 2_000));
+        let delays = delays_ms(&mut starts, 20_000, NOW);
+        assert_eq!((&delays[6..11], delays[999] / 100, delays[19_999]), (&[0, 0, 2, 4, 6][..], 12, 2_000));
         assert_eq!(starts.reserve(&lane("calm", 0), NOW), Duration::ZERO);
     }
 

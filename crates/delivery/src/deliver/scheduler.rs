@@ -296,19 +296,7 @@ impl Scheduler {
                     (Yielded::Waiting(pool, wait), _) => self.wait(pool, lane, wait),
                 }
             }
-            SchedulerEvent::Polled(result) => {
-                self.is_polling = false;
-                if result.is_answered {
-                    self.store_availability.record_reply(self.now());
-                }
-                for (pool, lane) in result.lanes {
-                    self.enqueue_ready(pool, lane);
-                }
-                // Delayed lanes are still due, so another poll would return them again.
-                let has_no_delayed =
-                    |(partition, _): &(Partition, Pool)| self.delayed_counts[usize::from(partition.0)] == 0;
-                self.truncated.extend(result.truncated.into_iter().filter(has_no_delayed));
-            }
+            SchedulerEvent::Polled(result) => self.handle_poll(result),
         }
     }
 

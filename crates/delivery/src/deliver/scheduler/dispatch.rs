@@ -54,7 +54,7 @@ impl Scheduler {
             return; // A later poll finds the lane again.
         }
         if !self.permits.try_acquire(pool, &lane.workspace) {
-            self.enqueue_ready(pool, lane); // An append has just reserved the last permit.
+            self.enqueue_now(pool, lane); // An append has just reserved the last permit.
             return;
         }
         let config = self.context.endpoints.config(&lane.endpoint);

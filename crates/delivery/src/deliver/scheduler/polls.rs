@@ -4,7 +4,7 @@ use std::mem;
 
 use super::{Scheduler, SchedulerEvent};
 use crate::decide::ids::Partition;
-use crate::deliver::claims;
+use crate::deliver::claims::{self, PollResult};
 use crate::store::lease::{DueQuery, Pool};
 use crate::testing::{Bug, is_active};
 
@@ -36,6 +36,23 @@ impl Scheduler {
     pub(super) fn poll_truncated(&mut self) {
         let targets = mem::take(&mut self.truncated).into_iter().collect();
         self.start_poll(targets);
+    }
+
+    pub(super) fn handle_poll(&mut self, result: PollResult) {
+        self.is_polling = false;
+        if result.covers_store {
+            self.store_availability.record_reply(self.now());
+        }
+        for (pool, lane) in result.lanes {
+            match self.context.members.is_mine(Partition::of(&lane.workspace, self.context.partitions)) {
+                true => self.enqueue_now(pool, lane),
+                // It may be overdue because its owner spreads out cold lanes.
+                false => self.enqueue_ready(pool, lane),
+            }
+        }
+        // Delayed lanes are still due, so another poll would return them again.
+        let has_no_delayed = |(partition, _): &(Partition, Pool)| self.delayed_counts[usize::from(partition.0)] == 0;
+        self.truncated.extend(result.truncated.into_iter().filter(has_no_delayed));
     }
 
     fn start_poll(&mut self, targets: Vec<(Partition, Pool)>) {

@@ -22,12 +22,22 @@ impl Scheduler {
 
     /// Adds a lane to a ready queue, after a delay if it is cold. The pool may be wrong; the claim returns the right one.
     pub(super) fn enqueue_ready(&mut self, pool: Pool, lane: LaneId) {
+        self.enqueue(pool, lane, true);
+    }
+
+    /// Adds a lane without a delay. It has waited already, or it may be due for a retry or for its turn at a rate. A delay
+    /// would bring it too close to the next turn.
+    pub(super) fn enqueue_now(&mut self, pool: Pool, lane: LaneId) {
+        self.enqueue(pool, lane, false);
+    }
+
+    fn enqueue(&mut self, pool: Pool, lane: LaneId, may_delay: bool) {
         if let Some(pending) = self.busy.get_mut(&lane) {
             if let PendingWake::Nothing = pending {
                 *pending = PendingWake::Ready;
             }
         } else if self.queued.insert(lane.clone()) {
-            let delay = self.cold_starts.reserve(&lane, self.now());
+            let delay = if may_delay { self.cold_starts.reserve(&lane, self.now()) } else { Duration::ZERO };
             if !delay.is_zero() && self.delayed.set(pool, lane.clone(), delay) {
                 *self.delayed_count(&lane) += 1;
             } else {
@@ -43,7 +53,7 @@ impl Scheduler {
 
     pub(super) fn enqueue_due_lanes(&mut self) {
         while let Some((pool, lane)) = self.waiting.pop_due() {
-            self.enqueue_ready(pool, lane);
+            self.enqueue_now(pool, lane);
         }
         while let Some((pool, lane)) = self.delayed.pop_due() {
             *self.delayed_count(&lane) -= 1;

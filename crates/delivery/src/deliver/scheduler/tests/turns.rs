@@ -72,3 +72,13 @@ async fn cold_lanes_of_a_workspace_start_one_by_one_while_another_is_active() {
         assert_eq!(scheduler.ready[0].len(), ready);
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn lanes_that_have_waited_for_a_retry_or_a_rate_are_not_delayed_again() {
+    let fixture = SchedulerFixture::new(16).await;
+    fixture.append("1").await;
+    let mut scheduler = until_delivered(fixture, "1/1").await.scheduler;
+    (0..100).for_each(|index| scheduler.wait(Pool::Healthy, lane_of("loud", index), Duration::ZERO));
+    scheduler.enqueue_due_lanes();
+    assert_eq!(scheduler.ready[0].len(), 100);
+}
