@@ -38,8 +38,10 @@ const WORKSPACES_PER_STEP: usize = 100;
 const ENDPOINTS_PER_STEP: usize = 256;
 /// A call ends with the endpoint that brings it to this many lanes. Redis needs about a millisecond for them.
 const LANES_PER_CALL: usize = 16;
-/// The longest pause after such a call.
-const PAUSE_MAX: Duration = Duration::from_millis(10);
+/// In a workspace with more endpoints, a pause follows each call. Smaller ones take only a few milliseconds.
+const PAUSES_ABOVE_ENDPOINTS: usize = 128;
+/// The maximum sum of these pauses in a workspace. Evictions and replays wait for them.
+const PAUSES_MAX: Duration = Duration::from_millis(300);
 
 /// The result of enforcing limits.
 #[derive(Default)]
@@ -206,6 +208,7 @@ impl RedisStore {
             self.strings(&command).await?.into_iter().map(|id| EndpointId::trusted(id.as_str())).collect();
         // The order determines that of the notices.
         endpoints.sort_unstable();
+        let mut pauses_left = if endpoints.len() > PAUSES_ABOVE_ENDPOINTS { PAUSES_MAX } else { Duration::ZERO };
         let (mut group, mut lanes) = (Vec::new(), 0);
         for (endpoint, generations) in endpoints.iter().zip(self.generations_of(workspace, &endpoints).await?) {
             lanes += generations.lane_count();
@@ -214,8 +217,11 @@ impl RedisStore {
                 let started_at = self.clock.monotonic();
                 self.maintain_endpoints(workspace, &std::mem::take(&mut group), step).await?;
                 // A delivery needs several calls. Without a pause, each of them would wait for one of these.
-                let duration = self.clock.monotonic().saturating_sub(started_at);
-                tokio::time::sleep((2 * duration).min(PAUSE_MAX)).await;
+                let pause = pauses_left.min(2 * self.clock.monotonic().saturating_sub(started_at));
+                if !pause.is_zero() {
+                    pauses_left -= pause;
+                    tokio::time::sleep(pause).await;
+                }
                 lanes = 0;
             }
         }

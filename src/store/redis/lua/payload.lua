@@ -15,7 +15,7 @@
 --@include kept backlog retry waiting
 -- A call examines about this many events and bytes. It has to find its start in each lane, so it examines more if there
 -- are many.
-local EVENTS_PER_CALL = math.min(1000, math.max(64, 16 * #lanes))
+local EVENTS_PER_CALL = math.min(1000, math.max(128, 16 * #lanes))
 local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
 local endpoint, id, from = endpoints[1], ARGV[4], tonumber(ARGV[5])
 if not exists(endpoint) then return {'missing'} end
