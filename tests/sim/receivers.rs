@@ -94,7 +94,7 @@ pub struct Client {
 impl Sender for Client {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         let (timeout, trace) = (self.receivers.timeout, &self.receivers.trace);
-        let (start, process) = (Instant::now(), &self.process);
+        let (start, started_ms, process) = (Instant::now(), trace.now_ms(), &self.process);
         let header = |name: &str| request.headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or_default();
         let (url, event) = (request.url.to_string(), header("webhook-id").to_owned());
         if self.postpones(&event) {
@@ -127,7 +127,15 @@ impl Sender for Client {
             _ => None,
         };
         let name = process.name.clone();
-        trace.record(TraceEvent::AttemptEnded { process: name, url, event, received, status, retry_after_s });
+        trace.record(TraceEvent::AttemptEnded {
+            process: name,
+            url,
+            event,
+            started_ms,
+            received,
+            status,
+            retry_after_s,
+        });
         let answer = match status {
             Some(status) => AttemptResult::Response { status, excerpt: String::new() },
             None if behaviour == Behaviour::RefusesConnections => {

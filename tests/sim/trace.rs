@@ -159,6 +159,7 @@ pub enum TraceEvent {
         process: String,
         url: String,
         event: String,
+        started_ms: u64,
         received: bool,
         status: Option<u16>,
         retry_after_s: Option<u64>,

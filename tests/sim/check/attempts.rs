@@ -139,9 +139,18 @@ impl Model {
     }
 
     /// A process that was paused can have two attempts of the same event, under an old and a new lease. Only one of them
-    /// can have sent its request.
-    pub fn apply_attempt_end(&mut self, process: &str, url: &str, event: &str, received: bool, ended: EndedAttempt) {
-        match self.find_lease(process, url, event, |lease| lease.requested_ms.is_some() == received) {
+    /// can have sent its request, and none started before its lease.
+    pub fn apply_attempt_end(
+        &mut self,
+        process: &str,
+        url: &str,
+        event: &str,
+        started_ms: u64,
+        received: bool,
+        ended: EndedAttempt,
+    ) {
+        let matches = |lease: &Lease| lease.at_ms <= started_ms && lease.requested_ms.is_some() == received;
+        match self.find_lease(process, url, event, matches) {
             Some(number) => self.leases[number].ended = Some(ended),
             None => {
                 let text = format!("{process} ends an attempt of {event} to {url} without a lease");

@@ -171,9 +171,9 @@ impl Model {
                 self.check_timestamp(process, *timestamp);
                 self.apply_request(process, url, event, *attempt, *resend);
             }
-            TraceEvent::AttemptEnded { process, url, event, received, status, retry_after_s } => {
+            TraceEvent::AttemptEnded { process, url, event, started_ms, received, status, retry_after_s } => {
                 let ended = EndedAttempt { at_ms: entry.at_ms, status: *status, retry_after_s: *retry_after_s };
-                self.apply_attempt_end(process, url, event, *received, ended);
+                self.apply_attempt_end(process, url, event, *started_ms, *received, ended);
             }
             TraceEvent::AttemptRecorded { lease, delivered, disabled, dropped, recovered } => {
                 self.apply_outcome(*lease, *delivered, *disabled, *dropped, *recovered);
