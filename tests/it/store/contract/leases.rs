@@ -24,6 +24,7 @@ promises! {
     only_the_token_that_holds_the_lease_can_give_it_back,
     a_commit_renews_the_lease_for_the_next_event,
     a_commit_does_not_renew_a_recent_lease,
+    a_commit_continues_past_the_numbers_of_other_lanes_without_a_new_lease,
 }
 
 async fn due_lanes_are_returned_longest_due_first(open: &Open) {
@@ -215,4 +216,19 @@ async fn a_commit_does_not_renew_a_recent_lease(open: &Open) {
     let taken_over = fixture.lease(&lane("ep_a")).await;
     assert_eq!((taken_over.seq, taken_over.attempt), (next.seq, 1));
     assert!(matches!(fixture.deliver(&next).await.next_step, NextStep::Lost));
+}
+
+/// If Redis named the wrong event, the store would get the right one with a claim. Only the lease shows that.
+async fn a_commit_continues_past_the_numbers_of_other_lanes_without_a_new_lease(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.create_endpoint("ep_b", 2).await;
+    for (id, contact) in [("1", 0), ("2", 1), ("3", 0)] {
+        fixture.publish_for_contact(id, contact).await;
+    }
+    let lease = fixture.lease(&lane("ep_b")).await;
+    fixture.advance(SECOND);
+    let next = expect_next(fixture.deliver(&lease).await);
+    assert_eq!((next.seq, next.event.id.as_str()), (3, "3"));
+    fixture.advance(LEASE - SECOND);
+    assert!(fixture.due(Pool::Healthy).await.contains(&lane("ep_b")));
 }

@@ -43,7 +43,6 @@ const BUGS: &[(&str, &str)] = &[
     ("elseif request.wants_next == 0 then", "elseif false then"),
     ("and endpoint.generations == 1", ""),
     ("request.attempt and lane.pool == HEALTHY", "request.attempt"),
-    ("delivered.seq + waiting_events == endpoint.last_seq", "true"),
     ("lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
     ("count_attempt(lane, request.duration_bucket, false, false)", ""),
     (
