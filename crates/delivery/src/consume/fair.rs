@@ -177,7 +177,7 @@ mod tests {
             let names = workspaces();
             let mut waiting: VecDeque<(usize, u64)> = VecDeque::new();
             let (mut served, mut next, mut expected) = ([0; 4], [0; 4], [0; 4]);
-            let mut scheduler = FairScheduler::new(500);
+            let mut scheduler = FairScheduler::new(256);
             for _ in 0..100 {
                 for (workspace, next) in next.iter_mut().enumerate() {
                     for _ in waiting.iter().filter(|(owner, _)| *owner == workspace).count()..50 {
