@@ -1,6 +1,6 @@
 //! SHA-256 and HMAC-SHA256 of data that consists of several slices.
 //!
-//! They come from ring, which TLS needs anyway. Rejected: the crates sha2 and hmac. They add nine crates to the demo's
+//! They come from ring, which TLS needs anyway. Rejected: the crates sha2 and hmac. They add eight crates to the demo's
 //! build, and have no vector code for processors without SHA instructions.
 
 use ring::{digest, hmac};

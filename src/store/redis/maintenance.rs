@@ -36,7 +36,7 @@ const REPAIRS_PER_STEP: usize = 100;
 const WORKSPACES_PER_STEP: usize = 100;
 /// After this many endpoints, a step of maintenance visits no further workspace.
 const ENDPOINTS_PER_STEP: usize = 256;
-/// A call ends with the endpoint that brings it to this many lanes. Redis needs about a millisecond for them.
+/// A call ends with the endpoint that brings it to this many lanes.
 const LANES_PER_CALL: usize = 16;
 /// In a workspace with more endpoints, a pause follows each call. Smaller ones take only a few milliseconds.
 const PAUSES_ABOVE_ENDPOINTS: usize = 128;

@@ -1,6 +1,6 @@
 //! Spreads out the starts of a workspace's *cold* lanes, which probably need a new connection.
 //!
-//! A DNS lookup, a connection and a TLS handshake cost ten times as much as a request on an open connection. If a thousand
+//! A DNS lookup, a connection and a TLS handshake cost much more than a request on an open connection. If a thousand
 //! lanes start at once, every task of other workspaces waits behind them, and again when their attempts time out and
 //! are retried together. Permits do not prevent this: they limit how many attempts are in progress, not how fast they
 //! begin.
@@ -38,7 +38,7 @@ pub struct ColdStarts {
     /// The lanes that were warm in this period, and in the previous one.
     warm: [HashSet<LaneId>; 2],
     period_ends_at: Duration,
-    /// Until when each workspace has used up its starts.
+    /// The end of each workspace's last reserved interval.
     used_until: HashMap<WorkspaceId, Duration>,
     /// The last two workspaces that started a lane, and when; the latest first.
     active: [Option<(WorkspaceId, Duration)>; 2],

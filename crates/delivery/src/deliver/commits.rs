@@ -78,7 +78,7 @@ struct QueueState {
     waiting: Turns<PendingCommit>,
     /// When they have to be sent. `None` if there are none.
     send_at: Option<Instant>,
-    /// Whether one of them is not of a quiet lane.
+    /// Whether any of them belongs to a lane that is not quiet.
     leaves_with_append: bool,
     quiet_lanes: HashSet<LaneId>,
     calls_in_flight: usize,
@@ -248,7 +248,7 @@ impl GroupQueue {
         }
     }
 
-    /// Until when the commits wait for others. `None` if they do not.
+    /// When the commits stop waiting for others. `None` if they are not waiting.
     fn waits_until(&self) -> Option<Instant> {
         self.lock().send_at.filter(|at| *at > Instant::now())
     }

@@ -98,7 +98,8 @@ impl AppendContext<'_> {
 
     /// Makes a call with a part. It leases no lanes, so the deliverer decides when they start.
     async fn call_between_pauses(&self, appender: &dyn Appender, appends: &[Append]) -> Result<Appended> {
-        // A batch has several parts only if the endpoints of their workspaces were not known.
+        // A batch has several parts only if the endpoints of their workspaces were not known, or if batches wait for a
+        // disk or replica.
         Pause::wait_until(self.pause.ends_at()).await;
         let started_at = Instant::now();
         let appended = appender.append(appends, ReservedPermits::NONE).await?;

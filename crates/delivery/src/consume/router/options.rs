@@ -9,8 +9,7 @@ use crate::decide::policy::Plans;
 /// How long a router holds messages that the store does not accept.
 pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);
 
-/// An event for more lanes is appended in parts. Redis needs about 2 ms for this many, and executes no other command in
-/// that time.
+/// An event for more lanes is appended in parts. Redis executes no other command during an append.
 pub const WHOLE_LANES_MAX: usize = 128;
 
 /// The settings of a router.

@@ -1,4 +1,4 @@
-//! Puts lanes into the ready queues, at once or when their time has come.
+//! Puts lanes into the ready queues, at once or when they are due.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;
@@ -25,8 +25,8 @@ impl Scheduler {
         self.enqueue(pool, lane, true);
     }
 
-    /// Adds a lane without a delay. It has waited already, or it may be due for a retry or for its turn at a rate. A delay
-    /// would bring it too close to the next turn.
+    /// Adds a lane without a delay. It has waited already, or a retry delay or its endpoint's rate has set its time. A
+    /// delayed attempt could be too close to the next one and exceed the rate.
     pub(super) fn enqueue_now(&mut self, pool: Pool, lane: LaneId) {
         self.enqueue(pool, lane, false);
     }

@@ -5,7 +5,7 @@ if not now then
   now = time[1] * 1000 + math.floor(time[2] / 1000)
 end
 
--- An integer as text. Lua and Redis convert numbers as floating point, which costs as much as half a command.
+-- An integer as text. Lua and Redis convert numbers as floating point, which is slower.
 local function decimal(integer) return string.format('%d', integer) end
 
 local now_text = decimal(now)

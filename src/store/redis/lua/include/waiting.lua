@@ -7,7 +7,7 @@
 local function first_from(lane, seq)
   local head = lane.waiting_events > 0 and waiting_metadata(lane, 0)
   if not head then return 0 end
-  -- There cannot be more events in front of it, or behind it, than numbers. Without gaps, nothing is left to search.
+  -- Numbers are unique, which bounds the position from both sides. If they have no gaps, the bounds are equal.
   local high = math.max(0, math.min(lane.waiting_events, seq - seq_of(head)))
   local low = math.max(0, math.min(high, lane.waiting_events - (lane.endpoint.last_seq - seq + 1)))
   while low < high do
