@@ -34,6 +34,8 @@ pub enum Bug {
     StartsAfterLease,
     /// Lanes whose lease has ended are taken over immediately after an outage.
     TakeoverAfterOutage,
+    /// A claim takes over a lease that ended after the claim was made.
+    TakeoverByOldClaim,
     /// A lane that waits for a retry never becomes due.
     LostRetry,
     /// The wait before a retry is measured from the start of the attempt.

@@ -211,7 +211,7 @@ impl RedisStore {
             lane: commit.lane.clone(),
             token: commit.token,
             config: Some(commit.config.clone()),
-            may_take_over: false,
+            takeover_until_ms: 0,
         };
         Ok(match self.claim_lanes(&[request]).await?.pop() {
             Some(Claim::Leased(lease)) => NextStep::Next(lease),

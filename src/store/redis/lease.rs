@@ -88,10 +88,9 @@ impl RedisStore {
         let (frame, order) = self.lanes_in_order(requests, |request| &request.lane);
         let mut arguments = Vec::new();
         for position in &order {
-            let ClaimRequest { token, config, may_take_over, .. } = &requests[*position];
+            let ClaimRequest { token, ref config, takeover_until_ms, .. } = requests[*position];
             let config_version = config.as_ref().map_or(0, |config| config.version);
-            let may_take_over = u8::from(*may_take_over);
-            ClaimArguments { token: token_bytes(*token), config_version, may_take_over }.encode(&mut arguments);
+            ClaimArguments { token: token_bytes(token), config_version, takeover_until_ms }.encode(&mut arguments);
         }
         let mut call = self.call(&scripts::CLAIM, &frame);
         call.arg(arguments);
@@ -172,7 +171,8 @@ fn due_lanes(reply: Vec<Value>, now_ms: u64) -> Result<Vec<Due>> {
     let mut reply = reply.into_iter();
     while let (Some(lane), Some(due_ms)) = (reply.next(), reply.next()) {
         let lane = LaneId::parse(&string(lane)?).ok_or_else(|| corrupt("the name of a lane"))?;
-        due.push(Due { lane, late_ms: now_ms.saturating_sub(number(due_ms)?) });
+        let due_ms = number(due_ms)?;
+        due.push(Due { lane, due_ms, late_ms: now_ms.saturating_sub(due_ms) });
     }
     Ok(due)
 }

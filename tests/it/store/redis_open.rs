@@ -4,11 +4,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero::decide::attempt::Outcome;
 use recadero::decide::endpoint_status::EndpointStatus;
 use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::append::{Appender, MemoryUsage, ReservedPermits};
 use recadero::store::ephemeral::EphemeralKey;
+use recadero::store::lease::{DueQuery, Pool};
 use recadero::store::records::PutResult;
 use recadero::store::redis::{Durability, Options, RedisStore};
 use recadero::store::seek::Seek;
@@ -17,7 +19,9 @@ use recadero::store::{AppendStore, MembershipStore, StoreError};
 use super::backends::{ALL_PARTITIONS, START_MS, redis_options};
 use super::redis_data::key;
 use super::redis_server::{Cluster, RedisServer, Sentinel};
-use super::store_fixture::{MINUTE, StoreFixture, contact, ep, lane, one_workspace_per_partition, unmatched_event, ws};
+use super::store_fixture::{
+    MINUTE, StoreFixture, contact, ep, lane, one_workspace_per_partition, partition_of, unmatched_event, ws,
+};
 use crate::fixtures::endpoint_config;
 
 pub async fn open(server: &RedisServer, change: impl FnOnce(&mut Options)) -> Result<RedisStore, StoreError> {
@@ -106,6 +110,29 @@ async fn every_primary_of_a_cluster_is_checked() {
         node.query(&["CONFIG", "SET", "appendonly", "yes"]).await.expect("CONFIG SET");
     }
     open().await.expect("all nodes have the original settings");
+}
+
+/// Deliverers conclude from a poll that the holders of leases can commit.
+#[tokio::test]
+async fn a_poll_fails_exactly_when_a_commit_does() {
+    let cases: [(&[&str], bool); 3] = [
+        (&["CONFIG", "SET", "min-replicas-to-write", "1"], false),
+        (&["REPLICAOF", "127.0.0.1", "1"], false),
+        (&["CONFIG", "SET", "maxmemory", "1"], true),
+    ];
+    for (command, works) in cases {
+        let server = RedisServer::start(&[]).await;
+        let store = open(&server, |_| ()).await.expect("opens");
+        let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
+        fixture.create_endpoint("ep_a", 1).await;
+        fixture.publish(&["a"]).await;
+        let lease = fixture.lease(&lane("ep_a")).await;
+        server.query(command).await.expect("the command works");
+        let query = DueQuery { partition: partition_of(lease.lane.workspace.as_str()), pool: Pool::Healthy, limit: 1 };
+        let polled = fixture.store.due(&[query]).await;
+        let committed = fixture.store.commit(&[fixture.commit_of(&lease, Outcome::Delivered)]).await;
+        assert_eq!((polled.is_ok(), committed.is_ok()), (works, works), "{command:?}");
+    }
 }
 
 #[tokio::test]

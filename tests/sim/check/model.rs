@@ -183,7 +183,14 @@ impl Model {
             TraceEvent::ProcessStarted { process } => {
                 self.processes.insert(process.clone(), ProcessFaults::default());
             }
-            TraceEvent::ProcessStopped { .. } | TraceEvent::ConsumerDisconnected { .. } => self.on_schedule = false,
+            TraceEvent::ProcessStopped { process } => {
+                self.on_schedule = false;
+                // Its grace period has ended, or it had no outcome to record. The first case is a crash.
+                if self.outages.last().is_some_and(|outage| outage.end.is_none()) {
+                    self.process(process).crashed = Some(at);
+                }
+            }
+            TraceEvent::ConsumerDisconnected { .. } => self.on_schedule = false,
             TraceEvent::ProcessCrashed { process } => {
                 (self.on_schedule, self.may_repeat) = (false, true);
                 self.process(process).crashed = Some(at);

@@ -4,11 +4,16 @@
 //! takeover would send that event again. So a deliverer takes over lanes only after the store has been available for a
 //! while. A new process does not know of earlier outages, so it waits as well.
 //!
+//! A claim can reach the store much later than it was made, and an outage can lie in between. It therefore names a time
+//! on the store's clock, and takes over only a lease that had ended by then.
+//!
 //! Rejected: a pause of all claims. It delays lanes without a lease too, so it has to be short and cannot apply at
 //! startup.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::ids::Partition;
 use crate::testing::{Bug, is_active};
 
 /// If the store has not answered for longer than this, leases of live deliverers may have ended.
@@ -17,12 +22,14 @@ const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// How long holders get to commit. It covers a call that times out, the pause after it, and the next call.
 const COMMIT_WITHIN: Duration = Duration::from_secs(7);
 
-/// What a deliverer has seen of the store. All times are monotonic.
+/// What a deliverer has seen of the store. Times of the type `Duration` are monotonic.
 #[derive(Default, Debug)]
 pub struct StoreAvailability {
     /// The first reply after the last silence.
     since: Duration,
     last_reply_at: Option<Duration>,
+    /// When each partition last had due lanes, on the clock of its server.
+    polled_at_ms: BTreeMap<Partition, u64>,
 }
 
 impl StoreAvailability {
@@ -34,8 +41,22 @@ impl StoreAvailability {
         self.last_reply_at = Some(now);
     }
 
+    /// Records that a poll has found due lanes in a partition, at this time of the store.
+    pub fn record_due_lanes(&mut self, partition: Partition, at_ms: u64) {
+        self.polled_at_ms.insert(partition, at_ms);
+    }
+
+    /// A claim may take over leases that had ended by this time of the store. It is 0 if none may be taken over.
+    pub fn takeover_until_ms(&self, partition: Partition, now: Duration) -> u64 {
+        match self.may_take_over(now) {
+            true if is_active(Bug::TakeoverByOldClaim) => u64::MAX,
+            true => self.polled_at_ms.get(&partition).copied().unwrap_or(0),
+            false => 0,
+        }
+    }
+
     /// Whether all live holders have had time to commit.
-    pub fn may_take_over(&self, now: Duration) -> bool {
+    fn may_take_over(&self, now: Duration) -> bool {
         let available_for = self.last_reply_at.unwrap_or_default().saturating_sub(self.since);
         !self.is_silent(now) && available_for >= COMMIT_WITHIN || is_active(Bug::TakeoverAfterOutage)
     }
@@ -68,5 +89,15 @@ mod tests {
         assert!(!may_take_over(&[0, 5, 10], 16));
         assert!(!may_take_over(&[0, 5, 10, 16, 20], 20));
         assert!(may_take_over(&[0, 5, 10, 16, 20, 23], 23));
+    }
+
+    #[test]
+    fn only_leases_that_had_ended_at_the_last_poll_of_their_partition_are_taken_over() {
+        let (mut availability, now) = (StoreAvailability::default(), Duration::from_secs(8));
+        availability.record_due_lanes(Partition(1), 5_000);
+        assert_eq!(availability.takeover_until_ms(Partition(1), now), 0);
+        [0, 4, 8].into_iter().for_each(|second| availability.record_reply(Duration::from_secs(second)));
+        assert_eq!(availability.takeover_until_ms(Partition(1), now), 5_000);
+        assert_eq!(availability.takeover_until_ms(Partition(2), now), 0);
     }
 }

@@ -30,6 +30,8 @@ pub trait LeaseStore: Send + Sync {
     /// Returns the lanes that are due for each query, longest due first.
     ///
     /// Lanes of a disabled endpoint may be among them. They become *held* when they are claimed.
+    ///
+    /// This fails whenever commits do, even if the store could be read: a reply shows that holders can commit.
     async fn due(&self, queries: &[DueQuery]) -> Result<Vec<Vec<Due>>>;
 
     /// Leases lanes of one call group. The results are in the order of the requests.
@@ -90,6 +92,8 @@ pub struct DueQuery {
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Due {
     pub lane: LaneId,
+    /// Since when the lane is due, on the store's clock.
+    pub due_ms: u64,
     /// How long the lane has been due, in milliseconds.
     pub late_ms: u64,
 }
@@ -120,14 +124,15 @@ pub struct ClaimRequest {
     /// The endpoint's configuration that the claimer has cached. The store sends the configuration only if it has
     /// changed.
     pub config: Option<Arc<Config>>,
-    /// Whether the lane may be taken from another token whose lease has ended. See [`crate::decide::takeover`].
-    pub may_take_over: bool,
+    /// The lane may be taken from another token only if its lease had ended by this time of the store. See
+    /// [`crate::decide::takeover`].
+    pub takeover_until_ms: u64,
 }
 
 impl ClaimRequest {
     /// A request that may take the lane over.
     pub fn new(lane: LaneId, token: Token, config: Option<Arc<Config>>) -> Self {
-        Self { lane, token, config, may_take_over: true }
+        Self { lane, token, config, takeover_until_ms: u64::MAX }
     }
 }
 

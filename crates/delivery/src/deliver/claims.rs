@@ -11,8 +11,8 @@ use crate::store::StoreError;
 use crate::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
 use crate::webhook::BEGIN_WITHIN;
 
-/// A lane in another deliverer's partition is taken over only when it is overdue by more than this.
-const TAKE_OVER_AFTER: Duration = Duration::from_millis(200);
+/// A lane in another deliverer's partition is claimed only when it has been due for longer than this.
+const OVERDUE_AFTER: Duration = Duration::from_millis(200);
 
 /// How often a claim is tried before its lanes are left to the next poll.
 const CLAIM_TRIES_MAX: u32 = 3;
@@ -34,6 +34,8 @@ const ORPHAN_RETRY_PAUSE: Duration = Duration::from_secs(1);
 pub struct PollResult {
     /// Lanes that are due.
     pub lanes: Vec<(Pool, LaneId)>,
+    /// The partitions that have any, each with the store's time.
+    pub polled_at_ms: Vec<(Partition, u64)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,
     /// Whether all partitions have answered. In a Cluster, some can be unavailable while others are not.
@@ -47,7 +49,7 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     }
     // After an error, the next poll repeats the queries.
     let Ok(replies) = context.components.store.due(&queries).await else { return PollResult::default() };
-    let take_over_after = millis(TAKE_OVER_AFTER);
+    let overdue_after = millis(OVERDUE_AFTER);
     let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
     let mut result = PollResult { covers_store, ..PollResult::default() };
     for (DueQuery { partition, pool, limit }, due) in queries.into_iter().zip(replies) {
@@ -55,7 +57,8 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
         if due.len() == limit && mine {
             result.truncated.push((partition, pool));
         }
-        let due = due.into_iter().filter(|due| mine || due.late_ms > take_over_after);
+        result.polled_at_ms.extend(due.first().map(|due| (partition, due.due_ms + due.late_ms)));
+        let due = due.into_iter().filter(|due| mine || due.late_ms > overdue_after);
         result.lanes.extend(due.map(|due| (pool, due.lane)));
     }
     result

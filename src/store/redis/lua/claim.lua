@@ -29,7 +29,7 @@ local function claim(lane, request)
   end
   local is_due = lane.due_ms > 0 and lane.due_ms <= now and lane.state ~= HELD
   local is_repeat = token_of(lane.attempt) == request.token
-  local is_free = is_due and (request.may_take_over == 1 or token_of(lane.attempt) == NO_TOKEN)
+  local is_free = is_due and (lane.due_ms <= request.takeover_until_ms or token_of(lane.attempt) == NO_TOKEN)
   if not is_free and not is_repeat then return 'unavailable' end
   local retry_at_ms = scheduled_retry(lane)
   local is_early = retry_at_ms > now and wants_head(config_of(endpoint), lane)

@@ -5,7 +5,9 @@
 -- Returns {now, lanes of the first set, …}. The lanes of a set are a sequence of name and due time in ms, longest due
 --         first.
 --
---@flags no-writes
+-- It writes nothing, but has the flag of a commit. Redis therefore refuses it whenever it refuses commits.
+--
+--@flags allow-oom
 --@include time
 local reply = {now_text}
 for i = 1, #KEYS do

@@ -46,7 +46,7 @@ record! {
         token: [u8; 8],
         /// The version of the configuration that the caller has, or 0.
         config_version: u64,
-        may_take_over: u8,
+        takeover_until_ms: u64,
     }
 }
 

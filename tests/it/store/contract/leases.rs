@@ -13,6 +13,7 @@ promises! {
     a_repeated_claim_gets_the_same_lease,
     a_lane_is_due_again_when_its_lease_ends,
     a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder,
+    a_claim_takes_over_only_a_lease_that_had_ended_by_the_time_that_it_names,
     a_commit_is_lost_after_another_token_has_taken_the_lane,
     a_late_commit_counts_if_no_other_token_has_taken_the_lane,
     an_idle_or_unknown_lane_is_not_available,
@@ -84,7 +85,7 @@ async fn a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder(open: &
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1"]).await;
     let claim = async |token| {
-        let request = ClaimRequest { lane: lane("ep_a"), token, config: None, may_take_over: false };
+        let request = ClaimRequest { lane: lane("ep_a"), token, config: None, takeover_until_ms: 0 };
         fixture.store.claim(&[request]).await.expect("claim").remove(0)
     };
     let lease = expect_leased(claim(Token(1)).await);
@@ -93,6 +94,21 @@ async fn a_claim_that_may_not_take_over_gets_only_lanes_without_a_holder(open: &
     assert!(matches!(fixture.fail(&lease).await.next_step, NextStep::Waiting { .. }));
     fixture.advance(30 * SECOND);
     assert_eq!(expect_leased(claim(Token(2)).await).attempt, 2);
+}
+
+async fn a_claim_takes_over_only_a_lease_that_had_ended_by_the_time_that_it_names(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1"]).await;
+    let first = fixture.lease(&lane("ep_a")).await;
+    fixture.advance(LEASE + SECOND);
+    let ended_ms = fixture.due_with_limit(Pool::Healthy, 1).await[0].due_ms;
+    assert_eq!(ended_ms, fixture.now_ms() - 1_000);
+    let claim = async |takeover_until_ms| {
+        let request = ClaimRequest { lane: lane("ep_a"), token: fixture.token(), config: None, takeover_until_ms };
+        fixture.store.claim(&[request]).await.expect("claim").remove(0)
+    };
+    assert!(matches!(claim(ended_ms - 1).await, Claim::Unavailable));
+    assert_eq!(expect_leased(claim(ended_ms).await).seq, first.seq);
 }
 
 async fn a_commit_is_lost_after_another_token_has_taken_the_lane(open: &Open) {

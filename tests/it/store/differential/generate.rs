@@ -323,7 +323,12 @@ impl Generator {
         }
         let request = |(lane, token): (LaneId, Token)| {
             let config = self.configs.get(&lane.endpoint).cloned().map(Arc::new);
-            ClaimRequest { lane, token, config, may_take_over: !token.0.is_multiple_of(8) }
+            ClaimRequest {
+                lane,
+                token,
+                config,
+                takeover_until_ms: if token.0.is_multiple_of(8) { 0 } else { u64::MAX },
+            }
         };
         Op::Claim(requests.into_iter().map(request).collect())
     }

@@ -26,7 +26,7 @@ const BUGS: &[(&str, &str)] = &[
     // claim and lease
     ("retry_at_ms > now and wants_head(config_of(endpoint), lane)", "retry_at_ms > now"),
     ("if not is_free and not is_repeat then", "if not is_free then"),
-    ("request.may_take_over == 1 or", "true or"),
+    ("lane.due_ms <= request.takeover_until_ms or", "true or"),
     ("retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
     ("elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
     ("if event.resent then return true end", ""),

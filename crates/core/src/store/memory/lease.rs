@@ -20,7 +20,7 @@ impl LeaseStore for MemoryStore {
         let due = |query: &DueQuery| {
             let lanes = state.lanes_by_due_time(query.partition, query.pool).into_iter();
             let lanes = lanes.take_while(|(due_ms, _)| *due_ms <= state.now_ms).take(query.limit);
-            lanes.map(|(due_ms, lane)| Due { lane: lane.clone(), late_ms: state.now_ms - due_ms }).collect()
+            lanes.map(|(due_ms, lane)| Due { lane: lane.clone(), due_ms, late_ms: state.now_ms - due_ms }).collect()
         };
         Ok(queries.iter().map(due).collect())
     }
@@ -83,8 +83,8 @@ fn claim_lane(
     operation: &Operation<'_>,
 ) -> Claim {
     let now_ms = operation.now_ms;
-    let is_due = lane.due_ms().is_some_and(|due_ms| due_ms <= now_ms);
-    let is_free = is_due && (request.may_take_over || lane.lease.is_none());
+    let is_due_by = |at_ms| lane.due_ms().is_some_and(|due_ms| due_ms <= at_ms);
+    let is_free = is_due_by(now_ms) && (is_due_by(request.takeover_until_ms) || lane.lease.is_none());
     let is_leased_again = lane.is_leased(now_ms) && is_active(Bug::SecondLease);
     let is_repeated = lane.is_leased_to(request.token);
     if !is_free && !is_repeated && !is_leased_again {

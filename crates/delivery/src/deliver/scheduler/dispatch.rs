@@ -59,8 +59,8 @@ impl Scheduler {
         }
         let config = self.context.endpoints.config(&lane.endpoint);
         let token = Token(self.random.next_u64());
-        let may_take_over = self.store_availability.may_take_over(self.now());
-        requests.push(ClaimRequest { lane, token, config, may_take_over });
+        let takeover_until_ms = self.store_availability.takeover_until_ms(partition, self.now());
+        requests.push(ClaimRequest { lane, token, config, takeover_until_ms });
     }
 
     /// Claims lanes. Each of them already has a permit of `pool`.

@@ -43,6 +43,9 @@ impl Scheduler {
         if result.covers_store {
             self.store_availability.record_reply(self.now());
         }
+        for (partition, at_ms) in result.polled_at_ms {
+            self.store_availability.record_due_lanes(partition, at_ms);
+        }
         for (pool, lane) in result.lanes {
             match self.context.members.is_mine(Partition::of(&lane.workspace, self.context.partitions)) {
                 true => self.enqueue_now(pool, lane),

@@ -29,7 +29,7 @@ impl Scheduler {
                     lane: lane.clone(),
                     token: *token,
                     config,
-                    may_take_over: false,
+                    takeover_until_ms: 0,
                 }),
             }
         }
@@ -44,6 +44,6 @@ impl Scheduler {
             return;
         }
         let config = self.context.endpoints.config(&lane.endpoint);
-        self.claim_all(Pool::Healthy, vec![ClaimRequest { lane, token, config, may_take_over: false }]);
+        self.claim_all(Pool::Healthy, vec![ClaimRequest { lane, token, config, takeover_until_ms: 0 }]);
     }
 }
