@@ -120,9 +120,7 @@ impl RedisAppender {
         if self.store.durability_check.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
-            let is_seen =
-                |outcome: &AppendOutcome| !matches!(outcome, AppendOutcome::Outdated | AppendOutcome::Partial);
-            for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| is_seen(outcome)) {
+            for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
                 unconfirmed
                     .entry(self.store.partition(&event.workspace))
                     .or_default()

@@ -190,3 +190,10 @@ pub enum AppendOutcome {
     /// The event was ignored, because its routing version or its part is not the current one.
     Outdated,
 }
+
+impl AppendOutcome {
+    /// Whether the event needs no further call. Its id then counts as seen.
+    pub fn is_final(self) -> bool {
+        !matches!(self, Self::Outdated | Self::Partial)
+    }
+}

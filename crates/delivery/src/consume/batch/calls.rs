@@ -44,9 +44,10 @@ impl AppendContext<'_> {
             }
             routings.into_iter().for_each(|(workspace, routing)| self.routing_cache.put(workspace, routing));
             let partial = remaining.last().copied().filter(|_| outcomes.last() == Some(&AppendOutcome::Partial));
-            let again = remaining.into_iter().zip(outcomes).filter_map(|(event, outcome)| {
-                matches!(outcome, AppendOutcome::Outdated | AppendOutcome::Partial).then_some(event)
-            });
+            let again = remaining
+                .into_iter()
+                .zip(outcomes)
+                .filter_map(|(event, outcome)| (!outcome.is_final()).then_some(event));
             remaining = again.chain(rest).collect();
             let is_turn_over = !one_by_one && started_at.elapsed() >= self.persist_time;
             if let Some(PreparedEvent { event: partial, .. }) = partial.filter(|_| is_turn_over) {
