@@ -1,6 +1,6 @@
 //! The fixture of the attack tests: a service with a well-behaved workspace, `calm`, that must not notice the attack.
 //!
-//! The attacks themselves are in `public_port` and `tenant_attacks`. Their workspace is `loud`.
+//! The attacks themselves are in `public_port`, `tenant_attacks` and `fairness`.
 
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
@@ -192,7 +192,7 @@ impl AttackFixture {
 }
 
 /// Returns the 99th percentile. Prints all values, which show whether a delay was short or lasting.
-pub fn p99(name: &str, mut durations: Vec<Duration>) -> Duration {
+fn p99(name: &str, mut durations: Vec<Duration>) -> Duration {
     println!("latencies of `{name}` in ms: {:?}", durations.iter().map(Duration::as_millis).collect::<Vec<_>>());
     durations.sort();
     durations[durations.len() * 99 / 100]
