@@ -9,6 +9,7 @@ pub mod custom_headers;
 pub mod guard;
 pub mod header_names;
 pub mod headers;
+mod log_row;
 pub mod notice_post;
 mod owner_view;
 mod prepared_endpoints;
@@ -26,7 +27,8 @@ use url::Url;
 
 use self::access_tokens::AccessTokens;
 use self::client_certificate::CertificateProblem;
-pub use self::owner_view::for_owner;
+pub use self::log_row::attempt_row;
+use self::owner_view::for_owner;
 pub use self::prepared_endpoints::PreparedEndpoints;
 use crate::decide::attempt::{FinishedAttempt, Postponed};
 use crate::decide::client_certificate::ClientCertificate;

@@ -7,8 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{PreparedEndpoints, Sender, for_owner};
-use crate::clock::millis;
+use super::{PreparedEndpoints, Sender, attempt_row};
 use crate::decide::attempt::{FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::decide::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
@@ -38,26 +37,7 @@ pub async fn probe(
         let (event_id, detail) = (&lease.event.id, attempted.detail());
         tracing::info!(%workspace, %endpoint, %event_id, %reason, detail, "test event failed");
     }
-    let (outcome, detail) = for_owner(outcome, &attempted);
-    let signed_ms = millis(at);
-    Ok(AttemptRow {
-        event_id: lease.event.id.clone(),
-        event_type: lease.event.event_type.clone(),
-        contact: None,
-        attempt: lease.attempt,
-        duration_ms: millis(attempted.duration),
-        outcome,
-        status: attempted.status(),
-        excerpt: attempted.excerpt().to_owned(),
-        detail,
-        reconnected: attempted.transport.reconnected,
-        connect_times: attempted.transport.connect_times,
-        response_headers: attempted.response_headers,
-        signed_ms,
-        signed_by: lease.config.secrets.signed_by(signed_ms),
-        resend: false,
-        config_version: lease.config.version,
-    })
+    Ok(attempt_row(&lease, outcome, Some(&attempted), at))
 }
 
 /// A lease that the store does not know.

@@ -10,7 +10,6 @@ use super::commits::CommitQueue;
 use super::members::Members;
 use super::permits::{AttemptSlot, index};
 use super::predecessors::Predecessors;
-use crate::clock::millis;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed};
 use crate::decide::health::{FailureScope, failure_scope};
 use crate::decide::ids::{LaneId, Partition};
@@ -21,9 +20,8 @@ use crate::decide::subscription::{self, SkipReason};
 use crate::observe::telemetry::TelemetryEvent;
 use crate::observe::trace::{AttemptAttributes, EventAttributes};
 use crate::store::lease::{Commit, CommitResult, Lease, NextStep, Pool};
-use crate::store::records::AttemptRow;
 use crate::testing::{Bug, is_active};
-use crate::webhook::{BEGIN_WITHIN, PreparedEndpoints, for_owner};
+use crate::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
 
 /// A turn is over after this many events, if other lanes wait for the permit or another process owns the partition.
 const TURN_EVENTS_MAX: u32 = 64;
@@ -139,22 +137,18 @@ async fn attempt(
     let clock = &context.components.clock;
     let signed_at = clock.unix();
     slot.begin(now);
-    let result = context.endpoints.send(lease, signed_at, begin_by).await;
-    slot.end(result.as_ref().is_ok_and(|attempted| {
-        attempted.transport.connect_times.is_empty()
-            && attempted.result.outcome(context.policy.success) == Outcome::Delivered
-    }));
-    let attempted = match result {
+    let attempted = match context.endpoints.send(lease, signed_at, begin_by).await {
         Err(Postponed(shortage)) if is_active(Bug::PostponedAsFailure) => {
             let answer = AttemptResult::Failed { reason: FailureReason::Timeout, detail: shortage.as_str().to_owned() };
             FinishedAttempt::new(answer, Duration::ZERO)
         }
-        result => result?,
+        result => result.inspect_err(|_| slot.end(false))?,
     };
-    let outcome = match attempted.transport.reconnected && is_active(Bug::ReconnectAsFailure) {
-        true => Outcome::Failed(FailureReason::Protocol),
-        false => attempted.result.outcome(context.policy.success),
-    };
+    let mut outcome = attempted.result.outcome(context.policy.success);
+    slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
+    if attempted.transport.reconnected && is_active(Bug::ReconnectAsFailure) {
+        outcome = Outcome::Failed(FailureReason::Protocol);
+    }
     Ok(HandledEvent {
         outcome,
         next: retry::after_failure(lease.attempt, &context.policy.retry_delays),
@@ -213,29 +207,7 @@ pub fn skipped_commit(context: &WorkerContext, lease: &Lease) -> Commit {
 
 fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, retry_after_max: Duration) -> Commit {
     let attempted = handled.attempted.as_ref();
-    let (outcome, detail) = match attempted {
-        Some(attempted) => for_owner(handled.outcome, attempted),
-        None => (handled.outcome, String::new()),
-    };
-    let signed_ms = millis(handled.signed_at);
-    let row = AttemptRow {
-        event_id: lease.event.id.clone(),
-        event_type: lease.event.event_type.clone(),
-        contact: lease.event.contact.map(|contact| contact.keyed(lease.config.contact_key)),
-        attempt: lease.attempt,
-        duration_ms: millis(handled.duration()),
-        outcome,
-        status: attempted.and_then(FinishedAttempt::status),
-        excerpt: attempted.map(|attempted| attempted.excerpt().to_owned()).unwrap_or_default(),
-        detail,
-        response_headers: attempted.map(|attempted| attempted.response_headers.clone()).unwrap_or_default(),
-        reconnected: attempted.is_some_and(|attempted| attempted.transport.reconnected),
-        connect_times: attempted.map(|attempted| attempted.transport.connect_times).unwrap_or_default(),
-        signed_ms,
-        signed_by: attempted.map(|_| lease.config.secrets.signed_by(signed_ms)).unwrap_or_default(),
-        resend: lease.event.resend,
-        config_version: lease.config.version,
-    };
+    let row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
     let retry_after = attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(retry_after_max));
     Commit { wants_next: takes_next, retry_after, ..Commit::of(lease, row, handled.next) }
 }

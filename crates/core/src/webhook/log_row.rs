@@ -1,0 +1,43 @@
+//! Turns an attempt into its row of the attempts log. Deliveries and test events share it, so they show the same.
+
+use std::time::Duration;
+
+use super::owner_view::for_owner;
+use crate::clock::millis;
+use crate::decide::attempt::{FinishedAttempt, Outcome};
+use crate::store::lease::Lease;
+use crate::store::records::AttemptRow;
+
+/// The row for the event of a lease, as the endpoint's owner may see it.
+///
+/// `attempted` is `None` if the event was skipped. `signed_at` is the Unix time in the signature, or of the skip.
+pub fn attempt_row(
+    lease: &Lease,
+    outcome: Outcome,
+    attempted: Option<&FinishedAttempt>,
+    signed_at: Duration,
+) -> AttemptRow {
+    let (outcome, detail) = match attempted {
+        Some(attempted) => for_owner(outcome, attempted),
+        None => (outcome, String::new()),
+    };
+    let signed_ms = millis(signed_at);
+    AttemptRow {
+        event_id: lease.event.id.clone(),
+        event_type: lease.event.event_type.clone(),
+        contact: lease.event.contact.map(|contact| contact.keyed(lease.config.contact_key)),
+        attempt: lease.attempt,
+        duration_ms: attempted.map_or(0, |attempted| millis(attempted.duration)),
+        outcome,
+        status: attempted.and_then(FinishedAttempt::status),
+        excerpt: attempted.map(|attempted| attempted.excerpt().to_owned()).unwrap_or_default(),
+        detail,
+        response_headers: attempted.map(|attempted| attempted.response_headers.clone()).unwrap_or_default(),
+        reconnected: attempted.is_some_and(|attempted| attempted.transport.reconnected),
+        connect_times: attempted.map(|attempted| attempted.transport.connect_times).unwrap_or_default(),
+        signed_ms,
+        signed_by: attempted.map(|_| lease.config.secrets.signed_by(signed_ms)).unwrap_or_default(),
+        resend: lease.event.resend,
+        config_version: lease.config.version,
+    }
+}
