@@ -54,6 +54,7 @@ class Release(unittest.TestCase):
         changelog.unlink()
         cls.binary = cls.top / "recadero"
         subprocess.run(["strip", "-o", cls.binary, BINARY], check=True)
+        subprocess.run(["strip", "-o", cls.top / "recadero-bench", Path(BINARY).with_name("recadero-bench")], check=True)
         cls.made = cls.top / "made"
         done = cls.release(f"v{VERSION}", cls.made)
         assert done.returncode == 0, done.stderr
@@ -69,13 +70,13 @@ class Release(unittest.TestCase):
         self.assertEqual({line.removesuffix(": OK") for line in done.stdout.splitlines()}, names)
         self.assertEqual({path.name for path in self.made.iterdir()}, names | {"SHA256SUMS"})
 
-    def test_the_archive_has_the_binary_completions_and_manual_pages(self):
+    def test_the_archive_has_the_binaries_completions_and_manual_pages(self):
         name = f"recadero-{VERSION}-{TARGET}"
         with tarfile.open(self.made / f"{name}.tar.gz") as archive:
             files = {member.name.removeprefix(f"{name}/"): member.size for member in archive if member.isfile()}
             archive.extract(f"{name}/recadero", self.top)
         wanted = {
-            "recadero", "LICENSE", "README.md", "CHANGELOG.md", "recadero.service", "recadero.env",
+            "recadero", "recadero-bench", "LICENSE", "README.md", "CHANGELOG.md", "recadero.service", "recadero.env",
             "completions/recadero.bash", "completions/recadero.fish", "completions/_recadero",
             "man/man1/recadero.1", "man/man1/recadero-serve.1", "man/man1/recadero-endpoints-apply.1",
         }
