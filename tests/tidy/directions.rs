@@ -16,6 +16,7 @@ const LEVELS: [&[&str]; 14] = [
         "batching",
         "clock",
         "command",
+        "event_texts",
         "keyed_permits",
         "rate_limiter",
         "sensitive",

@@ -7,6 +7,7 @@ pub mod backoff;
 pub mod batching;
 pub mod clock;
 pub mod decide;
+mod event_texts;
 pub mod failures;
 pub mod keyed_permits;
 pub mod message;

@@ -1,5 +1,5 @@
-//! Translates values that both e-mails and the console show into English and Spanish: causes of failures, numbers of
-//! events and times.
+//! Translates what notices and the console show into English and Spanish: causes of failures, numbers of events, times
+//! and the test notice.
 
 use std::time::Duration;
 
@@ -41,6 +41,14 @@ impl Locale {
             (Self::Es, FailureReason::Blocked) => "URL no permitida".to_owned(),
             (Self::Es, FailureReason::Auth) => "El servidor de tokens no emitió un token de acceso".to_owned(),
             (Self::En | Self::Es, FailureReason::Status) => format!("HTTP {status}"),
+        }
+    }
+
+    /// The title and the text of a test notice. `name` is that of the workspace.
+    pub fn test_notice(self, name: &str) -> (&'static str, String) {
+        match self {
+            Self::En => ("Test notice", format!("Notices about the webhooks of {name} will arrive here.")),
+            Self::Es => ("Aviso de prueba", format!("Los avisos sobre los webhooks de {name} llegarán aquí.")),
         }
     }
 

@@ -18,6 +18,7 @@ pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
 pub use self::plans::PlansByType;
 pub use self::schema::relocate_references;
 use crate::decide::ids::{EventId, EventType};
+use crate::event_texts::{self, ENGLISH, SPANISH};
 
 /// What is known about an event type.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,11 +75,12 @@ impl Description {
 
 impl From<&KnownEventType> for Description {
     fn from(known: &KnownEventType) -> Self {
+        let [en, es] = [ENGLISH, SPANISH].map(|catalogue| event_texts::find(catalogue, known.event_type));
         let translations = |en: &str, es: &str| Translations { en: en.to_owned(), es: es.to_owned() };
         Self {
             event_type: EventType::trusted(known.event_type),
-            names: translations(known.name_en, known.name_es),
-            uses: translations(known.uses_en, known.uses_es),
+            names: translations(en.name, es.name),
+            uses: translations(en.uses, es.uses),
             sample: known.sample.to_owned(),
             schema: None,
             deprecated: false,

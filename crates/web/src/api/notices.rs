@@ -187,10 +187,7 @@ impl Api {
         let _permit = sample::test_permit(workspace, self.policy.timeout)?;
         let record = self.store.workspace(workspace).await?.unwrap_or_default();
         let name = if record.name.is_empty() { workspace.as_str() } else { &record.name };
-        let (title, text) = match Locale::of(&record.locale) {
-            Locale::En => ("Test notice", format!("Notices about the webhooks of {name} will arrive here.")),
-            Locale::Es => ("Aviso de prueba", format!("Los avisos sobre los webhooks de {name} llegarán aquí.")),
-        };
+        let (title, text) = Locale::of(&record.locale).test_notice(name);
         let document =
             serde_json::json!({"type": "test", "at": rfc3339(self.now_ms()), "workspace": workspace.as_str()});
         let post = NoticePost {

@@ -3,8 +3,11 @@
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod erasure;
 mod history;
+mod lists;
 mod mistakes;
+mod notices;
 mod platform;
 mod problems;
 mod receiver;
@@ -70,7 +73,7 @@ pub static TEXTS: Texts = Texts {
         unsubscribed: "Skipped: no longer subscribed",
         erased: "Skipped: data erased",
     },
-    lists: super::lists::ENGLISH,
+    lists: lists::LISTS,
     shell: Shell {
         skip_to_content: "Skip to content",
         breadcrumbs: "Breadcrumbs",
@@ -132,8 +135,8 @@ pub static TEXTS: Texts = Texts {
     event: history::EVENT,
     dropped: history::DROPPED,
     replay: history::REPLAY,
-    notices: super::notices::ENGLISH,
-    erasure: super::erasure::ENGLISH,
+    notices: notices::NOTICES,
+    erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
     check: webhook::CHECK,
     search: platform::SEARCH,

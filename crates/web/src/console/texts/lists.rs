@@ -11,19 +11,3 @@ pub struct Lists {
     /// In front of the columns by which the list can be sorted, where there is no table.
     pub sort_by: Text,
 }
-
-pub const ENGLISH: Lists = Lists {
-    pages: "Pages of the list",
-    first_page: "First page",
-    previous_page: "Previous",
-    next_page: "Next",
-    sort_by: "Sort by",
-};
-
-pub const SPANISH: Lists = Lists {
-    pages: "Páginas de la lista",
-    first_page: "Primera página",
-    previous_page: "Anterior",
-    next_page: "Siguiente",
-    sort_by: "Ordenar por",
-};

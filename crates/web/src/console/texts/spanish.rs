@@ -5,8 +5,11 @@ use super::webhook::Webhooks;
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod erasure;
 mod history;
+mod lists;
 mod mistakes;
+mod notices;
 mod platform;
 mod problems;
 mod receiver;
@@ -78,7 +81,7 @@ const SPANISH: Texts = Texts {
         unsubscribed: "Omitido: suscripción cancelada",
         erased: "Omitido: datos eliminados",
     },
-    lists: super::lists::SPANISH,
+    lists: lists::LISTS,
     shell: Shell {
         skip_to_content: "Saltar al contenido",
         breadcrumbs: "Ruta de navegación",
@@ -140,8 +143,8 @@ const SPANISH: Texts = Texts {
     event: history::EVENT,
     dropped: history::DROPPED,
     replay: history::REPLAY,
-    notices: super::notices::SPANISH,
-    erasure: super::erasure::SPANISH,
+    notices: notices::NOTICES,
+    erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
     check: webhook::CHECK,
     search: platform::SEARCH,
