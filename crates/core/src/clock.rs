@@ -114,6 +114,34 @@ pub fn millis(duration: Duration) -> u64 {
     u64::try_from(duration.as_millis()).unwrap_or(u64::MAX)
 }
 
+/// Converts a duration to whole microseconds.
+pub fn micros(duration: Duration) -> u64 {
+    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
+}
+
+/// An hour in milliseconds.
+pub const HOUR_MS: u64 = 60 * 60 * 1000;
+
+/// A unit in which durations are shown.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub enum TimeUnit {
+    Millisecond,
+    Second,
+    Minute,
+    Hour,
+}
+
+/// Converts a duration to the largest unit, up to `unit_max`, that gives a whole number. Zero is in milliseconds.
+pub fn in_whole_unit(duration: Duration, unit_max: TimeUnit) -> (u64, TimeUnit) {
+    const UNITS: [(TimeUnit, u64); 3] =
+        [(TimeUnit::Hour, HOUR_MS), (TimeUnit::Minute, 60_000), (TimeUnit::Second, 1_000)];
+    let ms = millis(duration);
+    let whole =
+        UNITS.into_iter().find(|&(unit, unit_ms)| unit <= unit_max && ms >= unit_ms && ms.is_multiple_of(unit_ms));
+    whole.map_or((ms, TimeUnit::Millisecond), |(unit, unit_ms)| (ms / unit_ms, unit))
+}
+
 /// Formats a Unix time in milliseconds for the API and for notices: RFC 3339 in UTC, with milliseconds.
 pub fn rfc3339(unix_ms: u64) -> String {
     const FORMAT: &[time::format_description::BorrowedFormatItem<'static>] =

@@ -3,6 +3,7 @@
 
 use std::time::Duration;
 
+use crate::clock::{TimeUnit, in_whole_unit, rfc3339};
 use crate::decide::attempt::FailureReason;
 use crate::failures::FailureCause;
 
@@ -64,20 +65,22 @@ impl Locale {
 
     /// A duration in the largest unit that gives a whole number.
     pub fn duration(self, time: Duration) -> String {
-        let ms = time.as_millis();
-        let units = match self {
-            Self::En => [(3_600_000, " hour", "s"), (60_000, " minute", "s"), (1_000, " second", "s"), (1, " ms", "")],
-            Self::Es => [(3_600_000, " hora", "s"), (60_000, " minuto", "s"), (1_000, " segundo", "s"), (1, " ms", "")],
+        let (count, unit) = in_whole_unit(time, TimeUnit::Hour);
+        let name = match (self, unit) {
+            (_, TimeUnit::Millisecond) => return format!("{count} ms"),
+            (Self::En, TimeUnit::Second) => "second",
+            (Self::En, TimeUnit::Minute) => "minute",
+            (Self::En, TimeUnit::Hour) => "hour",
+            (Self::Es, TimeUnit::Second) => "segundo",
+            (Self::Es, TimeUnit::Minute) => "minuto",
+            (Self::Es, TimeUnit::Hour) => "hora",
         };
-        let is_whole = |(unit_ms, ..): &(u128, &str, &str)| ms.is_multiple_of(*unit_ms) && ms >= *unit_ms;
-        let (unit_ms, unit, plural) = units.into_iter().find(is_whole).unwrap_or((1, " ms", ""));
-        let count = ms / unit_ms;
-        format!("{count}{unit}{}", if count == 1 { "" } else { plural })
+        format!("{count} {name}{}", if count == 1 { "" } else { "s" })
     }
 
     /// Date and time, to the minute.
     pub fn date_and_time(self, unix_ms: u64) -> String {
-        let text = crate::clock::rfc3339(unix_ms);
+        let text = rfc3339(unix_ms);
         let (date, time) = (&text[..10], &text[11..16]);
         match self {
             Self::En => format!("{date} at {time} UTC"),

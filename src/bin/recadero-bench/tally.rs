@@ -12,7 +12,7 @@ use tokio::sync::Notify;
 
 use super::Load;
 use super::plan::Plan;
-use recadero::clock::Clock;
+use recadero::clock::{Clock, micros};
 
 /// The maximum latency that the histograms distinguish, in microseconds.
 const LATENCY_US_MAX: u64 = 600_000_000;
@@ -133,13 +133,13 @@ impl Tally {
         if self.latest[index(position.sequence)].fetch_max(number + 1, Ordering::Relaxed) > number {
             self.out_of_order.fetch_add(1, Ordering::Relaxed);
         }
-        let now_us = u64::try_from(now.as_micros()).unwrap_or(u64::MAX);
+        let now_us = micros(now);
         // Only the first delivery can replace the 0.
         let _ = self.first_us.compare_exchange(0, now_us, Ordering::Relaxed, Ordering::Relaxed);
         self.last_us.fetch_max(now_us, Ordering::Relaxed);
         if let Some(schedule) = self.schedule.get().filter(|schedule| number >= schedule.first) {
             let due = schedule.due(number);
-            let latency = u64::try_from(now.saturating_sub(due).as_micros()).unwrap_or(u64::MAX);
+            let latency = micros(now.saturating_sub(due));
             let mut latencies = self.latencies.lock().unwrap_or_else(PoisonError::into_inner);
             let is_first_second = due.saturating_sub(schedule.start) < self.first_second;
             let histogram = if is_first_second { &mut latencies.first_second } else { &mut latencies.regular };

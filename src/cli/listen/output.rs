@@ -8,7 +8,7 @@ use serde::Serialize;
 use serde_json::value::RawValue;
 
 use crate::api::verify::SignatureCheck;
-use crate::clock::rfc3339;
+use crate::clock::{millis, rfc3339};
 use crate::command::{Colour, Style};
 use crate::decide::json::compact;
 use crate::decide::text::escape_invisible;
@@ -126,7 +126,7 @@ impl Received<'_> {
     }
 
     fn at_ms(&self) -> u64 {
-        u64::try_from(self.at.as_millis()).unwrap_or(u64::MAX)
+        millis(self.at)
     }
 }
 

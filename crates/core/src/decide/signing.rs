@@ -17,13 +17,13 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::clock::HOUR_MS;
+
 /// How long a secret keeps signing after a rotation if the user does not choose a time, in hours.
 pub const OVERLAP_HOURS: u16 = 24;
 
 /// The longest time that a user can choose, in hours.
 pub const OVERLAP_HOURS_MAX: u16 = 72;
-
-const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// Maximum number of secrets of an endpoint. Expired ones are kept to reconstruct the signatures of past attempts.
 pub const SECRETS_MAX: usize = 8;

@@ -30,7 +30,7 @@ use self::filter::parse_filter;
 use self::line_limiter::LineLimiter;
 use self::visible::EscapeInvisible;
 use super::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
-use crate::clock::millis;
+use crate::clock::{micros, millis};
 use crate::decide::attempt::Outcome;
 use crate::decide::ids::{EndpointId, EventType};
 use crate::decide::notice::{DisableReason, DropReason};
@@ -340,10 +340,6 @@ fn log_failure(event: &TelemetryEvent<'_>) {
         retry_in_ms = retry_in.map(millis),
         "attempt failed"
     );
-}
-
-fn micros(duration: std::time::Duration) -> u64 {
-    u64::try_from(duration.as_micros()).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -10,7 +10,7 @@ use tokio::sync::mpsc;
 use tokio::time::interval;
 
 use super::curl::Curl;
-use crate::clock::{Clock, rfc3339};
+use crate::clock::{Clock, TimeUnit, in_whole_unit, rfc3339};
 use crate::command::{Colour, Style};
 use crate::decide::attempt::Outcome;
 use crate::decide::ids::{EndpointId, WorkspaceId};
@@ -216,9 +216,9 @@ impl Output {
 }
 
 fn seconds(duration: Duration) -> String {
-    match duration.as_millis() {
-        millis if millis % 1000 == 0 => format!("{} s", millis / 1000),
-        millis => format!("{millis} ms"),
+    match in_whole_unit(duration, TimeUnit::Second) {
+        (count @ 1.., TimeUnit::Millisecond) => format!("{count} ms"),
+        (count, _) => format!("{count} s"),
     }
 }
 

@@ -10,11 +10,9 @@ use utoipa::ToSchema;
 use super::page::Page;
 use super::path::EndpointPath;
 use super::{Api, Problem};
-use crate::clock::rfc3339;
+use crate::clock::{HOUR_MS, rfc3339};
 use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::store::records::{DURATION_BUCKETS_MS, HourStats};
-
-const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// The number of hours that are returned.
 const HOURS: u64 = 24;

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use askama::filters::HtmlSafe;
 
-use crate::clock::rfc3339;
+use crate::clock::{TimeUnit, in_whole_unit, rfc3339};
 
 /// A point in time in Unix milliseconds, shown to the second.
 #[derive(Clone, Copy)]
@@ -64,15 +64,13 @@ impl fmt::Display for Age {
 /// A duration in its largest whole unit, such as `30 min`. The symbols are the same in all languages. Days begin at four:
 /// people say 72 hours.
 pub fn duration(duration: Duration) -> String {
-    const DAY_MS: u128 = 86_400_000;
-    const UNITS: [(u128, &str); 4] = [(3_600_000, "h"), (60_000, "min"), (1_000, "s"), (1, "ms")];
-    let ms = duration.as_millis();
-    if ms.is_multiple_of(DAY_MS) && ms >= 4 * DAY_MS {
-        return format!("{} d", ms / DAY_MS);
+    match in_whole_unit(duration, TimeUnit::Hour) {
+        (hours, TimeUnit::Hour) if hours.is_multiple_of(24) && hours >= 4 * 24 => format!("{} d", hours / 24),
+        (count, TimeUnit::Hour) => format!("{count} h"),
+        (count, TimeUnit::Minute) => format!("{count} min"),
+        (count, TimeUnit::Second) => format!("{count} s"),
+        (count, TimeUnit::Millisecond) => format!("{count} ms"),
     }
-    let is_whole = |(unit_ms, _): &(u128, &str)| ms.is_multiple_of(*unit_ms) && ms >= *unit_ms;
-    let (unit_ms, symbol) = UNITS.into_iter().find(is_whole).unwrap_or((1, "ms"));
-    format!("{} {symbol}", ms / unit_ms)
 }
 
 /// The same for milliseconds.

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::api::{Api, Problem};
+use crate::clock::millis;
 use crate::console::texts::Texts;
 use crate::decide::ids::WorkspaceId;
 use crate::decide::notice::{Channel, DisableReason};
@@ -23,7 +24,7 @@ pub async fn notices(
     let Some(disabled) = endpoint.disabled.filter(|disabled| disabled.reason != DisableReason::Unverified) else {
         return Ok(Vec::new());
     };
-    let is_recent = api.now_ms().saturating_sub(disabled.at_ms) < WAITING_MAX.as_millis() as u64;
+    let is_recent = api.now_ms().saturating_sub(disabled.at_ms) < millis(WAITING_MAX);
     let urls = api.store.notice_urls(workspace).await?;
     let mut notices = Vec::new();
     for channel in [Channel::Mail].into_iter().chain(urls.into_keys()) {

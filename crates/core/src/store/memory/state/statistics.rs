@@ -2,9 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use crate::clock::HOUR_MS;
 use crate::store::records::{DURATION_BUCKETS_MS, HourStats};
-
-const HOUR_MS: u64 = 60 * 60 * 1000;
 
 /// The number of hours that the statistics cover, including the current one.
 const HOURS: u64 = 24;
