@@ -2,4 +2,4 @@
 
 pub use recadero_delivery::notify::*;
 
-pub mod smtp;
+pub(crate) mod smtp;

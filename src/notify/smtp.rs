@@ -6,7 +6,7 @@ mod relay;
 use async_trait::async_trait;
 
 pub use self::message::Sender;
-pub use self::relay::{SmtpRelay, SmtpUrlError};
+pub use self::relay::SmtpRelay;
 use super::mail::EmailWriter;
 use super::{NotificationChannel, SendFailure, SendResult};
 use crate::decide::notice::Notice;

@@ -74,7 +74,7 @@
 //! when it is leased. If the next token is valid later, the lane takes it and is *waiting* until then. When the pace
 //! changes, such lanes return their tokens and become *ready*.
 
-pub mod admin;
+mod admin;
 pub mod append;
 pub mod audit;
 pub mod dropped_events;
@@ -89,7 +89,7 @@ pub mod notice_status;
 pub mod notice_urls;
 pub mod outbox;
 pub mod overview;
-pub mod queries;
+mod queries;
 pub mod queue_place;
 pub mod queued_event;
 pub mod records;

@@ -26,6 +26,7 @@ mod commits;
 mod descriptors;
 mod maintenance;
 pub mod members;
+mod per_pool;
 mod permits;
 mod predecessors;
 mod ready;

@@ -58,7 +58,7 @@ pub(crate) mod receiver_auth;
 pub(crate) mod rejected;
 pub(crate) mod replays;
 pub(crate) mod request_metrics;
-pub mod sample;
+pub(crate) mod sample;
 mod schemas;
 pub mod scopes;
 mod sequence;

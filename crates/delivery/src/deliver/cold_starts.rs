@@ -12,6 +12,7 @@ use std::collections::{HashMap, HashSet};
 use std::mem;
 use std::time::Duration;
 
+use super::send::IDLE_MAX;
 use crate::decide::ids::{LaneId, WorkspaceId};
 
 /// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
@@ -27,7 +28,7 @@ const DELAY_MAX: Duration = Duration::from_secs(2);
 const ACTIVE_FOR: Duration = Duration::from_secs(60);
 
 /// A lane stays warm for one to two periods. Idle connections are kept for one.
-const PERIOD: Duration = Duration::from_secs(4);
+const PERIOD: Duration = IDLE_MAX;
 
 /// The maximum number of lanes that become warm in one period.
 const WARM_LANES_MAX: usize = 65_536;

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
+use super::per_pool::PerPool;
 use crate::clock::millis;
 use crate::decide::ids::WorkspaceId;
 use crate::store::lease::Pool;
@@ -134,12 +135,12 @@ fn take_up_to(counter: &AtomicUsize, max: usize, rest: usize) -> usize {
 /// All permits of the process.
 #[derive(Debug)]
 pub struct Permits {
-    size: [usize; 2],
-    pools: [Arc<PoolPermits>; 2],
+    size: PerPool<usize>,
+    pools: PerPool<Arc<PoolPermits>>,
     slow_max: usize,
     slow: usize,
     /// The permits of each pool that workspaces have.
-    by_workspace: [Counts; 2],
+    by_workspace: PerPool<Counts>,
     slow_by_workspace: Counts,
 }
 
@@ -173,24 +174,26 @@ impl Permits {
         let suspect = (inflight_max / 4).max(1);
         let healthy = inflight_max.saturating_sub(suspect).max(1);
         Self {
-            size: [healthy, suspect],
-            pools: [(healthy, healthy / KEPT_SHARE), (suspect, 0)]
-                .map(|(size, kept)| Arc::new(PoolPermits::new(size, kept))),
+            size: PerPool { healthy, suspect },
+            pools: PerPool {
+                healthy: Arc::new(PoolPermits::new(healthy, healthy / KEPT_SHARE)),
+                suspect: Arc::new(PoolPermits::new(suspect, 0)),
+            },
             slow_max,
             slow: 0,
-            by_workspace: Default::default(),
+            by_workspace: PerPool::default(),
             slow_by_workspace: Counts::default(),
         }
     }
 
     /// The number of free permits of a pool.
     pub fn free(&self, pool: Pool) -> usize {
-        self.pools[index(pool)].free()
+        self.pools[pool].free()
     }
 
     /// The number of permits that a pool has.
     pub fn size(&self, pool: Pool) -> usize {
-        self.size[index(pool)]
+        self.size[pool]
     }
 
     /// The number of permits of the slow pool.
@@ -200,12 +203,12 @@ impl Permits {
 
     /// The number of permits of a pool that are in use or reserved.
     pub fn in_use(&self, pool: Pool) -> usize {
-        self.size[index(pool)] - self.free(pool)
+        self.size[pool] - self.free(pool)
     }
 
     /// The free permits of a pool, for routers to reserve.
     pub fn pool(&self, pool: Pool) -> Arc<PoolPermits> {
-        self.pools[index(pool)].clone()
+        self.pools[pool].clone()
     }
 
     /// The number of attempts in the slow pool.
@@ -215,7 +218,7 @@ impl Permits {
 
     /// The number of free permits of a pool that any workspace may acquire.
     pub fn free_for_all(&self, pool: Pool) -> usize {
-        self.pools[index(pool)].free_for_all()
+        self.pools[pool].free_for_all()
     }
 
     /// Whether a permit is free for this workspace.
@@ -225,35 +228,35 @@ impl Permits {
 
     /// Acquires a permit, if one is free for this workspace.
     pub fn try_acquire(&mut self, pool: Pool, workspace: &WorkspaceId) -> bool {
-        let is_acquired = take_up_to(&self.pools[index(pool)].free, 1, self.kept_from(pool, workspace)) == 1;
+        let is_acquired = take_up_to(&self.pools[pool].free, 1, self.kept_from(pool, workspace)) == 1;
         if is_acquired {
-            self.by_workspace[index(pool)].add(workspace);
+            self.by_workspace[pool].add(workspace);
         }
         is_acquired
     }
 
     /// Records which workspace uses a healthy permit that an append had reserved.
     pub fn use_reserved(&mut self, workspace: &WorkspaceId) {
-        self.by_workspace[index(Pool::Healthy)].add(workspace);
+        self.by_workspace.healthy.add(workspace);
     }
 
     /// Releases a healthy or suspect permit.
     pub fn release(&mut self, pool: Pool, workspace: &WorkspaceId) {
-        self.pools[index(pool)].release(1);
-        self.by_workspace[index(pool)].remove(workspace);
+        self.pools[pool].release(1);
+        self.by_workspace[pool].remove(workspace);
     }
 
     /// The number of permits of a pool that this workspace may not use, because they are kept for others.
     fn kept_from(&self, pool: Pool, workspace: &WorkspaceId) -> usize {
-        let kept = self.pools[index(pool)].kept;
-        let has_few = self.by_workspace[index(pool)].of(workspace) < (kept / WORKSPACE_SHARE).max(1);
+        let kept = self.pools[pool].kept;
+        let has_few = self.by_workspace[pool].of(workspace) < (kept / WORKSPACE_SHARE).max(1);
         if has_few { 0 } else { kept }
     }
 
     /// Whether a workspace has used up its share of the suspect permits. Others then go first.
     pub fn has_full_suspect_share(&self, workspace: &WorkspaceId) -> bool {
-        let share_max = (self.size[index(Pool::Suspect)] / WORKSPACE_SHARE).max(1);
-        self.by_workspace[index(Pool::Suspect)].of(workspace) >= share_max
+        let share_max = (self.size.suspect / WORKSPACE_SHARE).max(1);
+        self.by_workspace.suspect.of(workspace) >= share_max
     }
 
     /// Moves an attempt to the slow pool and releases its permit. Returns `false` if there is no room for it.
@@ -276,14 +279,6 @@ impl Permits {
     pub fn release_slow(&mut self, workspace: &WorkspaceId) {
         self.slow -= 1;
         self.slow_by_workspace.remove(workspace);
-    }
-}
-
-/// The index of a pool in an array with one value for each pool.
-pub(super) fn index(pool: Pool) -> usize {
-    match pool {
-        Pool::Healthy => 0,
-        Pool::Suspect => 1,
     }
 }
 

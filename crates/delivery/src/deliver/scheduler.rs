@@ -34,7 +34,8 @@ use super::claims::{self, PollResult};
 use super::cold_starts::ColdStarts;
 use super::commits::CommitQueue;
 use super::members::Members;
-use super::permits::{AttemptSlot, Permits, index};
+use super::per_pool::PerPool;
+use super::permits::{AttemptSlot, Permits};
 use super::predecessors::Predecessors;
 use super::ready::ReadyQueue;
 use super::worker::{WorkerContext, Yielded};
@@ -101,7 +102,7 @@ pub struct Scheduler {
     permits: Permits,
     random: StdRng,
     grace: Duration,
-    ready: [ReadyQueue; 2],
+    ready: PerPool<ReadyQueue>,
     cold_starts: ColdStarts,
     /// Cold lanes that wait for their start, and how many of them each partition has.
     delayed: Timers,
@@ -124,7 +125,7 @@ pub struct Scheduler {
     store_availability: StoreAvailability,
     poll_count: u32,
     /// The number of lanes of each pool in claims that have not returned.
-    claiming: [usize; 2],
+    claiming: PerPool<usize>,
     tasks: TaskTracker,
     ready_notifications: mpsc::Receiver<Vec<LaneId>>,
     /// Unbounded, but it holds at most one event for each claim, append with pre-leases, worker and poll, which the
@@ -149,7 +150,7 @@ impl Scheduler {
             commits,
             endpoints,
             members,
-            contended: [AtomicBool::new(false), AtomicBool::new(false)],
+            contended: PerPool::default(),
             draining: AtomicBool::new(false),
             predecessors: Predecessors::default(),
         };
@@ -169,7 +170,7 @@ impl Scheduler {
             permits,
             random,
             grace: options.grace,
-            ready: [ReadyQueue::new(Pool::Healthy), ReadyQueue::new(Pool::Suspect)],
+            ready: PerPool::from_fn(ReadyQueue::new),
             cold_starts: ColdStarts::default(),
             delayed: Timers::default(),
             delayed_counts: vec![0; options.partitions.into()],
@@ -183,7 +184,7 @@ impl Scheduler {
             is_polling: false,
             store_availability: StoreAvailability::default(),
             poll_count: 0,
-            claiming: [0, 0],
+            claiming: PerPool::default(),
             tasks: TaskTracker::new(),
             ready_notifications,
             events,
@@ -266,7 +267,7 @@ impl Scheduler {
     fn handle_event(&mut self, event: SchedulerEvent) {
         match event {
             SchedulerEvent::Claimed { pool, requests, claims, requested_at } => {
-                self.claiming[index(pool)] -= requests.len();
+                self.claiming[pool] -= requests.len();
                 if claims.iter().all(|claim| matches!(claim, Claim::Unavailable)) {
                     // The claim has changed nothing, so another poll may return the same lanes.
                     self.truncated.clear();

@@ -67,6 +67,7 @@ mod status_line;
 mod tcp;
 mod tls;
 
+pub(super) use client::IDLE_MAX;
 pub use egress::EgressProxy;
 pub use tls::{SetupError, install_crypto};
 

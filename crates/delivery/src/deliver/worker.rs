@@ -8,7 +8,8 @@ use std::time::Duration;
 use super::Components;
 use super::commits::CommitQueue;
 use super::members::Members;
-use super::permits::{AttemptSlot, index};
+use super::per_pool::PerPool;
+use super::permits::AttemptSlot;
 use super::predecessors::Predecessors;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed};
 use crate::decide::health::{FailureScope, failure_scope};
@@ -39,8 +40,8 @@ pub struct WorkerContext {
     pub endpoints: PreparedEndpoints,
     /// Says which deliverer owns which partition.
     pub members: Arc<Members>,
-    /// Whether ready lanes are waiting for a healthy permit, and for a suspect one.
-    pub contended: [AtomicBool; 2],
+    /// Whether ready lanes are waiting for a permit.
+    pub contended: PerPool<AtomicBool>,
     /// Set at shutdown. No attempt may start after that.
     pub draining: AtomicBool,
     pub predecessors: Predecessors,
@@ -101,7 +102,7 @@ async fn deliver(
 
         let turn_time = handled.ended_at.saturating_sub(turn_started_at);
         let is_turn_over = events >= TURN_EVENTS_MAX || turn_time > TURN_TIME_MAX;
-        let is_contended = context.contended[index(lease.pool)].load(Ordering::Relaxed);
+        let is_contended = context.contended[lease.pool].load(Ordering::Relaxed);
         let partition = Partition::of(&lease.lane.workspace, context.partitions);
         let must_yield = is_turn_over && (is_contended || !context.members.is_mine(partition));
         let takes_next = !(slot.is_slow() || must_yield || context.draining.load(Ordering::Relaxed));

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use rand::Rng;
 
-use super::{PendingWake, Scheduler, SchedulerEvent, Worker, index};
+use super::{PendingWake, Scheduler, SchedulerEvent, Worker};
 use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::permits::AttemptSlot;
 use crate::deliver::{claims, worker};
@@ -25,22 +25,22 @@ impl Scheduler {
     pub(super) fn dispatch(&mut self) {
         for pool in [Pool::Healthy, Pool::Suspect] {
             self.dispatch_pool(pool);
-            let waits_for_claims = self.claiming[index(pool)] >= CLAIMING_MAX && self.permits.free_for_all(pool) > 0;
-            let is_contended = !self.ready[index(pool)].is_empty() && !waits_for_claims;
-            self.context.contended[index(pool)].store(is_contended, Ordering::Relaxed);
+            let waits_for_claims = self.claiming[pool] >= CLAIMING_MAX && self.permits.free_for_all(pool) > 0;
+            let is_contended = !self.ready[pool].is_empty() && !waits_for_claims;
+            self.context.contended[pool].store(is_contended, Ordering::Relaxed);
         }
-        let can_take_more = |pool: Pool| self.permits.free(pool) > 0 && self.ready[index(pool)].is_empty();
+        let can_take_more = |pool: Pool| self.permits.free(pool) > 0 && self.ready[pool].is_empty();
         let has_more = self.truncated.iter().any(|(_, pool)| can_take_more(*pool));
-        if has_more && self.claiming == [0, 0] {
+        if has_more && self.claiming.healthy == 0 && self.claiming.suspect == 0 {
             self.poll_truncated();
         }
     }
 
     fn dispatch_pool(&mut self, pool: Pool) {
         let mut requests = Vec::new();
-        while self.claiming[index(pool)] + requests.len() < CLAIMING_MAX
+        while self.claiming[pool] + requests.len() < CLAIMING_MAX
             && self.permits.free(pool) > 0
-            && let Some(lane) = self.ready[index(pool)].pop(&self.permits)
+            && let Some(lane) = self.ready[pool].pop(&self.permits)
         {
             self.request_claim(pool, lane, &mut requests);
         }
@@ -79,7 +79,7 @@ impl Scheduler {
 
     fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>) {
         let (context, events) = (self.context.clone(), self.events.0.clone());
-        self.claiming[index(pool)] += requests.len();
+        self.claiming[pool] += requests.len();
         self.tasks.spawn(async move {
             let requested_at = context.components.clock.monotonic();
             let claims = claims::claim(&context, &requests, requested_at).await;
@@ -97,7 +97,7 @@ impl Scheduler {
         let (pool, workspace) = (lease.pool, lease.lane.workspace.clone());
         if pool != permit_pool {
             self.permits.release(permit_pool, &workspace);
-            let must_wait = self.ready[index(pool)].must_wait(&workspace, &self.permits);
+            let must_wait = self.ready[pool].must_wait(&workspace, &self.permits);
             if must_wait || !self.permits.try_acquire(pool, &workspace) {
                 self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lease.lane, lease.token)]));
                 return;

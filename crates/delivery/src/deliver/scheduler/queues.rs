@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::{PendingWake, Scheduler, index};
+use super::{PendingWake, Scheduler};
 use crate::decide::ids::{LaneId, Partition};
 use crate::store::lease::Pool;
 
@@ -62,7 +62,7 @@ impl Scheduler {
     }
 
     fn push_ready(&mut self, pool: Pool, lane: &LaneId) {
-        if !self.ready[index(pool)].push(lane.clone()) {
+        if !self.ready[pool].push(lane.clone()) {
             self.queued.remove(lane);
         }
     }

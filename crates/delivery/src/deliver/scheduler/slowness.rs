@@ -3,7 +3,8 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
-use super::{Scheduler, Worker, index};
+use super::{Scheduler, Worker};
+use crate::deliver::per_pool::PerPool;
 use crate::deliver::permits::{SLOW_AFTER, SLOW_AFTER_CONTENDED};
 use crate::observe::telemetry::{InflightPool, TelemetryEvent};
 use crate::store::lease::Pool;
@@ -13,8 +14,8 @@ impl Scheduler {
     /// have lasted longer than 50 ms, the oldest first, but only as many as are needed.
     pub(super) fn move_slow_attempts(&mut self) {
         let now = self.now();
-        let mut needed = [Pool::Healthy, Pool::Suspect].map(|pool| {
-            let lanes = self.ready[index(pool)].len();
+        let mut needed = PerPool::from_fn(|pool| {
+            let lanes = self.ready[pool].len();
             lanes.saturating_sub(self.permits.free_for_all(pool))
         });
         let age = |worker: &Worker| worker.slot.age(now).unwrap_or_default();
@@ -28,9 +29,9 @@ impl Scheduler {
         for (age, id) in candidates {
             let worker = &self.workers[&id];
             let pool = worker.pool;
-            let is_slow = age > SLOW_AFTER || needed[index(pool)] > 0;
+            let is_slow = age > SLOW_AFTER || needed[pool] > 0;
             if is_slow && self.permits.move_to_slow(&worker.slot, pool, &worker.lane.workspace) {
-                needed[index(pool)] = needed[index(pool)].saturating_sub(1);
+                needed[pool] = needed[pool].saturating_sub(1);
                 if let Some(worker) = self.workers.remove(&id) {
                     self.slow_workers.insert(id, worker);
                 }

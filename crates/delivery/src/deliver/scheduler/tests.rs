@@ -239,7 +239,7 @@ async fn all_appends_together_reserve_at_most_a_quarter_of_the_permits() {
 async fn nothing_is_reserved_under_contention_at_shutdown_or_in_partitions_of_others() {
     assert!(SchedulerFixture::with_member(None, 16).await.reserve().is_none(), "another process owns the partition");
     let mut fixture = SchedulerFixture::new(16).await;
-    fixture.scheduler.context.contended[0].store(true, Ordering::Relaxed);
+    fixture.scheduler.context.contended.healthy.store(true, Ordering::Relaxed);
     assert!(fixture.reserve().is_none());
     fixture.scheduler.dispatch();
     assert!(fixture.reserve().is_some(), "no lane waits any more");

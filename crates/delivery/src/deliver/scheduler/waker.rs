@@ -14,14 +14,14 @@ use rand::rngs::StdRng;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::{SchedulerEvent, index};
+use super::SchedulerEvent;
 use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::claims;
 use crate::deliver::permits::PoolPermits;
 use crate::deliver::worker::WorkerContext;
 use crate::store::Store;
 use crate::store::append::{Append, PermitReservation, PreLease, ReservedPermits};
-use crate::store::lease::{Pool, Token};
+use crate::store::lease::Token;
 
 /// The pause before subscribing to ready notifications again after the connection was lost.
 const RESUBSCRIBE_PAUSE: Duration = Duration::from_millis(500);
@@ -78,7 +78,7 @@ impl Waker {
         let context = &self.context;
         let partition = Partition::of(&items.first()?.workspace, context.partitions);
         context.commits.before_append(partition, items.iter().flat_map(|item| &item.lanes));
-        let is_contended = context.contended[index(Pool::Healthy)].load(Ordering::Relaxed);
+        let is_contended = context.contended.healthy.load(Ordering::Relaxed);
         if is_contended || context.draining.load(Ordering::Relaxed) {
             return None;
         }

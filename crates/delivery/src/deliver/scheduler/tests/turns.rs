@@ -8,6 +8,7 @@ use futures_util::stream::FuturesUnordered;
 
 use super::{SchedulerFixture, append, endpoint_config, home, lane, until_delivered};
 use crate::decide::ids::{LaneId, WorkspaceId};
+use crate::deliver::per_pool::PerPool;
 use crate::deliver::worker::skipped_commit;
 use crate::store::lease::{Lease, Pool};
 
@@ -22,14 +23,17 @@ async fn a_lane_does_not_wait_until_a_thousand_of_another_workspace_are_claimed(
     let scheduler = &mut fixture.scheduler;
     scheduler.enqueue_all(Pool::Healthy, (0..1_000).map(|index| lane_of("loud", index)).collect());
     scheduler.dispatch();
-    assert_eq!((scheduler.claiming, scheduler.queued.len()), ([128, 0], 872));
+    assert_eq!((scheduler.claiming, scheduler.queued.len()), (PerPool { healthy: 128, suspect: 0 }, 872));
     assert!(fixture.reserve().is_some(), "permits are free");
     let scheduler = &mut fixture.scheduler;
     scheduler.enqueue_ready(Pool::Healthy, lane_of("calm", 0));
     let event = scheduler.events.1.recv().await.expect("a claim returns");
     scheduler.handle_event(event);
     scheduler.dispatch();
-    assert_eq!((scheduler.claiming, scheduler.queued.contains(&lane_of("calm", 0))), ([128, 0], false));
+    assert_eq!(
+        (scheduler.claiming, scheduler.queued.contains(&lane_of("calm", 0))),
+        (PerPool { healthy: 128, suspect: 0 }, false)
+    );
 }
 
 #[tokio::test]
@@ -39,7 +43,7 @@ async fn retries_do_not_wait_until_all_healthy_lanes_are_claimed() {
     scheduler.enqueue_all(Pool::Healthy, (0..1_000).map(|index| lane_of("loud", index)).collect());
     scheduler.enqueue_ready(Pool::Suspect, lane_of("calm", 0));
     scheduler.dispatch();
-    assert_eq!(scheduler.claiming, [128, 1]);
+    assert_eq!(scheduler.claiming, PerPool { healthy: 128, suspect: 1 });
 }
 
 #[tokio::test]
@@ -69,7 +73,7 @@ async fn cold_lanes_of_a_workspace_start_one_by_one_while_another_is_active() {
     for (wait_ms, ready) in [(0, 8), (20, 18), (1_000, 100)] {
         tokio::time::advance(Duration::from_millis(wait_ms)).await;
         scheduler.enqueue_due_lanes();
-        assert_eq!(scheduler.ready[0].len(), ready);
+        assert_eq!(scheduler.ready.healthy.len(), ready);
     }
 }
 
@@ -80,5 +84,5 @@ async fn lanes_that_have_waited_for_a_retry_or_a_rate_are_not_delayed_again() {
     let mut scheduler = until_delivered(fixture, "1/1").await.scheduler;
     (0..100).for_each(|index| scheduler.wait(Pool::Healthy, lane_of("loud", index), Duration::ZERO));
     scheduler.enqueue_due_lanes();
-    assert_eq!(scheduler.ready[0].len(), 100);
+    assert_eq!(scheduler.ready.healthy.len(), 100);
 }
