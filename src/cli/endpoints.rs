@@ -16,7 +16,7 @@ use url::Url;
 
 use self::client::Client;
 use self::file::File;
-use self::plan::{Step, plan};
+use self::plan::{PlannedStep, plan};
 
 /// The maximum size of a file.
 const FILE_BYTES_MAX: u64 = 64 << 20;
@@ -131,15 +131,15 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
 }
 
 /// Executes a step. Returns details for the output, or `None` if the step changed nothing.
-async fn execute(client: &Client, step: &Step) -> anyhow::Result<Option<String>> {
+async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<String>> {
     match step {
-        Step::Set { workspace, body, .. } => {
+        PlannedStep::Set { workspace, body, .. } => {
             client.request(Method::PUT, &format!("/v1/workspaces/{workspace}"), Some(body)).await?;
         }
-        Step::Delete { workspace, id, .. } => {
+        PlannedStep::Delete { workspace, id, .. } => {
             client.request(Method::DELETE, &format!("/v1/workspaces/{workspace}/endpoints/{id}"), None).await?;
         }
-        Step::Change { workspace, id, body, .. } => {
+        PlannedStep::Change { workspace, id, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints/{id}");
             let before = client.request(Method::GET, &path, None).await?.etag;
             // Only the API knows whether a header already has this value.
@@ -147,7 +147,7 @@ async fn execute(client: &Client, step: &Step) -> anyhow::Result<Option<String>>
                 return Ok(None);
             }
         }
-        Step::Create { workspace, body, .. } => {
+        PlannedStep::Create { workspace, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints");
             let created = client.request(Method::POST, &path, Some(body)).await?.body;
             let text = |name: &str| created[name].as_str().unwrap_or_default().to_owned();

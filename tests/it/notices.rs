@@ -26,7 +26,7 @@ async fn a_disabled_endpoint_is_reported_to_slack_teams_and_a_program() {
         secret = set["secret"].as_str().unwrap_or_default().to_owned();
     }
     service.call_endpoint(&endpoint, "POST", "/disable", Value::Null).await;
-    until("all are told", TIMEOUT, async || {
+    until("every channel has its notice", TIMEOUT, async || {
         !receiver.requests_at("/slack").is_empty()
             && !receiver.requests_at("/teams").is_empty()
             && receiver.requests_at("/program").len() > 1

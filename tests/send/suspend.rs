@@ -1,4 +1,4 @@
-//! A machine that is suspended during an attempt: timers stop, but the clock goes on.
+//! A machine that is suspended during an attempt: timers stop, but the clock keeps running.
 
 use std::io;
 use std::net::IpAddr;

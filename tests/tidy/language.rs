@@ -72,16 +72,20 @@ fn an_old_name_is_found() {
 // Documents and comments are written in plain English.
 
 /// Phrases that read like a translation, and what to write instead.
-const OLD_PHRASES: [(&str, &str); 15] = [
+const OLD_PHRASES: [(&str, &str); 19] = [
+    ("all are told", "all are notified"),
     ("anew", "again"),
     ("as good as none", "treated as unset"),
     ("asks nobody", "needs no other service"),
     ("at hand", "available"),
     ("by itself", "automatically, or alone"),
+    ("go on", "continue"),
+    ("goes on", "continues"),
     ("hold up nobody", "do not delay others"),
     ("holds up nobody", "does not delay others"),
     ("in earnest", "real"),
     ("in vain", "without success"),
+    ("meanwhile", "until then, or during"),
     ("of one's own", "its own"),
     ("said aloud", "explicit"),
     ("tells of", "reports"),
@@ -90,16 +94,33 @@ const OLD_PHRASES: [(&str, &str); 15] = [
     ("whoever", "name the person or program"),
 ];
 
-/// The comment in a line of code. The `//` of a URL does not begin one.
-fn comment(line: &str) -> &str {
+/// The function that returns the prose in a line of this file, or `None` if such files are not checked.
+fn prose_of(file: &File) -> Option<fn(&str) -> &str> {
+    match file.path.rsplit_once('.')?.1 {
+        "md" => Some(str::trim),
+        "rs" => Some(rust_comment),
+        "lua" => Some(lua_comment),
+        "yaml" | "yml" => Some(yaml_comment),
+        _ => None,
+    }
+}
+
+fn lua_comment(line: &str) -> &str {
+    line.split_once("--").map_or("", |(_, comment)| comment.trim())
+}
+
+fn yaml_comment(line: &str) -> &str {
+    line.strip_prefix('#').or_else(|| Some(line.split_once(" #")?.1)).map_or("", str::trim)
+}
+
+/// The `//` of a URL does not begin a comment.
+fn rust_comment(line: &str) -> &str {
     let slashes = line.match_indices("//").map(|(at, _)| at).find(|at| !line[..*at].ends_with(':'));
     slashes.map_or("", |at| line[at..].trim_start_matches(['/', '!']).trim())
 }
 
 fn old_phrases(file: &File) -> Vec<String> {
-    let is_markdown = is_markdown(file);
-    let text = file.text.lines().map(|line| if is_markdown { line.trim() } else { comment(line) });
-    let text: Vec<_> = text.map(str::to_lowercase).collect();
+    let text: Vec<_> = file.text.lines().map(prose_of(file).unwrap()).map(str::to_lowercase).collect();
     let mut violations = Vec::new();
     for (n, line) in text.iter().enumerate() {
         // A phrase can continue on the next line.
@@ -114,7 +135,7 @@ fn old_phrases(file: &File) -> Vec<String> {
 
 #[test]
 fn documents_and_comments_are_in_plain_english() {
-    check(|file| is_markdown(file) || is_source(file), old_phrases);
+    check(|file| prose_of(file).is_some(), old_phrases);
 }
 
 #[test]
@@ -122,12 +143,14 @@ fn an_old_phrase_is_found() {
     let violations = |path: &str, text: &str| old_phrases(&File::new(path, text));
     assert_eq!(violations("a.md", "It is written\nanew."), ["line 2: \"anew\": write \"again\""]);
     assert_eq!(violations("src/a.rs", "/// Delivers what\n/// waits.\nfn f() {}").len(), 1);
+    assert_eq!(violations("a.lua", "f() -- The others go on.").len(), 1);
+    assert_eq!(violations("a.yaml", "# Meanwhile, it waits.\nurl: /a#anew").len(), 1);
     assert!(violations("a.md", "a renewal, `written_anew`").is_empty());
     assert!(violations("src/a.rs", "let url = \"https://anew.example\";").is_empty());
 }
 
 fn old_phrases_in_names(file: &File) -> Vec<String> {
-    let phrases = OLD_PHRASES.iter().chain(&[("nobody", "others"), ("goes on", "continues")]);
+    let phrases = OLD_PHRASES.iter().chain(&[("nobody", "others")]);
     let violations = phrases.flat_map(|(old, new)| {
         lines(file, &format!("\"{old}\": write \"{new}\""), |line| {
             let function = line.trim_start().trim_start_matches("async ").strip_prefix("fn ");

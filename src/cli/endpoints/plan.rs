@@ -9,7 +9,7 @@ use super::file::{Endpoint, Headers, Workspace};
 
 /// A change to make. Its `Display` output is a line for the user.
 #[derive(Clone, PartialEq, Debug)]
-pub enum Step {
+pub enum PlannedStep {
     /// Set the record of a workspace.
     Set { workspace: String, body: Value, changes: Vec<String> },
     /// Delete an endpoint and its waiting events.
@@ -20,7 +20,7 @@ pub enum Step {
     Create { workspace: String, body: Value, url: String },
 }
 
-impl fmt::Display for Step {
+impl fmt::Display for PlannedStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Set { workspace, changes, .. } => write!(f, "~ {workspace}: {}", changes.join("; ")),
@@ -34,7 +34,7 @@ impl fmt::Display for Step {
 /// Computes the steps for one workspace. `current` is `None` if the workspace does not exist.
 ///
 /// Deletions come last. If the API rejects an earlier step, no endpoint and none of its waiting events are lost.
-pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> Result<Vec<Step>, String> {
+pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> Result<Vec<PlannedStep>, String> {
     let workspace = &desired.id;
     let mut steps: Vec<_> = set_workspace(desired, current).into_iter().collect();
     let Some(endpoints) = &desired.endpoints else { return Ok(steps) };
@@ -57,7 +57,7 @@ pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> Result<Vec<Step
     for (desired, _) in matches.iter().filter(|(_, current)| current.is_none()) {
         steps.push(create_endpoint(workspace, desired)?);
     }
-    steps.extend(unmatched.into_iter().map(|current| Step::Delete {
+    steps.extend(unmatched.into_iter().map(|current| PlannedStep::Delete {
         workspace: workspace.clone(),
         id: current.id.clone().unwrap_or_default(),
         url: current.url.clone(),
@@ -71,7 +71,7 @@ fn take<'a>(endpoints: &mut Vec<&'a Endpoint>, is_match: impl Fn(&Endpoint) -> b
     Some(endpoints.remove(index))
 }
 
-fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<Step> {
+fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<PlannedStep> {
     let body = |workspace: &Workspace| {
         let Workspace { plan, name, notify, locale, rate, keep_payloads, log_days, .. } = workspace;
         json!({
@@ -85,10 +85,10 @@ fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<Ste
         })
     };
     let changes = differences(&body(desired), current.map(body).as_ref());
-    (!changes.is_empty()).then(|| Step::Set { workspace: desired.id.clone(), body: body(desired), changes })
+    (!changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body: body(desired), changes })
 }
 
-fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> Result<Option<Step>, String> {
+fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> Result<Option<PlannedStep>, String> {
     let fields = |endpoint: &Endpoint| {
         let mut events = endpoint.events.clone();
         events.sort();
@@ -146,11 +146,12 @@ fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> R
         body.insert("headers".to_owned(), headers.into());
     }
     let id = current.id.clone().unwrap_or_default();
-    let step = || Step::Change { workspace: workspace.to_owned(), id, body: body.into(), changes: changes.clone() };
+    let step =
+        || PlannedStep::Change { workspace: workspace.to_owned(), id, body: body.into(), changes: changes.clone() };
     Ok((!changes.is_empty()).then(step))
 }
 
-fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<Step, String> {
+fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<PlannedStep, String> {
     require_certificate(workspace, desired)?;
     let Endpoint { url, events, conditions, description, lanes, auth, client_certificate, .. } = desired;
     let Endpoint { ed25519, rate, recover, .. } = desired;
@@ -179,7 +180,7 @@ fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<Step, String> 
         "rate": rate,
         "recover": recover,
     });
-    Ok(Step::Create { workspace: workspace.to_owned(), body, url: url.clone() })
+    Ok(PlannedStep::Create { workspace: workspace.to_owned(), body, url: url.clone() })
 }
 
 /// Checks that a new client certificate is not just what the API shows of one.

@@ -13,7 +13,7 @@ use axum::routing::{get, post};
 use self::elsewhere::Elsewhere;
 use self::event_state::EventState;
 use self::exchange::{AttemptDetails, Body};
-use self::place::Place;
+use self::place::QueuePlaceView;
 use self::unblock::event_path;
 use super::flash::Flash;
 use super::page::{Breadcrumb, Page, show};
@@ -60,7 +60,7 @@ struct EventPage {
     attempts: Vec<AttemptDetails>,
     has_more_attempts: bool,
     newest: String,
-    place: Option<Place>,
+    place: Option<QueuePlaceView>,
     /// Other webhooks that the event was sent to.
     elsewhere: Elsewhere,
     /// The query that selects the attempt.
@@ -92,7 +92,7 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     }
     let state = EventState::of(&endpoint, located.as_ref(), attempts.first());
     let place = located.as_ref().and_then(|located| located.place.as_ref()).filter(|_| state.is_waiting());
-    let place = place.map(|place| Place::new(&api, texts, &endpoint, place));
+    let place = place.map(|place| QueuePlaceView::new(&api, texts, &endpoint, place));
     let stored = located.map(|located| located.event);
     let page = page.in_workspace(&api, &at.workspace).await?;
     let event_type = stored.as_ref().map(|event| &event.event_type).or(attempts.first().map(|it| &it.row.event_type));

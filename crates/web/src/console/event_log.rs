@@ -1,6 +1,6 @@
 //! The log of an endpoint by event: each event once, with all attempts that the log still has.
 //!
-//! An event's attempts can be anywhere in the log: other lanes go on while it waits for a retry, and it may be resent days
+//! An event's attempts can be anywhere in the log: other lanes continue while it waits for a retry, and it may be resent days
 //! later. The whole log is therefore read for a page. It is bounded, and this takes a few milliseconds.
 //!
 //! Events are in the order of their latest attempts, or of the durations of these. The pages that follow ignore attempts that

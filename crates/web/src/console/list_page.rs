@@ -31,7 +31,7 @@ pub struct ListPage<T> {
 }
 
 impl<T> ListPage<T> {
-    /// The page with `limit` of the rows at a position. If there is one row more, the list goes on. `position` is the
+    /// The page with `limit` of the rows at a position. If there is one row more, a next page exists. `position` is the
     /// position of a row as text.
     ///
     /// Returns `None` if the rows that were there are gone. The list is then shown from its beginning.

@@ -43,14 +43,15 @@ pub(super) enum Literal {
 
 #[derive(Debug)]
 pub(super) struct TextTest {
-    pub place: Place,
+    pub anchor: Anchor,
     /// In lower case if the case is ignored.
     pub text: String,
     pub ignores_case: bool,
 }
 
+/// Which part of a string must be equal to the text.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Place {
+pub(super) enum Anchor {
     Whole,
     Beginning,
     End,
@@ -131,10 +132,10 @@ impl TextTest {
         } else {
             text
         };
-        match self.place {
-            Place::Whole => text == self.text,
-            Place::Beginning => text.starts_with(&self.text),
-            Place::End => text.ends_with(&self.text),
+        match self.anchor {
+            Anchor::Whole => text == self.text,
+            Anchor::Beginning => text.starts_with(&self.text),
+            Anchor::End => text.ends_with(&self.text),
         }
     }
 }

@@ -4,7 +4,7 @@ use std::fmt::Display;
 
 use super::content::{Content, Text, Value};
 use super::decimal::Decimal;
-use super::matching::{Comparison, FieldPattern, FieldPatterns, Literal, Place, Test, TextTest};
+use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest};
 use super::{PATTERN_BYTES_MAX, PATTERN_LEVELS_MAX};
 use crate::decide::json;
 
@@ -104,21 +104,21 @@ fn literal(content: &Content<'_>, path: Path<'_>) -> Result<Literal> {
 }
 
 fn text_test(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<TextTest> {
-    let place = match operator {
-        "prefix" => Place::Beginning,
-        "suffix" => Place::End,
-        "equals-ignore-case" => Place::Whole,
+    let anchor = match operator {
+        "prefix" => Anchor::Beginning,
+        "suffix" => Anchor::End,
+        "equals-ignore-case" => Anchor::Whole,
         _ => return error(path, format!("{operator:?} is not an operator; use one of {OPERATORS}")),
     };
     // `{"prefix": {"equals-ignore-case": "a"}}`
     let inner = match operand.value() {
-        Value::Object(members) if !matches!(place, Place::Whole) => members.get(b"equals-ignore-case"),
+        Value::Object(members) if !matches!(anchor, Anchor::Whole) => members.get(b"equals-ignore-case"),
         _ => None,
     };
     match inner.unwrap_or(operand).value() {
         Value::Text(text) => {
-            let (text, ignores_case) = (shown(text), inner.is_some() || matches!(place, Place::Whole));
-            Ok(TextTest { place, text: if ignores_case { text.to_lowercase() } else { text }, ignores_case })
+            let (text, ignores_case) = (shown(text), inner.is_some() || matches!(anchor, Anchor::Whole));
+            Ok(TextTest { anchor, text: if ignores_case { text.to_lowercase() } else { text }, ignores_case })
         }
         _ => error(path, format!("{operator} must be a string")),
     }

@@ -1,7 +1,7 @@
 //! Limits the rate at which a workspace can publish over HTTP.
 //!
 //! The cost of an event depends on the number of endpoints that subscribe to its type. This number is read from the store
-//! and cached for a few seconds. If the store is unavailable, an event counts as a single copy: publishing goes on, and
+//! and cached for a few seconds. If the store is unavailable, an event counts as a single copy: publishing continues, and
 //! events wait in RabbitMQ.
 
 use std::collections::HashMap;

@@ -6,7 +6,7 @@ use crate::console::texts::{Text, Texts};
 use crate::store::queue_place::QueuePlace;
 use crate::store::records::Endpoint;
 
-pub struct Place {
+pub struct QueuePlaceView {
     /// The name of the lane, if the endpoint has several.
     pub lane: Option<String>,
     /// How many events are sent before this one.
@@ -17,7 +17,7 @@ pub struct Place {
     pub held: Option<Text>,
 }
 
-impl Place {
+impl QueuePlaceView {
     pub fn new(api: &Api, texts: &Texts, endpoint: &Endpoint, place: &QueuePlace) -> Self {
         let is_held = is_held(endpoint, &place.lane);
         let held = match (endpoint.paused, endpoint.disabled.is_some()) {
