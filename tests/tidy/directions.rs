@@ -7,7 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::{File, files, is_source};
+use super::{File, files, files_in, is_source};
 
 /// The top-level modules, lowest level first. Modules of the same level do not use each other.
 const LEVELS: [&[&str]; 14] = [
@@ -181,6 +181,38 @@ fn modules_use_lower_levels_only() {
 fn submodules_have_no_dependency_cycles() {
     let wrong = cycles(&uses(&files()));
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
+}
+
+/// Prints the graph of the checkout in `RECADERO_GRAPH_OF`, or of this one (docs/adr/0030-one-direction.md).
+#[test]
+#[ignore = "prints a report and checks nothing"]
+fn print_graph() {
+    let files = std::env::var_os("RECADERO_GRAPH_OF").map_or_else(files, |top| files_in(top.as_ref()));
+    let uses = uses(&files);
+    // Before the levels existed, `operate` was the API and the console, and `command` was `cli`.
+    let has_former_names = files.iter().any(|file| file.is_in("operate"));
+    let level = |module: &str| match module {
+        "operate" => level("api"),
+        "command" if has_former_names => level("cli"),
+        _ => level(module),
+    };
+    let edges = uses.iter().map(|Use { by, of }| (by[0].as_str(), of[0].as_str())).filter(|(by, of)| by != of);
+    let edges: BTreeSet<_> = edges.collect();
+    let modules: BTreeSet<_> = edges.iter().flat_map(|&(by, of)| [(level(by), by), (level(of), of)]).collect();
+    println!("{} modules, {} edges", modules.len(), edges.len());
+    for (_, module) in modules {
+        let used: Vec<_> = edges.iter().filter(|(by, _)| *by == module).map(|(_, of)| *of).collect();
+        if !used.is_empty() {
+            println!("  {module} -> {}", used.join(" "));
+        }
+    }
+    let upward = edges.iter().filter(|(by, of)| level(by) <= level(of)).map(|(by, of)| format!("{by} -> {of}"));
+    for (title, lines) in [("upward edges", upward.collect()), ("groups with cycles", cycles(&uses))] {
+        println!("{} {title}", lines.len());
+        for line in lines {
+            println!("  {line}");
+        }
+    }
 }
 
 #[test]

@@ -49,7 +49,11 @@ impl File {
 
 /// All files that Git tracks or would add.
 fn files() -> Vec<File> {
-    let top = Path::new(env!("CARGO_MANIFEST_DIR"));
+    files_in(Path::new(env!("CARGO_MANIFEST_DIR")))
+}
+
+/// The same for any checkout of the project.
+fn files_in(top: &Path) -> Vec<File> {
     // In a container, the clone can belong to another user. Git refuses to read it without this setting.
     let listed = Command::new("git")
         .args(["-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others", "--exclude-standard"])

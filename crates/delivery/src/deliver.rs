@@ -23,9 +23,11 @@ pub mod announce;
 mod claims;
 mod cold_starts;
 mod commits;
+mod components;
 mod descriptors;
 mod maintenance;
 pub mod members;
+mod options;
 mod per_pool;
 mod permits;
 mod predecessors;
@@ -39,48 +41,17 @@ mod turns;
 mod worker;
 
 use std::sync::Arc;
-use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use crate::clock::Clock;
-use crate::decide::policy::Policy;
-use crate::observe::telemetry::Telemetry;
-use crate::store::Store;
-use crate::webhook::{PreparedEndpoints, Sender};
+use crate::webhook::PreparedEndpoints;
 
 use commits::CommitQueue;
+pub use components::Components;
 use members::Members;
+pub use options::Options;
 use scheduler::Scheduler;
 pub use scheduler::Waker;
-
-/// The settings of a deliverer.
-#[derive(Clone, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-pub struct Options {
-    /// This process's name among the deliverers. It is unique and made at startup.
-    pub member: String,
-    pub partitions: u16,
-    pub policy: Arc<Policy>,
-    /// Permits for healthy and suspect lanes (`RECADERO_MAX_INFLIGHT`).
-    pub inflight_max: usize,
-    /// Permits for slow attempts (`RECADERO_MAX_SLOW`).
-    pub slow_max: usize,
-    /// The shutdown grace period for attempts in progress.
-    pub grace: Duration,
-    /// The seed for fencing tokens. A simulation passes its own.
-    pub seed: [u8; 32],
-}
-
-/// The components that a deliverer uses.
-#[derive(Clone)]
-#[allow(missing_docs, reason = "the names say it")]
-pub struct Components {
-    pub store: Arc<dyn Store>,
-    pub sender: Arc<dyn Sender>,
-    pub clock: Clock,
-    pub telemetry: Telemetry,
-}
 
 /// A deliverer that is ready to run.
 pub struct Deliverer {

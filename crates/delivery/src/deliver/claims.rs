@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::Components;
+use super::components::Components;
 use super::worker::WorkerContext;
 use crate::clock::millis;
 use crate::decide::ids::{LaneId, Partition};

@@ -25,7 +25,7 @@ use std::time::Duration;
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-use super::Components;
+use super::components::Components;
 use super::turns::Turns;
 use crate::backoff::Backoff;
 use crate::decide::attempt::Outcome;

@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
 
-use super::Components;
+use super::components::Components;
 use super::members::Members;
 use super::replays;
 use super::scheduler::Waker;

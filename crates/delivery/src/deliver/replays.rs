@@ -4,7 +4,7 @@
 //! If a process ends between moving events and recording it, the next one examines the same events again. A dropped event
 //! is moved only once. A delivered one may be sent twice, like any other after a crash.
 
-use super::Components;
+use super::components::Components;
 use super::scheduler::Waker;
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::Components;
+use super::components::Components;
 use super::commits::CommitQueue;
 use super::members::Members;
 use super::per_pool::PerPool;
