@@ -10,7 +10,6 @@ pub struct Options {
     catalogue: CatalogueOptions,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     println!("{:#}", document(&options.catalogue.check()?));
     Ok(())

@@ -22,7 +22,6 @@ pub struct Options {
     arguments: Vec<OsString>,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let sibling = env::current_exe()?.with_file_name(PROGRAM);
     let program = if sibling.exists() { sibling } else { PROGRAM.into() };

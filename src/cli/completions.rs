@@ -12,7 +12,6 @@ pub struct Options {
     shell: Shell,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     generate(options.shell, &mut super::Cli::command(), "recadero", &mut io::stdout());
     Ok(())

@@ -49,7 +49,6 @@ pub struct Options {
 #[error("the configuration is invalid")]
 pub struct InvalidConfiguration;
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let (settings, invalid) = check_configuration(options.serve.clone());
     let mut findings: Vec<_> =

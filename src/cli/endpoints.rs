@@ -87,7 +87,6 @@ impl Api {
     }
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::Apply(options) => super::block_on(apply(options)),

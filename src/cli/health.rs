@@ -39,7 +39,6 @@ struct Missing {
     detail: String,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let text = Some(options.ops_addr.as_str()).filter(|text| !text.is_empty()).unwrap_or(DEFAULT_ADDRESS);
     let invalid =

@@ -31,7 +31,6 @@ struct Rotate {
     store: StoreOptions,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let Command::Rotate(options) = options.command;
     let settings = options.store.check("keys")?;

@@ -90,7 +90,6 @@ struct Listener {
     clock: Clock,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let is_set = |secret: &&String| !secret.is_empty();
     let secrets: Vec<_> = options.secrets.iter().filter(is_set).map(|text| secret(text)).collect::<Result<_, _>>()?;

@@ -14,7 +14,6 @@ pub struct Options {
     command: Vec<String>,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let mut page = super::Cli::command();
     // Sets the display names of the subcommands and passes global settings on to them.

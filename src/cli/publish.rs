@@ -73,7 +73,7 @@ pub struct Options {
 const EVENTS: &str = "Events";
 const HTTP: &str = "HTTP";
 
-/// Runs the command.
+/// Publishes the events, or only checks them.
 pub fn run(options: Options) -> anyhow::Result<()> {
     if options.check {
         return super::block_on(check::check(&options));

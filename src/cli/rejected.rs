@@ -47,7 +47,6 @@ struct Replay {
     id: Option<String>,
 }
 
-/// Runs the command.
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::List(options) => with_rejects(&options.amqp.check("rejected")?, async |rejects, _| {

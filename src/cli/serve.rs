@@ -60,7 +60,7 @@ pub struct Options {
     serve: crate::config::ServeOptions,
 }
 
-/// Runs the command.
+/// Runs the service until a signal stops it.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let mut settings = options.serve.check()?;
     log::init(&settings.log)?;

@@ -16,7 +16,7 @@ pub struct Options {
     check: bool,
 }
 
-/// Runs the command.
+/// Declares the exchanges and queues, or only checks them.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let amqp = options.amqp.check("topology")?;
     super::block_on(async {

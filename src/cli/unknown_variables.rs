@@ -17,7 +17,6 @@ const SIMILARITY_MIN: f64 = 0.6;
 /// A variable that no command reads.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct UnknownVariable {
-    /// Its name.
     pub name: String,
     /// The most similar name of an option, if there is one.
     pub nearest: Option<String>,

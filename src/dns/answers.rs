@@ -25,7 +25,6 @@ const SILENT_FOR: Duration = Duration::from_secs(5);
 /// The cached result of a lookup.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum CachedAnswer {
-    /// The addresses of the name.
     Addresses(Vec<IpAddr>),
     /// No name server answered.
     Silent,

@@ -28,6 +28,7 @@ pub struct Tag(pub u64);
 
 /// A message from a queue.
 #[derive(Clone, PartialEq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Message {
     /// Identifies the message within its subscription.
     pub tag: Tag,
@@ -35,7 +36,6 @@ pub struct Message {
     pub routing_key: String,
     /// All properties, including the headers.
     pub properties: Properties,
-    /// The payload.
     pub body: Bytes,
     /// Whether RabbitMQ has delivered the message before, to any consumer.
     pub redelivered: bool,

@@ -28,14 +28,13 @@ pub trait Publisher: Send + Sync {
 
 /// A message to publish.
 #[derive(Clone, PartialEq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct OutgoingMessage {
-    /// The exchange.
     pub exchange: String,
     /// The routing key, of at most [`ROUTING_KEY_BYTES_MAX`] bytes.
     pub routing_key: String,
     /// The properties, including headers.
     pub properties: Properties,
-    /// The body.
     pub body: Bytes,
     /// Whether publishing fails if no queue receives the message.
     pub mandatory: bool,

@@ -80,7 +80,6 @@ pub struct Options {
     verify_urls: bool,
 }
 
-/// The timing of the demo.
 struct Timing {
     policy: Policy,
     slow_delay: Duration,

@@ -174,7 +174,6 @@ impl Report {
         self.cpu_us_per_delivery.rabbitmq
     }
 
-    /// The load of the run.
     pub fn load(&self) -> &Load {
         &self.load
     }

@@ -27,7 +27,6 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 /// The time that the measured program has after the last delivery to record its outcome.
 const SETTLE_TIME: Duration = Duration::from_millis(200);
 
-/// The settings of a run.
 pub struct Run {
     pub load: Load,
     pub plan: Plan,

@@ -72,14 +72,12 @@ pub struct Redis {
 /// Statistics about scripts since Redis was started.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Scripts {
-    /// The number of calls.
     pub calls: u64,
     /// The total execution time.
     pub time: Duration,
 }
 
 impl Redis {
-    /// Connects to Redis.
     pub async fn connect(url: &str) -> anyhow::Result<Self> {
         let connection =
             redis::Client::open(url)?.get_multiplexed_async_connection().await.context("cannot connect to Redis")?;

@@ -9,7 +9,6 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
 
-/// The file.
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
@@ -23,7 +22,6 @@ pub struct File {
 pub struct Workspace {
     /// The platform's id of the workspace.
     pub id: String,
-    /// The plan.
     pub plan: String,
     /// The display name.
     #[serde(default, deserialize_with = "or_default")]
@@ -64,7 +62,6 @@ pub struct Endpoint {
     /// Conditions on the content of events, by event type.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Map::is_empty")]
     pub conditions: Map<String, Value>,
-    /// The description.
     #[serde(default, deserialize_with = "or_default")]
     pub description: String,
     /// The number of lanes. Events of different lanes are delivered concurrently.

@@ -11,13 +11,28 @@ use super::file::{Endpoint, Headers, Workspace};
 #[derive(Clone, PartialEq, Debug)]
 pub enum PlannedStep {
     /// Set the record of a workspace.
-    Set { workspace: String, body: Value, changes: Vec<String> },
+    Set {
+        workspace: String,
+        body: Value,
+        changes: Vec<String>,
+    },
     /// Delete an endpoint and its waiting events.
-    Delete { workspace: String, id: String, url: String },
-    /// Change an endpoint.
-    Change { workspace: String, id: String, body: Value, changes: Vec<String> },
-    /// Create an endpoint.
-    Create { workspace: String, body: Value, url: String },
+    Delete {
+        workspace: String,
+        id: String,
+        url: String,
+    },
+    Change {
+        workspace: String,
+        id: String,
+        body: Value,
+        changes: Vec<String>,
+    },
+    Create {
+        workspace: String,
+        body: Value,
+        url: String,
+    },
 }
 
 impl fmt::Display for PlannedStep {

@@ -15,7 +15,6 @@ use crate::decide::text::escape_invisible;
 use crate::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT};
 use crate::webhook::sign::{Diagnosis, Verdict};
 
-/// The format of the output.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
     /// For people.

@@ -22,14 +22,12 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 pub enum Destination {
     /// Publishes a batch at once.
     RabbitMq {
-        /// The connection.
         publisher: Box<AmqpPublisher>,
         /// The exchange for events.
         exchange: String,
     },
     /// Publishes one event after the other, which keeps their order.
     Api {
-        /// The client.
         http: reqwest::Client,
         /// The URL of the API.
         url: Url,

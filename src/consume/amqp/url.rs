@@ -45,7 +45,6 @@ impl AmqpUrl {
         Self { client_name: Some(client_name.to_owned()), ..self }
     }
 
-    /// The user.
     pub(super) fn username(&self) -> &str {
         &self.uri.authority.userinfo.username
     }

@@ -78,17 +78,16 @@ impl SuccessRule {
 
 /// The result of one POST request.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub enum AttemptResult {
     /// A status line arrived within the time limit.
     Response {
-        /// The HTTP status.
         status: u16,
         /// The beginning of the response body, as text for the attempts log.
         excerpt: String,
     },
     /// No status line arrived.
     Failed {
-        /// The kind of failure.
         reason: FailureReason,
         /// A one-line explanation. Never contains a secret.
         detail: String,
@@ -135,8 +134,8 @@ pub struct Transport {
 
 /// A finished attempt.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct FinishedAttempt {
-    /// The result of the request.
     pub result: AttemptResult,
     /// What happened to the connection.
     pub transport: Transport,

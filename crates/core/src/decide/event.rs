@@ -68,10 +68,10 @@ pub enum Header<'a> {
 
 /// A valid event, as it is stored and delivered.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Event {
     /// The event's id, chosen by the publisher.
     pub id: EventId,
-    /// The event's type.
     pub event_type: EventType,
     /// The workspace that the event belongs to.
     pub workspace: WorkspaceId,

@@ -22,8 +22,8 @@ use crate::event_texts::{self, ENGLISH, SPANISH};
 
 /// What is known about an event type.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Description {
-    /// The event type.
     pub event_type: EventType,
     /// The names for people.
     pub names: Translations,

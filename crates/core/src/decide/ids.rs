@@ -119,8 +119,8 @@ impl Partition {
 /// Changing an endpoint's number of lanes creates a new lane generation. Its lanes wait until those of the previous
 /// generation are empty, which keeps the events of a contact in order.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct LaneId {
-    /// The workspace of the endpoint.
     pub workspace: WorkspaceId,
     /// The endpoint that receives the lane's events.
     pub endpoint: EndpointId,

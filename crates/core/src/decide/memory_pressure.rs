@@ -19,12 +19,11 @@ const CANDIDATES_MAX: usize = 1_024;
 
 /// An inactive endpoint: it is disabled, or the last attempt failed in every lane that has events.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct EvictionCandidate {
     /// Total size of the bodies of waiting and dropped events.
     pub bytes: u64,
-    /// The workspace of the endpoint.
     pub workspace: WorkspaceId,
-    /// The endpoint.
     pub endpoint: EndpointId,
 }
 

@@ -7,6 +7,7 @@ use super::text::check_name;
 
 /// All configurable rules.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Policy {
     /// The time limit of an attempt, from the DNS lookup to the status line.
     pub timeout: Duration,
@@ -18,7 +19,6 @@ pub struct Policy {
     pub success: SuccessRule,
     /// What a response with the status 410 means.
     pub gone: GoneRule,
-    /// The error quota.
     pub quota: Quota,
     /// The waits before a disabled endpoint is probed. The last one repeats. Without any, no endpoint recovers
     /// automatically.

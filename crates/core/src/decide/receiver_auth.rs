@@ -24,12 +24,11 @@ pub enum ReceiverAuth {
 
 /// A client of a token server, which gets access tokens with its own credentials (RFC 6749, section 4.4).
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct OAuth2Client {
     /// The URL of the token server.
     pub token_url: String,
-    /// The client's id.
     pub client_id: String,
-    /// The client's secret.
     pub client_secret: String,
     /// The requested scope, which may be empty.
     pub scope: String,

@@ -26,8 +26,8 @@ pub struct Routing {
 
 /// The routing configuration of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Route {
-    /// The endpoint.
     pub endpoint: EndpointId,
     /// The subscribed event types; `*` stands for all.
     pub events: Vec<EventType>,

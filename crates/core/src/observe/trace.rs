@@ -57,12 +57,10 @@ pub struct StartedSpan {
 
 /// The properties of an event that its spans contain.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct EventAttributes<'a> {
-    /// The event's workspace.
     pub workspace: &'a WorkspaceId,
-    /// The event's id.
     pub id: &'a EventId,
-    /// The event's type.
     pub event_type: &'a EventType,
     /// The size of the body, in bytes.
     pub bytes: usize,
@@ -77,10 +75,9 @@ impl<'a> From<&'a Event> for EventAttributes<'a> {
 
 /// The properties of an attempt that its span contains.
 #[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct AttemptAttributes<'a> {
-    /// The lane.
     pub lane: &'a LaneId,
-    /// The event.
     pub event: EventAttributes<'a>,
     /// The trace context that is stored with the event.
     pub traceparent: Option<&'a str>,

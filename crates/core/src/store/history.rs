@@ -8,12 +8,11 @@ use crate::store::records::Attempt;
 
 /// An event that an endpoint has or had.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct PastEvent {
     /// The number of the event at its endpoint.
     pub seq: u64,
-    /// The id of the event.
     pub id: EventId,
-    /// The type of the event.
     pub event_type: EventType,
     /// What became of it.
     pub state: EventState,
@@ -36,12 +35,11 @@ impl PastEvent {
 
 /// What became of an event.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub enum EventState {
     /// It is in a lane.
     Waiting,
-    /// It was delivered.
     Delivered,
-    /// It was skipped.
     Skipped(SkipReason),
     /// It was dropped. If it was resent later, that copy has a number of its own.
     Dropped(DropReason),

@@ -80,10 +80,9 @@ pub trait OutboxStore: Send + Sync {
 
 /// A leased notice for one channel.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct LeasedNotice {
-    /// The notice.
     pub notice: Notice,
-    /// The channel to send it to.
     pub channel: Channel,
     /// The number of earlier leases, without those that ended with [`NoticeResult::Postponed`].
     pub tries: u32,

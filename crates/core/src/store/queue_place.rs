@@ -6,8 +6,8 @@ use crate::store::retrying_lane::RetryingLane;
 
 /// An event whose payload an endpoint still has.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct LocatedEvent {
-    /// The event.
     pub event: QueuedEvent,
     /// Its place in the queue. `None` if it was delivered, skipped or dropped.
     pub place: Option<QueuePlace>,
@@ -15,8 +15,8 @@ pub struct LocatedEvent {
 
 /// The place of an event in its lane, and what the lane waits for.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct QueuePlace {
-    /// The lane.
     pub lane: LaneId,
     /// The number of events in the lane that are sent before this one.
     pub events_ahead: u64,

@@ -8,10 +8,9 @@ use crate::decide::ids::{ContactHash, EventId, EventType};
 
 /// An event in a lane.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct QueuedEvent {
-    /// The id.
     pub id: EventId,
-    /// The event type.
     pub event_type: EventType,
     /// The hash of the contact, which selects the lane.
     pub contact: Option<ContactHash>,

@@ -116,10 +116,10 @@ pub const PAST_URLS_MAX: usize = 20;
 
 /// A URL that an endpoint had.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct PastUrl {
     /// The last version of the configuration with this URL.
     pub until_version: u64,
-    /// The URL.
     pub url: String,
 }
 
@@ -144,10 +144,9 @@ impl Config {
 
 /// The current state of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Endpoint {
-    /// The id.
     pub id: EndpointId,
-    /// The configuration.
     pub config: Config,
     /// Set if the workspace's plan does not include webhooks. This takes precedence over `disabled` in `status`.
     pub paused: bool,
@@ -180,8 +179,8 @@ impl Endpoint {
 
 /// Why and since when an endpoint is disabled.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Disabled {
-    /// The reason.
     pub reason: DisableReason,
     /// The time, in Unix milliseconds of the store's clock.
     pub at_ms: u64,
@@ -219,10 +218,9 @@ pub struct QuotaUse {
 ///
 /// Of older deliveries and skipped events, the log keeps only a [summary](AttemptRow::summary).
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct AttemptRow {
-    /// The id of the event.
     pub event_id: EventId,
-    /// The type of the event.
     pub event_type: EventType,
     /// The event's contact, hashed with [`Config::contact_key`].
     pub contact: Option<ContactHash>,
@@ -231,7 +229,6 @@ pub struct AttemptRow {
     pub attempt: u32,
     /// The time from the start to the status line or the failure.
     pub duration_ms: u64,
-    /// The outcome.
     pub outcome: Outcome,
     /// The status code of the response, if one was received.
     pub status: Option<u16>,
@@ -328,6 +325,7 @@ pub struct HourStats {
 
 /// A dropped event that can still be resent.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct DroppedEvent {
     /// The number of the event at its endpoint, which gives the original order.
     pub seq: u64,
@@ -335,7 +333,6 @@ pub struct DroppedEvent {
     pub dropped_ms: u64,
     /// Why it was dropped.
     pub reason: DropReason,
-    /// The event.
     pub event: QueuedEvent,
 }
 

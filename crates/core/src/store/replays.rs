@@ -36,14 +36,12 @@ pub trait ReplayStore: Send + Sync {
 
 /// An event that can be resent, without its body.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct ResendableEvent {
     /// The number of the event at its endpoint.
     pub seq: u64,
-    /// The id of the event.
     pub id: EventId,
-    /// The type of the event.
     pub event_type: EventType,
-    /// The hash of the contact.
     pub contact: Option<ContactHash>,
     /// When it was received, in Unix milliseconds.
     pub received_ms: u64,
@@ -53,10 +51,10 @@ pub struct ResendableEvent {
 
 /// A replay.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Replay {
     /// Increases by one with each change, also when another replay takes its place.
     pub version: u64,
-    /// The id of the replay.
     pub id: String,
     /// Which events are resent.
     pub filter: ReplayFilter,

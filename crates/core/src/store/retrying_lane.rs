@@ -7,8 +7,8 @@ use crate::decide::ids::{EventId, LaneId};
 
 /// A lane whose first event has failed and will be retried before the others are sent.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct RetryingLane {
-    /// The lane.
     pub lane: LaneId,
     /// Its first event.
     pub event: EventId,

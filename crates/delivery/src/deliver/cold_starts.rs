@@ -21,7 +21,6 @@ const INTERVAL: Duration = Duration::from_millis(2);
 /// How many cold lanes of a workspace can start at once.
 const BURST: u32 = 8;
 
-/// The longest delay.
 const DELAY_MAX: Duration = Duration::from_secs(2);
 
 /// How long a workspace counts as active after one of its lanes has started.

@@ -16,4 +16,3 @@ pub struct Components {
     pub clock: Clock,
     pub telemetry: Telemetry,
 }
-

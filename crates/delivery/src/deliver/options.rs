@@ -22,4 +22,3 @@ pub struct Options {
     /// The seed for fencing tokens. A simulation passes its own.
     pub seed: [u8; 32],
 }
-

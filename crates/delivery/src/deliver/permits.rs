@@ -275,7 +275,6 @@ impl Permits {
         true
     }
 
-    /// Releases a slow permit.
     pub fn release_slow(&mut self, workspace: &WorkspaceId) {
         self.slow -= 1;
         self.slow_by_workspace.remove(workspace);

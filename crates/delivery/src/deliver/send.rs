@@ -113,7 +113,6 @@ pub struct HttpSender {
     timeout: Duration,
 }
 
-/// The time limit of an attempt.
 struct AttemptTimeLimit<'a> {
     /// When the attempt began, on the clock that also runs while the machine is suspended.
     started_at: Duration,

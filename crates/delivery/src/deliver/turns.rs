@@ -49,7 +49,6 @@ impl<T> Turns<T> {
         self.order.len() > usize::from(self.items.contains_key(workspace))
     }
 
-    /// Adds an item.
     pub fn push(&mut self, workspace: WorkspaceId, item: T) {
         self.len += 1;
         match self.items.get_mut(&workspace) {

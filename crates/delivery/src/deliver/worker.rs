@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::components::Components;
 use super::commits::CommitQueue;
+use super::components::Components;
 use super::members::Members;
 use super::per_pool::PerPool;
 use super::permits::AttemptSlot;

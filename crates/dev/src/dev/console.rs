@@ -10,11 +10,9 @@ use crate::sensitive::Sensitive;
 pub struct DemoState {
     /// The admin token.
     pub token: Sensitive,
-    /// The demo's workspace.
     pub workspace: WorkspaceId,
     /// The endpoints, each with the name of its receiver.
     pub endpoints: Vec<(EndpointId, &'static str)>,
-    /// The receivers.
     pub receivers: Receivers,
     /// The captured e-mails.
     pub emails: EmailCapture,

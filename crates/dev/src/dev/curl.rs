@@ -11,7 +11,6 @@ pub struct Curl {
     pub receivers: String,
     /// The admin token.
     pub token: String,
-    /// The demo's workspace.
     pub workspace: WorkspaceId,
 }
 

@@ -67,9 +67,7 @@ pub struct AuditFilter {
     pub actor: Option<ActorKind>,
     /// The name of a workspace token.
     pub token: Option<String>,
-    /// An endpoint.
     pub endpoint: Option<String>,
-    /// An event.
     pub event_id: Option<String>,
     /// Entries that were recorded at or after this time, in Unix milliseconds.
     pub since_ms: Option<u64>,

@@ -69,9 +69,7 @@ impl<S: Send + Sync> FromRequestParts<S> for IfMatch {
 
 /// A response body with the `ETag` of its version.
 pub struct Tagged<T> {
-    /// The version.
     pub version: u64,
-    /// The body.
     pub body: T,
 }
 

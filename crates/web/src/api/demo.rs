@@ -26,8 +26,8 @@ pub trait Demo: Send + Sync {
 
 /// A receiver of the demo.
 #[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Receiver {
-    /// The name of the receiver.
     pub name: &'static str,
     /// The endpoint that delivers to it.
     pub endpoint: EndpointId,
@@ -37,6 +37,7 @@ pub struct Receiver {
 
 /// An e-mail that was caught instead of being sent.
 #[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct CaughtEmail {
     /// When the reported change happened, in Unix milliseconds.
     pub at_ms: u64,
@@ -44,7 +45,6 @@ pub struct CaughtEmail {
     pub to: Vec<String>,
     /// The id of the notice.
     pub id: String,
-    /// The subject.
     pub subject: String,
     /// The plain text.
     pub text: String,

@@ -123,11 +123,8 @@ pub async fn list(
 pub struct DroppedFilter<'a> {
     /// Why they were dropped.
     pub reason: Option<DropReason>,
-    /// An event type.
     pub event_type: Option<&'a str>,
-    /// An event's id.
     pub event_id: Option<&'a str>,
-    /// The hash of a contact.
     pub contact: Option<ContactHash>,
     /// When they were dropped, in Unix milliseconds.
     pub span_ms: Range<u64>,

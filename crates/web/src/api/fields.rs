@@ -179,7 +179,6 @@ pub fn overlap_hours(hours: u16) -> Result<u16, Problem> {
     number("overlap_hours", hours.into(), OVERLAP_HOURS_MAX.into()).map(|()| hours)
 }
 
-/// Checks a rate.
 pub fn rate(rate: Rate) -> Result<Rate, Problem> {
     let mut errors = Errors::default();
     errors.check(number("rate.events", rate.events, Rate::EVENTS_MAX));

@@ -70,7 +70,6 @@ fn new_id() -> EndpointId {
 
 /// The id for a new endpoint.
 pub struct ClaimedId {
-    /// The id.
     pub id: EndpointId,
     /// The name under which the store remembers the key, if there is one.
     key: Option<EphemeralKey>,

@@ -43,7 +43,6 @@ pub struct Breadcrumb {
 }
 
 impl Breadcrumb {
-    /// The current page.
     pub fn current(name: impl Into<String>) -> Self {
         Self { name: name.into(), path: None }
     }

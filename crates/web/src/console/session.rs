@@ -60,7 +60,6 @@ pub struct Session {
 
 #[derive(Clone)]
 pub struct NewSession {
-    /// The cookie's value.
     pub cookie: String,
     pub lifetime: Duration,
 }

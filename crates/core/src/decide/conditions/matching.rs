@@ -11,7 +11,6 @@ pub(super) struct FieldPatterns {
     pub alternatives: Vec<FieldPatterns>,
 }
 
-/// The pattern for a field.
 #[derive(Debug)]
 pub(super) enum FieldPattern {
     /// The field is an object that matches.

@@ -41,7 +41,6 @@ fn applies_to_own_lines(directive: &str) -> bool {
     target.parse::<LevelFilter>().is_ok() || target.starts_with(OWN_MODULES)
 }
 
-/// Parses a filter.
 pub(super) fn parse_filter(text: &str) -> Result<Targets, ParseError> {
     let without_lapin = Some(WITHOUT_LAPIN).filter(|_| !text.contains("lapin"));
     directives(text).chain(without_lapin).collect::<Vec<_>>().join(",").parse()

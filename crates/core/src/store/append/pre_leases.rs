@@ -24,8 +24,8 @@ impl ReservedPermits {
 
 /// A lease that an append has taken. It is for the first attempt of an event, in the healthy pool.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct PreLease {
-    /// The lane.
     pub lane: LaneId,
     /// The token of the reservation, which holds the lease.
     pub token: Token,
@@ -36,7 +36,6 @@ pub struct PreLease {
     /// The current version of the endpoint's configuration. A deliverer that has cached another version claims the lane
     /// with the same token, and gets the current one.
     pub config_version: u64,
-    /// The event.
     pub event: Arc<QueuedEvent>,
 }
 

@@ -64,10 +64,9 @@ use crate::store::records::{AttemptRow, Config};
 /// An empty lane is idle, whatever the state of its endpoint. If the workspace has lost its plan, failures still count,
 /// and the lane still waits for its retry. It becomes *held* when it is claimed.
 #[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct Commit {
-    /// The lane of the lease.
     pub lane: LaneId,
-    /// The token of the lease.
     pub token: Token,
     /// The event's number, from the lease.
     pub seq: u64,
@@ -77,7 +76,6 @@ pub struct Commit {
     pub attempt: u32,
     /// The enable epoch, from the lease.
     pub enable_epoch: u64,
-    /// The outcome of the attempt.
     pub outcome: Outcome,
     /// What follows if the attempt failed.
     pub next: AfterFailure,

@@ -40,7 +40,6 @@ pub struct State {
     pub policy: Policy,
     /// The time of the current operation, in Unix milliseconds.
     pub now_ms: u64,
-    /// The number of partitions.
     pub partitions: u16,
     pub workspaces: BTreeMap<WorkspaceId, WorkspaceState>,
     outboxes: BTreeMap<Partition, Outbox>,

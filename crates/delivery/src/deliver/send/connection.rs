@@ -114,7 +114,6 @@ impl ConnectionState {
         Usage { requests: self.0.requests.fetch_add(1, Ordering::Relaxed), ..self.usage() }
     }
 
-    /// The current usage.
     pub fn usage(&self) -> Usage {
         let load = |counter: &AtomicU64| counter.load(Ordering::Relaxed);
         Usage { requests: load(&self.0.requests), received: load(&self.0.received) }

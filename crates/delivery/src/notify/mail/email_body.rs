@@ -26,8 +26,8 @@ const NAME_CHARS_MAX: usize = 120;
 
 /// The text of an e-mail.
 #[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
 pub struct EmailBody {
-    /// The subject line.
     pub subject: String,
     /// The body as plain text.
     pub text: String,

@@ -23,9 +23,7 @@ pub struct Filter<'a> {
     pub status: Option<StatusFilter>,
     /// Why the attempt failed or the event was skipped.
     pub reason: Option<&'a str>,
-    /// An event type.
     pub event_type: Option<&'a str>,
-    /// An event's id.
     pub event_id: Option<&'a str>,
     /// The hash of a contact, as the endpoint's log has it.
     pub contact: Option<ContactHash>,
