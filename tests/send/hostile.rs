@@ -5,7 +5,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, FinishedAttempt};
+use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt};
+use recadero::deliver::send::HttpSender;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -324,10 +325,12 @@ mod http2 {
         assert_all_failed(&attempts, FailureReason::Timeout, "waiting for the status line");
     }
 
+    /// A frame type that HTTP/2 does not define. Clients ignore such frames.
+    const UNKNOWN: u8 = 0x42;
+
     /// Recadero acknowledges each PING and SETTINGS frame. This does not raise the limit, which is per request.
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     async fn floods_of_frames_fail_with_protocol() {
-        const UNKNOWN: u8 = 0x42;
         for (kind, payload) in [(PING, &[7; 8][..]), (SETTINGS, &[]), (UNKNOWN, &[]), (UNKNOWN, &[0; 16_000])] {
             let repeats = 1000 / (1 + payload.len() / 1000);
             let (attempts, _) = attack_http2(true, move |_| frame(kind, 0, 0, payload).repeat(repeats)).await;
@@ -336,6 +339,68 @@ mod http2 {
         // A reset of a stream that was never opened is a connection error.
         let (attempts, _) = attack_http2(true, |_| frame(RST_STREAM, 0, 2, &[0; 4]).repeat(1000)).await;
         assert!(attempts.iter().all(|attempted| status(attempted).is_none()), "{attempts:?}");
+    }
+
+    /// A sender that trusts this receiver's certificate.
+    fn sender_for(tls: &Tls) -> Arc<HttpSender> {
+        let mut setup = Setup { lookup: Arc::new(resolving_to("127.0.0.1")), ..Setup::with_timeout(TIMEOUT) };
+        setup.options.extra_roots = Some(tls.pem.clone().into_bytes());
+        Arc::new(setup.sender())
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn a_receiver_cannot_save_up_for_a_flood_with_short_responses() {
+        const SHORT_RESPONSES: usize = 100;
+        let tls = Tls::new(HOST, &[b"h2"]);
+        let receiver = Receiver::start_tls(&tls, |log, mut stream| async move {
+            let _ = stream.read_exact(&mut [0; 24]).await; // The client's preface.
+            let _ = stream.write_all(&frame(SETTINGS, 0, 0, &[])).await;
+            let mut answered = 0;
+            while let Some(id) = request(&log, &mut stream).await {
+                // Fewer frames than all requests together were allowed.
+                let flood = frame(UNKNOWN, 0, 0, &[]).repeat(if answered < SHORT_RESPONSES { 0 } else { 30_000 });
+                let _ =
+                    stream.write_all(&[flood, frame(HEADERS, END_HEADERS | END_STREAM, id, &[0x88])].concat()).await;
+                let _ = stream.flush().await;
+                answered += 1;
+            }
+        })
+        .await;
+        let (sender, url) = (sender_for(&tls), receiver.https(HOST));
+        for _ in 0..SHORT_RESPONSES {
+            assert_eq!(status(&post(&sender, &url).await), Some(200));
+        }
+        assert_failed(&post(&sender, &url).await, FailureReason::Protocol, "more data than a response needs");
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    async fn each_concurrent_request_keeps_its_limit_until_its_body_is_read() {
+        const STREAMS: usize = 64;
+        let tls = Tls::new(HOST, &[b"h2"]);
+        let receiver = Receiver::start_tls(&tls, |log, mut stream| async move {
+            let _ = stream.read_exact(&mut [0; 24]).await; // The client's preface.
+            let _ = stream.write_all(&frame(SETTINGS, 0, 0, &[])).await;
+            for streams in [1, STREAMS] {
+                let mut bodies = Vec::new();
+                for _ in 0..streams {
+                    let Some(id) = request(&log, &mut stream).await else { return };
+                    let _ = stream.write_all(&frame(HEADERS, END_HEADERS, id, &[0x88])).await;
+                    let _ = stream.flush().await;
+                    bodies.extend([frame(UNKNOWN, 0, 0, &[]).repeat(400), frame(DATA, END_STREAM, id, b"done")]);
+                }
+                let _ = stream.write_all(&bodies.concat()).await;
+                let _ = stream.flush().await;
+            }
+            request(&log, &mut stream).await;
+        })
+        .await;
+        let (sender, url) = (sender_for(&tls), receiver.https(HOST));
+        // The first request opens the connection that the others share.
+        for streams in [1, STREAMS] {
+            for attempted in futures_util::future::join_all((0..streams).map(|_| post(&sender, &url))).await {
+                assert_eq!(attempted.result, AttemptResult::Response { status: 200, excerpt: "done".to_owned() });
+            }
+        }
     }
 
     /// Many concurrent requests over one connection, with several PINGs for each of them.
@@ -355,9 +420,7 @@ mod http2 {
             }
         })
         .await;
-        let mut setup = Setup { lookup: Arc::new(resolving_to("127.0.0.1")), ..Setup::with_timeout(TIMEOUT) };
-        setup.options.extra_roots = Some(tls.pem.clone().into_bytes());
-        let (sender, url) = (Arc::new(setup.sender()), receiver.https(HOST));
+        let (sender, url) = (sender_for(&tls), receiver.https(HOST));
         for _ in 0..ROUNDS {
             let mut crowd = JoinSet::new();
             for _ in 0..STREAMS {

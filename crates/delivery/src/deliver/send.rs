@@ -266,11 +266,15 @@ impl HttpSender {
             None => {
                 status().unwrap_or_else(|| RequestResult::Failed(FailureReason::Timeout, self.timeout_detail(&start)))
             }
-            Some(Ok(response)) => {
+            Some(Ok(mut response)) => {
                 if let Some((connection, usage)) = start.connection() {
                     keep_alive::record_response(response.headers(), &chosen, connection, &self.clock);
                     if usage.requests > 0 {
                         self.closing.record_reuse(&request.url);
+                    }
+                    if connection.is_http2() {
+                        // The request stays open, and keeps its budget, while the body is read.
+                        response.extensions_mut().insert(start.clone());
                     }
                 }
                 RequestResult::Answered(response)

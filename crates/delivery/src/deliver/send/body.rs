@@ -20,7 +20,8 @@ use http_body::{Body, Frame, SizeHint};
 use super::connection::{ChosenConnection, ConnectionState, Usage};
 use crate::clock::Clock;
 
-/// Records when a connection begins to take a request, and how the connection had been used before.
+/// Records when a connection begins to take a request, and how the connection had been used before. The
+/// request is open on the connection until the last clone is dropped.
 #[derive(Clone, Default)]
 pub struct RequestStart(Arc<Inner>);
 
@@ -28,6 +29,14 @@ pub struct RequestStart(Arc<Inner>);
 struct Inner {
     chosen: OnceLock<ChosenConnection>,
     connection: OnceLock<Option<(ConnectionState, Usage)>>,
+}
+
+impl Drop for Inner {
+    fn drop(&mut self) {
+        if let Some(Some((connection, _))) = self.connection.get() {
+            connection.end_request();
+        }
+    }
 }
 
 impl RequestStart {

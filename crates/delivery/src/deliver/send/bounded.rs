@@ -26,8 +26,12 @@ const RESPONSE_BYTES_MAX: usize = 256 * 1024;
 /// The period after which the part of a budget that belongs to no request is refilled.
 const BUDGET_PERIOD: Duration = Duration::from_secs(1);
 
-/// How much an HTTP/2 connection may receive of one unit: an amount for each request, whenever it arrives, and a
-/// minimum in each period.
+/// For how many ended requests a budget keeps the unused amount. Frames may still arrive for a request that was
+/// cancelled. Without a limit, a receiver could save up for a long flood by answering many requests briefly.
+const ENDED_REQUESTS_MAX: usize = 8;
+
+/// How much an HTTP/2 connection may receive of one unit: an amount for each request, which lasts while the request is
+/// open, and a minimum in each period.
 pub struct Budget {
     per_request: usize,
     per_period: usize,
@@ -48,19 +52,20 @@ impl Budget {
         self.remaining = self.remaining.saturating_sub(amount);
     }
 
-    /// Refills the budget if it is spent. Fails if there is nothing to refill it with.
+    /// Adjusts the budget to the requests that have begun and ended. Fails if it is spent and cannot be refilled yet.
     pub fn check(&mut self, state: &ConnectionState) -> io::Result<()> {
-        if self.remaining > 0 {
-            return Ok(());
-        }
         let requests = state.usage().requests;
         let new = usize::try_from(requests - self.requests).unwrap_or(usize::MAX);
         self.requests = requests;
-        self.remaining = new.saturating_mul(self.per_request);
+        let remaining_max = (state.open_requests() + ENDED_REQUESTS_MAX).saturating_mul(self.per_request);
+        self.remaining = self.remaining.saturating_add(new.saturating_mul(self.per_request)).min(remaining_max);
+        if self.remaining > 0 {
+            return Ok(());
+        }
         let now = Instant::now();
         if now.duration_since(self.refilled_at) >= BUDGET_PERIOD {
             self.refilled_at = now;
-            self.remaining = self.remaining.max(self.per_period);
+            self.remaining = self.per_period;
         }
         match self.remaining {
             0 => Err(end_connection(state)),

@@ -5,7 +5,7 @@
 //! connection records both.
 
 use crate::clock::millis;
-use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -25,6 +25,8 @@ struct Shared {
     http2: AtomicBool,
     /// The number of requests that have begun.
     requests: AtomicU64,
+    /// The number of requests that have begun and not ended.
+    open_requests: AtomicUsize,
     /// The number of bytes received, above TLS.
     received: AtomicU64,
     /// Whether a request has begun since the last byte was received.
@@ -61,6 +63,7 @@ impl Default for ConnectionState {
             number: OPENED.fetch_add(1, Ordering::Relaxed),
             http2: AtomicBool::default(),
             requests: AtomicU64::default(),
+            open_requests: AtomicUsize::default(),
             received: AtomicU64::default(),
             request_began: AtomicBool::default(),
             status: AtomicU16::default(),
@@ -111,7 +114,18 @@ impl ConnectionState {
     pub fn begin_request(&self) -> Usage {
         self.0.status.store(0, Ordering::Relaxed);
         self.0.request_began.store(true, Ordering::Relaxed);
+        self.0.open_requests.fetch_add(1, Ordering::Relaxed);
         Usage { requests: self.0.requests.fetch_add(1, Ordering::Relaxed), ..self.usage() }
+    }
+
+    /// Records that nothing more is read of the response to a request that has begun.
+    pub fn end_request(&self) {
+        self.0.open_requests.fetch_sub(1, Ordering::Relaxed);
+    }
+
+    /// The number of requests that have begun and not ended.
+    pub fn open_requests(&self) -> usize {
+        self.0.open_requests.load(Ordering::Relaxed)
     }
 
     pub fn usage(&self) -> Usage {
