@@ -1,7 +1,7 @@
 //! The access tokens that an endpoint's receiver requires (OAuth 2, client credentials; RFC 6749, section 4.4).
 
 use std::fmt;
-use std::sync::Arc;
+use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,6 +12,7 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 use url::{ParseError, Url};
 
 use super::authorization;
+use crate::decide::attempt::Shortage;
 use crate::decide::receiver_auth::OAuth2Client;
 
 /// What the detail of a failed attempt begins with if there was no token.
@@ -29,6 +30,8 @@ pub struct AccessTokens {
     pub body: Bytes,
     /// The result of the last fetch.
     pub last: Mutex<Option<FetchedToken>>,
+    /// Not part of `last`, because it is read during a fetch.
+    shortage: std::sync::Mutex<Option<Shortage>>,
 }
 
 /// The result of a fetch.
@@ -73,7 +76,18 @@ impl AccessTokens {
             headers: headers.into_iter().collect(),
             body: body.finish().into(),
             last: Mutex::new(None),
+            shortage: std::sync::Mutex::default(),
         })
+    }
+
+    /// The resource of this process that the current or last fetch had to wait for.
+    pub fn shortage(&self) -> Option<Shortage> {
+        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Records what the current fetch has to wait for. `None` when a fetch begins.
+    pub fn set_shortage(&self, shortage: Option<Shortage>) {
+        *self.shortage.lock().unwrap_or_else(PoisonError::into_inner) = shortage;
     }
 }
 

@@ -160,12 +160,12 @@ impl HttpSender {
         }
         let mut transport = Transport::default();
         let connections = if self.closing.contains(&request.url) { Connections::New } else { Connections::Pooled };
-        let mut result = self.send_request(&request, connections, &mut limit, &mut transport).await?;
+        let mut result = self.send_request(&request, connections, &mut limit, &mut transport, |_| {}).await?;
         if let RequestResult::Unanswered(unanswered, ..) = &result {
             self.closing.record_close(&request.url, unanswered);
             transport.reconnected = true;
             transport.notes.push(repeat::NOTE.to_owned());
-            result = self.send_request(&request, Connections::New, &mut limit, &mut transport).await?;
+            result = self.send_request(&request, Connections::New, &mut limit, &mut transport, |_| {}).await?;
         }
         let duration = self.clock.monotonic().saturating_sub(limit.started_at);
         let (mut retry_after, mut response_headers, mut challenge) = (None, String::new(), None);
@@ -190,13 +190,14 @@ impl HttpSender {
     }
 
     /// Sends the request over one connection and waits for the head of the response. Time spent waiting for resources
-    /// of this process does not count towards the limit.
+    /// of this process does not count towards the limit. `on_shortage` is called before each such wait.
     async fn send_request(
         &self,
         request: &Request,
         connections: Connections,
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
+        on_shortage: impl Fn(Shortage),
     ) -> Result<RequestResult, Postponed> {
         let mut lookup_permit = None;
         let mut backoff = Backoff::new(SHORTAGE_PAUSE, SHORTAGE_PAUSE_MAX);
@@ -207,6 +208,7 @@ impl HttpSender {
                 Ok(result) => return Ok(result),
                 Err(shortage) => shortage,
             };
+            on_shortage(shortage);
             let wait_max = request.begin_by.saturating_sub(self.clock.monotonic());
             match shortage {
                 Shortage::Lookups => {

@@ -4,6 +4,8 @@
 //! shorten the receiver's time. The lease of the lane limits how long this may take. A receiver that refuses the token with
 //! 401 gets the request once more with a new one, within the same attempt and its time limit.
 //!
+//! Attempts share a fetch. If it waits for a resource of this process and has no result in time, they are all postponed.
+//!
 //! Token requests use the same client as deliveries. The guard checks their URL and addresses as well.
 
 use std::pin::{Pin, pin};
@@ -104,10 +106,16 @@ impl HttpSender {
         mut limit: AttemptTimeLimit<'_>,
     ) -> Result<TokenResult, Postponed> {
         let asked_at = self.clock.monotonic();
-        let mut last = tokio::select! {
-            biased;
-            last = tokens.last.lock() => last,
-            () = limit.timer.as_mut() => return Ok(Err("timed out".to_owned())),
+        let (mut last, shortage) = match tokens.last.try_lock() {
+            Ok(last) => (last, None),
+            Err(_) => tokio::select! {
+                biased;
+                last = tokens.last.lock() => (last, tokens.shortage()),
+                () = limit.timer.as_mut() => return match tokens.shortage() {
+                    Some(shortage) => Err(Postponed(shortage)),
+                    None => Ok(Err("timed out".to_owned())),
+                },
+            },
         };
         match &*last {
             Some(FetchedToken { token: Ok(token), .. })
@@ -119,6 +127,11 @@ impl HttpSender {
             Some(FetchedToken { token: Err(detail), at }) if *at > asked_at => return Ok(Err(detail.clone())),
             _ => {}
         }
+        // The other attempt was postponed. Waiting for it has used time that this fetch would need.
+        if let Some(shortage) = shortage {
+            return Err(Postponed(shortage));
+        }
+        tokens.set_shortage(None);
         let token = self.fetch_token(request, tokens, limit).await?;
         let result = token.as_ref().map(|token| token.authorization.clone()).map_err(Clone::clone);
         *last = Some(FetchedToken { at: self.clock.monotonic(), token });
@@ -142,7 +155,9 @@ impl HttpSender {
             headers: tokens.headers.clone(),
             tokens: None,
         };
-        let result = self.send_request(&request, Connections::New, &mut limit, &mut Transport::default()).await?;
+        let on_shortage = |shortage| tokens.set_shortage(Some(shortage));
+        let result =
+            self.send_request(&request, Connections::New, &mut limit, &mut Transport::default(), on_shortage).await?;
         Ok(match result {
             RequestResult::Answered(response) => {
                 let status = response.status().as_u16();

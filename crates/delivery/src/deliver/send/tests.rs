@@ -10,6 +10,8 @@ use url::Url;
 use super::*;
 use crate::clock::TimeSource;
 use crate::decide::ids::WorkspaceId;
+use crate::decide::receiver_auth::OAuth2Client;
+use crate::webhook::access_tokens::AccessTokens;
 
 const LIMIT: Duration = Duration::from_secs(2);
 
@@ -55,19 +57,36 @@ fn sender(names: Names, clock: Virtual) -> Arc<HttpSender> {
     Arc::new(HttpSender::new(&options, Arc::default(), Arc::new(names), Clock::new(clock)).unwrap())
 }
 
+fn request(workspace: &'static str) -> Request {
+    Request {
+        workspace: WorkspaceId::trusted(workspace),
+        begin_by: BEGIN_BY,
+        url: Arc::new(Url::parse("https://a.example").unwrap()),
+        body: Bytes::from_static(b"{}"),
+        headers: HeaderMap::new(),
+        tokens: None,
+    }
+}
+
 async fn send(sender: Arc<HttpSender>, workspace: &'static str) -> Result<FinishedAttempt, Postponed> {
-    let url = Arc::new(Url::parse("https://a.example").unwrap());
-    let workspace = WorkspaceId::trusted(workspace);
-    sender
-        .send(Request {
-            workspace,
-            begin_by: BEGIN_BY,
-            url,
-            body: Bytes::from_static(b"{}"),
-            headers: HeaderMap::new(),
-            tokens: None,
-        })
-        .await
+    sender.send(request(workspace)).await
+}
+
+/// Makes two attempts that need the same access token. The second one begins after `delay`.
+async fn share_a_token(names: Names, delay: Duration) -> [Result<Option<FailureReason>, Postponed>; 2] {
+    let client = OAuth2Client {
+        token_url: "https://tokens.example".to_owned(),
+        client_id: "id".to_owned(),
+        client_secret: "secret".to_owned(),
+        scope: String::new(),
+    };
+    let (sender, tokens) = (sender(names, Virtual(Instant::now())), Arc::new(AccessTokens::new(&client).unwrap()));
+    let send_after = async |delay| {
+        sleep(delay).await;
+        let request = Request { begin_by: BEGIN_BY + delay, tokens: Some(tokens.clone()), ..request("acme") };
+        sender.send(request).await.map(|attempted| reason(&attempted))
+    };
+    tokio::join!(send_after(Duration::ZERO), send_after(delay)).into()
 }
 
 fn reason(attempted: &FinishedAttempt) -> Option<FailureReason> {
@@ -125,4 +144,19 @@ async fn an_attempt_that_cannot_begin_in_time_is_postponed() {
     let started = Instant::now();
     let postponed = send(sender(Names::NoDescriptorsFor(LIMIT * 10, started), Virtual(started)), "acme").await;
     assert_eq!((postponed.unwrap_err(), started.elapsed()), (Postponed(Shortage::Descriptors), BEGIN_BY));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_attempt_is_postponed_if_the_token_fetch_of_another_lacks_a_resource() {
+    // The time of the second attempt ends before the first one is postponed, or shortly afterwards.
+    for delay in [Duration::from_millis(10), BEGIN_BY - LIMIT + Duration::from_millis(10)] {
+        let results = share_a_token(Names::NoDescriptorsFor(LIMIT * 10, Instant::now()), delay).await;
+        assert_eq!(results, [Err(Postponed(Shortage::Descriptors)); 2], "{delay:?}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_token_fetch_that_times_out_fails_all_attempts_that_share_it() {
+    let results = share_a_token(Names::Silent, Duration::from_millis(10)).await;
+    assert_eq!(results, [Ok(Some(FailureReason::Auth)); 2]);
 }
