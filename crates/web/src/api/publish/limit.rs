@@ -1,8 +1,8 @@
 //! Limits the rate at which a workspace can publish over HTTP.
 //!
 //! The cost of an event depends on the number of endpoints that subscribe to its type. This number is read from the store
-//! and cached for a few seconds. If the store is unavailable, an event counts as a single copy: publishing continues, and
-//! events wait in RabbitMQ.
+//! and cached for a few seconds. If the store is unavailable, the last known number is used. Without one, an event counts
+//! as a single copy: publishing continues, and events wait in RabbitMQ.
 
 use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -23,6 +23,8 @@ const COPIES: Rate = Rate { per_second: 5_000, burst: 10_000 };
 
 /// How long the number of endpoints is cached.
 const CACHE_TTL: Duration = Duration::from_secs(10);
+/// How long to wait before reading it again after a failure. Without a pause, every event would wait for the store.
+const FAILURE_TTL: Duration = Duration::from_secs(1);
 /// How long to wait for the store to return it.
 const STORE_WAIT_MAX: Duration = Duration::from_millis(250);
 /// The maximum number of cache entries, one for each workspace and event type. A full cache is cleared.
@@ -54,7 +56,8 @@ impl PublishLimiter {
         workspace: &WorkspaceId,
         event_type: &EventType,
     ) -> Result<(), Problem> {
-        let copies = 1 + self.endpoint_count(api, workspace, event_type).await;
+        let (key, read) = ((workspace.clone(), event_type.clone()), read_endpoint_count(api, workspace, event_type));
+        let copies = 1 + self.endpoint_count(key, api.clock.monotonic(), read).await;
         self.copies.try_consume(workspace.clone(), copies, api.clock.monotonic()).map_err(|wait| {
             let detail = "this workspace publishes too many events for its number of endpoints; try again later";
             // Rounded up: a client that tries again too early is refused again.
@@ -63,29 +66,65 @@ impl PublishLimiter {
         })
     }
 
-    /// How many endpoints subscribe to an event type. 0 if the store does not answer in time.
-    async fn endpoint_count(&self, api: &Api, workspace: &WorkspaceId, event_type: &EventType) -> u32 {
-        let (now, key) = (api.clock.monotonic(), (workspace.clone(), event_type.clone()));
+    /// How many endpoints subscribe to an event type: the cached number, or the result of `read`.
+    async fn endpoint_count(
+        &self,
+        key: (WorkspaceId, EventType),
+        now: Duration,
+        read: impl Future<Output = Option<u32>>,
+    ) -> u32 {
         if let Some(known) = lock(&self.endpoints).get(&key).copied().filter(|known| now < known.until) {
             return known.count;
         }
-        let count = match tokio::time::timeout(STORE_WAIT_MAX, api.store.routing(workspace)).await {
-            Ok(Ok(routing)) => {
-                let plans = PlansByType::new(&api.event_types, api.policy.plans.clone());
-                RoutingTable::from(routing).subscriber_count(event_type, plans.of(event_type))
-            }
-            Ok(Err(_)) | Err(_) => 0,
-        };
-        let count = u32::try_from(count).unwrap_or(u32::MAX - 1);
+        let count = read.await;
         let mut endpoints = lock(&self.endpoints);
-        if endpoints.len() >= CACHE_ENTRIES_MAX {
+        let cached = match count {
+            Some(count) => CachedCount { count, until: now + CACHE_TTL },
+            None => CachedCount { count: endpoints.get(&key).map_or(0, |known| known.count), until: now + FAILURE_TTL },
+        };
+        if endpoints.len() >= CACHE_ENTRIES_MAX && !endpoints.contains_key(&key) {
             endpoints.clear();
         }
-        endpoints.insert(key, CachedCount { count, until: now + CACHE_TTL });
-        count
+        endpoints.insert(key, cached);
+        cached.count
     }
+}
+
+/// Reads how many endpoints subscribe to an event type. `None` if the store fails or does not answer in time.
+async fn read_endpoint_count(api: &Api, workspace: &WorkspaceId, event_type: &EventType) -> Option<u32> {
+    let routing = tokio::time::timeout(STORE_WAIT_MAX, api.store.routing(workspace)).await.ok()?.ok()?;
+    let plans = PlansByType::new(&api.event_types, api.policy.plans.clone());
+    let count = RoutingTable::from(routing).subscriber_count(event_type, plans.of(event_type));
+    Some(u32::try_from(count).unwrap_or(u32::MAX - 1))
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The number of endpoints at a time when the store would answer with `stored`.
+    async fn count(limiter: &PublishLimiter, now: Duration, stored: Option<u32>) -> u32 {
+        let key = (WorkspaceId::trusted("acme"), EventType::trusted("message.sent"));
+        limiter.endpoint_count(key, now, std::future::ready(stored)).await
+    }
+
+    #[tokio::test]
+    async fn the_last_number_of_endpoints_is_used_while_the_store_fails() {
+        let limiter = PublishLimiter::default();
+        assert_eq!(count(&limiter, Duration::ZERO, Some(1_000)).await, 1_000);
+        assert_eq!(count(&limiter, CACHE_TTL, None).await, 1_000);
+        assert_eq!(count(&limiter, 2 * CACHE_TTL, None).await, 1_000);
+    }
+
+    #[tokio::test]
+    async fn a_failure_of_the_store_is_cached_only_briefly() {
+        let limiter = PublishLimiter::default();
+        assert_eq!(count(&limiter, Duration::ZERO, None).await, 0);
+        assert_eq!(count(&limiter, FAILURE_TTL / 2, Some(1_000)).await, 0);
+        assert_eq!(count(&limiter, FAILURE_TTL, Some(1_000)).await, 1_000);
+    }
 }
