@@ -1,6 +1,6 @@
 //! Signing in to the console with the `console_url` of a token.
 
-use recadero::api::INVALID_TOKENS_MAX;
+use recadero::api::{CODE_TTL, INVALID_TOKENS_MAX};
 
 use crate::console::{Browser, location};
 use crate::service::{Service, StoreKind, TOKEN, send_request};
@@ -87,6 +87,22 @@ async fn wrong_codes_are_rate_limited(kind: StoreKind) {
     assert!(limited.status == 429 && limited.text.contains("Try again in a minute."), "{limited:?}");
     assert_eq!(browser.post("/console/enter", &[("code", "wrong")]).await.status, 429);
     assert_eq!(location(&browser.get(&path).await), ACME, "a valid code is still accepted");
+}
+
+#[tokio::test]
+async fn beyond_the_limit_wrong_and_expired_codes_are_refused_without_the_store() {
+    let mut service = Service::start(StoreKind::Redis).await;
+    let expired = console_path(&service, "acme").await;
+    service.pass(2 * CODE_TTL);
+    let mut browser = Browser::new(&service);
+    for _ in 0..INVALID_TOKENS_MAX {
+        assert_eq!(browser.get("/console/enter?code=wrong").await.status, 401);
+    }
+    // A call to the store would now end in 503.
+    service.stop_redis();
+    assert_eq!(browser.get("/console/enter?code=wrong").await.status, 429);
+    assert_eq!(browser.post("/console/enter", &[("code", "wrong")]).await.status, 429);
+    assert_eq!(browser.get(&expired).await.status, 429);
 }
 
 async fn a_console_url_never_contains_the_host_of_the_request(kind: StoreKind) {

@@ -149,12 +149,16 @@ fn unknown_operation() -> Problem {
 
 /// The error for an invalid token or one-time code. Counts it against the client's address.
 pub(crate) fn invalid_token(auth_rate_limiter: &AuthRateLimiter, extensions: &Extensions, api: &Api) -> Problem {
-    let address = extensions.get::<ClientAddress>().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |client| client.0);
-    if auth_rate_limiter.count(address, api.clock.monotonic()) {
+    if auth_rate_limiter.count(client_address(extensions), api.clock.monotonic()) {
         let detail = "too many invalid tokens from this address; try again in a minute";
         return Problem::new(Code::RateLimited, detail);
     }
     Problem::new(Code::Unauthorized, "this token is invalid or has expired")
+}
+
+/// The address against which the invalid tokens of a request are counted.
+pub(crate) fn client_address(extensions: &Extensions) -> IpAddr {
+    extensions.get::<ClientAddress>().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |client| client.0)
 }
 
 /// The bearer token of a request.

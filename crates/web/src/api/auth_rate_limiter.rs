@@ -51,6 +51,13 @@ impl AuthRateLimiter {
         failures.count = failures.count.saturating_add(1);
         failures.count > INVALID_TOKENS_MAX
     }
+
+    /// Whether another invalid token from this address would exceed the limit.
+    pub fn is_at_limit(&self, address: IpAddr, now: Duration) -> bool {
+        let by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let failures = by_address.get(&client_prefix(address));
+        failures.is_some_and(|failures| now < failures.since + WINDOW && failures.count >= INVALID_TOKENS_MAX)
+    }
 }
 
 #[cfg(test)]

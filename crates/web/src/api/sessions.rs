@@ -6,8 +6,6 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use base64::Engine;
-use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use serde::{Deserialize, Serialize};
 use url::Url;
 use utoipa::openapi::{RefOr, Schema};
@@ -18,6 +16,7 @@ use super::body::{Body, integer_or_null, null_as_default};
 use super::grant::{Grant, TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
 use super::path::WorkspacePath;
 use super::scopes::Scopes;
+use super::signing_keys::Purpose;
 use super::tokens::SignedGrant;
 use super::{Api, Code, Problem, audit, fields, problem, schemas};
 use crate::clock::rfc3339;
@@ -31,6 +30,9 @@ pub const CODE_TTL: Duration = Duration::from_secs(10 * 60);
 
 /// Bytes of randomness in a one-time code.
 const CODE_BYTES: usize = 24;
+
+/// The purpose of a one-time code's own signature. It covers the expiry, in Unix seconds, and the random bytes.
+const LINK: Purpose = Purpose(b"recadero code in a link, first form\0");
 
 /// The path at which the console accepts a one-time code, relative to its base.
 pub const CONSOLE_ENTRY: &str = "console/enter";
@@ -155,11 +157,20 @@ impl Api {
     /// Creates a code that opens the console once. The store only has its digest. `None` if there is no key to sign
     /// with.
     pub async fn create_code(&self, grant: &Grant) -> Result<Option<String>, Problem> {
-        let Some(signed) = self.tokens.sign_for_code(grant) else { return Ok(None) };
+        let (Some(signed), Some(key)) = (self.tokens.sign_for_code(grant), self.tokens.keys.first()) else {
+            return Ok(None);
+        };
+        let until_s = (self.clock.unix() + CODE_TTL).as_secs();
         let random: [u8; CODE_BYTES] = rand::random();
-        let code = URL_SAFE_NO_PAD.encode(random);
+        let code = self.tokens.keys.sign(key, LINK, &[&until_s.to_be_bytes()[..], &random].concat());
         self.store.put_if_absent(&code_name(&code), &signed, CODE_TTL).await?;
         Ok(Some(code))
+    }
+
+    /// Whether a one-time code has a valid signature and has not expired. Only the store knows whether it was used.
+    pub(crate) fn is_code_authentic(&self, code: &str) -> bool {
+        let until_s = self.tokens.keys.verify(LINK, code).and_then(|code| code.bytes.first_chunk().copied());
+        until_s.is_some_and(|until_s| self.clock.unix().as_secs() <= u64::from_be_bytes(until_s))
     }
 
     /// The grant of a one-time code. The code cannot be used again.

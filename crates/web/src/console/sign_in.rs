@@ -19,7 +19,7 @@ use super::request_context::SESSION;
 use super::session::{Credential, NewSession};
 use super::texts::{Text, Texts};
 use super::{home, problem};
-use crate::api::auth::{Gate, invalid_token};
+use crate::api::auth::{Gate, client_address, invalid_token};
 use crate::api::page::Params;
 use crate::api::scopes::Scopes;
 use crate::api::tokens::SignedGrant;
@@ -114,6 +114,7 @@ async fn with_code(
     }
     let code = params.get("code").unwrap_or_default().to_owned();
     if let Some(session) = page.context.own_session()
+        && may_look_up(&gate, &code, request.extensions())
         && let Some(SignedGrant { grant, .. }) = gate.api.peek_code(&code).await?
         && session.caller.workspace() != Some(&grant.workspace)
     {
@@ -136,8 +137,16 @@ async fn with_confirmed_code(page: Page, State(gate): State<Gate>, mut request: 
     redeem_code(page, &gate, form.get("code"), request.extensions()).await
 }
 
+/// Whether to look for a code in the store. From an address at its limit, only authentic codes are looked up: guesses
+/// cost the store nothing, and valid links still work. Below the limit, the unsigned codes of older releases work too.
+fn may_look_up(gate: &Gate, code: &str, extensions: &Extensions) -> bool {
+    !gate.auth_rate_limiter.is_at_limit(client_address(extensions), gate.api.clock.monotonic())
+        || gate.api.is_code_authentic(code)
+}
+
 async fn redeem_code(page: Page, gate: &Gate, code: &str, extensions: &Extensions) -> Result<Response, Problem> {
-    let Some(signed) = gate.api.redeem_code(code).await? else {
+    let signed = if may_look_up(gate, code, extensions) { gate.api.redeem_code(code).await? } else { None };
+    let Some(signed) = signed else {
         let problem = invalid_token(&gate.auth_rate_limiter, extensions, &gate.api);
         let texts = page.texts;
         let is_limited = problem.code() == Code::RateLimited;
