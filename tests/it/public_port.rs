@@ -14,9 +14,9 @@ use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 use tokio::net::{TcpSocket, TcpStream};
 use tokio::task::JoinSet;
+use tokio_util::sync::CancellationToken;
 
 use crate::attack_fixture::{AttackFixture, attackers, create_token};
-use crate::faults::figures::report;
 use crate::rig::recadero::ADMIN_TOKEN;
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
@@ -217,10 +217,16 @@ async fn hanging_test_events_of_one_tenant_do_not_block_others() {
     let path = format!("{}{}/test", fixture.service.process.http(), hanging.path());
     let body = json!({"event_type": "message.received"});
     let test = |path: &str| fixture.client.post(path).bearer_auth(ADMIN_TOKEN).body(body.to_string());
-    let mut in_progress = JoinSet::new();
+    let (mut in_progress, stop) = (JoinSet::new(), CancellationToken::new());
     for _ in 0..TENANT_MAX {
-        let request = test(&path).timeout(TIMEOUT);
-        in_progress.spawn(async move { json_of(request.send().await.unwrap()).await });
+        let (request, stop) = (test(&path).timeout(TIMEOUT), stop.clone());
+        // A test event that times out is replaced, so the attack lasts as long as the checks.
+        in_progress.spawn(async move {
+            while !stop.is_cancelled() {
+                let attempt = json_of(request.try_clone().unwrap().send().await.unwrap()).await;
+                assert_eq!(attempt["outcome"], "failed");
+            }
+        });
     }
     black_hole.wait_for(TENANT_MAX, TIMEOUT).await;
     let refused = join_all((TENANT_MAX..COUNT).map(|_| test(&path).send())).await;
@@ -234,11 +240,10 @@ async fn hanging_test_events_of_one_tenant_do_not_block_others() {
     assert_eq!(response.status(), 200);
     assert_eq!(json_of(response).await["outcome"], "delivered");
     assert_eq!(black_hole.count(), TENANT_MAX);
-    while let Some(attempt) = in_progress.join_next().await {
-        assert_eq!(attempt.unwrap()["outcome"], "failed");
-    }
+    fixture.assert_others_are_served(COUNT).await;
+    stop.cancel();
+    in_progress.join_all().await;
     assert_eq!(fixture.service.failures("loud").await, 0);
     let again = test(&path).timeout(TIMEOUT).send().await.unwrap();
     assert_eq!(again.status(), 200, "the tenant can send test events again");
-    report(&[("test events", COUNT.into()), ("sent", TENANT_MAX.into()), ("refused", (COUNT - TENANT_MAX).into())]);
 }
