@@ -1,6 +1,10 @@
 //! What operators see of a running process: its log and its metrics (contract, sections 1 and 6).
 
+use std::io::ErrorKind::WouldBlock;
+use std::time::Duration;
+
 use serde_json::{Value, json};
+use tokio::net::{TcpSocket, TcpStream};
 
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
@@ -117,4 +121,28 @@ async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
     })
     .await;
     assert_eq!(metric(&service.process, r#"recadero_server_connected{server="rabbitmq"}"#).await, 1.0);
+}
+
+#[tokio::test]
+async fn idle_connections_to_the_ops_port_are_limited_and_do_not_block_probes() {
+    const CONNECTIONS: u8 = 160;
+    let service = Service::start(&[]).await;
+    let ops = service.process.ops();
+    let address = ops.trim_start_matches("http://").parse().unwrap();
+    for (addresses, open_max) in [(1, 16), (16, 128)] {
+        let mut connections = Vec::new();
+        for number in 0..CONNECTIONS {
+            let socket = TcpSocket::new_v4().unwrap();
+            socket.bind(([127, 0, 1, 1 + number % addresses], 0).into()).unwrap();
+            connections.push(socket.connect(address).await.unwrap());
+        }
+        let is_open = |stream: &&TcpStream| stream.try_read(&mut [0]).is_err_and(|error| error.kind() == WouldBlock);
+        let is_limited = async || connections.iter().filter(is_open).count() <= open_max;
+        // Shorter than the time after which idle connections are closed anyway.
+        until("the connections beyond the limit are closed", Duration::from_secs(15), is_limited).await;
+        let client = reqwest::Client::builder().timeout(Duration::from_secs(10)).build().unwrap();
+        for path in ["healthz", "readyz", "metrics"] {
+            assert_eq!(client.get(format!("{ops}/{path}")).send().await.unwrap().status(), 200, "{path}");
+        }
+    }
 }
