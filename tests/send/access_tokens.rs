@@ -4,7 +4,10 @@ use std::collections::HashSet;
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, ChildStdout, Command, Stdio};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicU64, Ordering};
 
+use recadero::clock::TimeSource;
+use recadero::decide::attempt::{Postponed, Shortage};
 use recadero::decide::receiver_auth::OAuth2Client;
 use recadero::webhook::access_tokens::AccessTokens;
 
@@ -55,16 +58,24 @@ fn tokens(url: &str, secret: &str) -> Arc<AccessTokens> {
     Arc::new(AccessTokens::new(&client).unwrap())
 }
 
-async fn post_with(tokens: &Arc<AccessTokens>, sender: &HttpSender, url: &str) -> FinishedAttempt {
-    let request = Request {
+fn request_with(tokens: &Arc<AccessTokens>, url: &str) -> Request {
+    Request {
         workspace: WorkspaceId::trusted("acme"),
         begin_by: Duration::MAX,
         url: Arc::new(url.parse().unwrap()),
         body: Bytes::from_static(b"{}"),
         headers: HeaderMap::new(),
         tokens: Some(tokens.clone()),
-    };
-    sender.send(request).await.unwrap()
+    }
+}
+
+async fn post_with(tokens: &Arc<AccessTokens>, sender: &HttpSender, url: &str) -> FinishedAttempt {
+    sender.send(request_with(tokens, url)).await.unwrap()
+}
+
+async fn token_server() -> Receiver {
+    let token = r#"{"access_token":"t","token_type":"Bearer"}"#;
+    Receiver::start(answering(&format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{token}", token.len()))).await
 }
 
 /// A receiver that accepts requests, except those with a revoked token.
@@ -111,13 +122,46 @@ async fn a_token_is_fetched_once_and_replaced_when_the_receiver_refuses_it() {
 
 #[tokio::test]
 async fn a_receiver_that_refuses_every_token_gets_the_request_twice() {
-    let token = r#"{"access_token":"t","token_type":"Bearer"}"#;
-    let response = format!("HTTP/1.1 200 OK\r\ncontent-length: {}\r\n\r\n{token}", token.len());
-    let server = Receiver::start(answering(&response)).await;
+    let server = token_server().await;
     let receiver = Receiver::start(answering("HTTP/1.1 401 Unauthorized\r\ncontent-length: 0\r\n\r\n")).await;
     let attempted = post_with(&tokens(&server.url(), ""), &Setup::default().sender(), &receiver.url()).await;
     assert_eq!(status(&attempted), Some(401));
     assert_eq!((receiver.requests().len(), server.requests().len()), (2, 2));
+}
+
+/// A clock, and a name service that takes two seconds of it for each lookup. The first one lacks a file descriptor.
+#[derive(Clone, Default)]
+struct SlowLookups(Arc<AtomicU64>);
+
+impl TimeSource for SlowLookups {
+    fn monotonic(&self) -> Duration {
+        Duration::from_secs(self.0.load(Ordering::SeqCst))
+    }
+
+    fn unix(&self) -> Duration {
+        self.monotonic()
+    }
+}
+
+#[async_trait]
+impl Lookup for SlowLookups {
+    async fn lookup(&self, _host: &str) -> io::Result<Vec<IpAddr>> {
+        match self.0.fetch_add(2, Ordering::SeqCst) {
+            0 => Err(rustix::io::Errno::MFILE.into()),
+            _ => Ok(vec!["127.0.0.1".parse().unwrap()]),
+        }
+    }
+}
+
+#[tokio::test]
+async fn an_attempt_whose_token_is_late_because_of_a_shortage_is_postponed_and_the_next_one_uses_the_token() {
+    let (server, receiver, lookups) = (token_server().await, receiver(Arc::default()).await, SlowLookups::default());
+    let sender = Setup { clock: Clock::new(lookups.clone()), ..Setup::with_lookup(lookups) }.sender();
+    let tokens = tokens(&format!("http://tokens.example:{}", server.address.port()), "");
+    let request = Request { begin_by: Duration::from_secs(3), ..request_with(&tokens, &receiver.url()) };
+    assert_eq!(sender.send(request).await.unwrap_err(), Postponed(Shortage::Descriptors));
+    assert_eq!(status(&post_with(&tokens, &sender, &receiver.url()).await), Some(200));
+    assert_eq!((receiver.requests().len(), server.requests().len()), (1, 1));
 }
 
 #[tokio::test]

@@ -138,7 +138,7 @@ async fn with_confirmed_code(page: Page, State(gate): State<Gate>, mut request: 
 }
 
 /// Whether to look for a code in the store. From an address at its limit, only authentic codes are looked up: guesses
-/// cost the store nothing, and valid links still work. Below the limit, the unsigned codes of older releases work too.
+/// cost the store nothing, and valid links still work.
 fn may_look_up(gate: &Gate, code: &str, extensions: &Extensions) -> bool {
     !gate.auth_rate_limiter.is_at_limit(client_address(extensions), gate.api.clock.monotonic())
         || gate.api.is_code_authentic(code)

@@ -134,8 +134,13 @@ impl HttpSender {
         tokens.set_shortage(None);
         let token = self.fetch_token(request, tokens, limit).await?;
         let result = token.as_ref().map(|token| token.authorization.clone()).map_err(Clone::clone);
-        *last = Some(FetchedToken { at: self.clock.monotonic(), token });
-        Ok(result)
+        let at = self.clock.monotonic();
+        *last = Some(FetchedToken { at, token });
+        match tokens.shortage() {
+            // The wait has extended the fetch, and the lease may no longer cover a whole attempt. The next one has the token.
+            Some(shortage) if result.is_ok() && at > request.begin_by => Err(Postponed(shortage)),
+            _ => Ok(result),
+        }
     }
 
     async fn fetch_token(
