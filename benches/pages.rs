@@ -6,8 +6,8 @@
 
 #![allow(clippy::disallowed_methods, clippy::unwrap_used, dead_code)]
 
-#[path = "../tests/api/redis.rs"]
-mod redis;
+#[path = "../tests/it/rig/redis_only.rs"]
+mod rig;
 #[path = "../tests/api/service.rs"]
 mod service;
 

@@ -393,10 +393,9 @@ async fn a_change_succeeds_if_its_entry_cannot_be_recorded() {
     let service = Service::start(StoreKind::Redis).await;
     let endpoint = service.endpoint().await;
     let partition = Partition::of(&WorkspaceId::trusted("acme"), PARTITIONS).0;
-    let mut redis =
-        ::redis::Client::open(service.redis_url()).unwrap().get_multiplexed_async_connection().await.unwrap();
+    let mut redis = redis::Client::open(service.redis_url()).unwrap().get_multiplexed_async_connection().await.unwrap();
     let key = format!("t:{{p{partition:04}}}:audit:acme");
-    ::redis::cmd("SET").arg(key).arg("no log").query_async::<()>(&mut redis).await.unwrap();
+    redis::cmd("SET").arg(key).arg("no log").query_async::<()>(&mut redis).await.unwrap();
     let disabled = service.post(&format!("{endpoint}/disable"), "").await;
     assert_eq!((disabled.status, &disabled.body["status"]), (200, &json!("disabled")), "{disabled:?}");
 }

@@ -49,8 +49,9 @@ mod pages_tabs;
 mod publishing;
 mod queue_positions;
 mod receiver_auth;
-mod redis;
 mod resending;
+#[path = "../it/rig/redis_only.rs"]
+mod rig;
 mod searching;
 mod service;
 mod sessions;

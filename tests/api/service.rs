@@ -33,7 +33,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 
-use crate::redis::Redis;
+use crate::rig::redis::Redis;
 
 pub const TOKEN: &str = "an-admin-token-of-32-characters-x";
 pub const OTHER_TOKEN: &str = "another-token-of-32-characters-yy";
@@ -175,8 +175,8 @@ impl Service {
         let (store, server): (Arc<dyn Store>, _) = match kind {
             StoreKind::Memory => (Arc::new(MemoryStore::new(policy.clone(), PARTITIONS, clock.clone())), None),
             StoreKind::Redis => {
-                let server = Redis::start().await;
-                let (url, prefix, durability) = (server.url(), "t".to_owned(), Durability::Memory);
+                let server = Redis::start_with(&[]).await;
+                let (url, prefix, durability) = (server.socket_url(), "t".to_owned(), Durability::Memory);
                 let (policy, encryption, access) = (policy.clone(), Encryption::default(), Access::default());
                 let options = Options { url, prefix, partitions: PARTITIONS, durability, policy, encryption, access };
                 let store = RedisStore::open_at(options, Telemetry::default(), clock.clone()).await.unwrap();

@@ -21,10 +21,9 @@ mod cursor;
 mod engine;
 mod event;
 mod json;
+#[path = "../it/rig/redis_only.rs"]
+mod rig;
 #[allow(dead_code)] // The API's tests use all of it.
-#[path = "../api/redis.rs"]
-mod redis;
-#[allow(dead_code)]
 #[path = "../api/service.rs"]
 mod service;
 mod token;

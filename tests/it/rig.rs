@@ -24,12 +24,11 @@ pub mod redis_cluster;
 mod selftest;
 pub mod sentinel;
 pub mod smtp;
+mod wait;
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-/// The time limit for a server to start or stop. RabbitMQ has taken more than a minute when several nodes started at
-/// once.
-pub const STARTUP_TIMEOUT: Duration = Duration::from_secs(180);
+pub use wait::{STARTUP_TIMEOUT, until};
 
 /// The time limit for everything else that a test waits for. Most of it takes milliseconds, some of it several leases
 /// of 11 seconds.
@@ -39,13 +38,4 @@ pub const TIMEOUT: Duration = Duration::from_secs(60);
 /// processors with the service, and must not take processor time from it.
 pub fn lower_priority() {
     rustix::process::setpriority_process(None, 19).expect("a thread may lower its priority");
-}
-
-/// Polls `ready` until it returns true. Panics with `what` after `limit`.
-pub async fn until(what: &str, limit: Duration, mut ready: impl AsyncFnMut() -> bool) {
-    let start = Instant::now();
-    while !ready().await {
-        assert!(start.elapsed() < limit, "timed out after {limit:?}: {what}");
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
 }

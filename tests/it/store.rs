@@ -38,5 +38,4 @@ mod redis_durability;
 mod redis_encryption;
 mod redis_lists;
 mod redis_open;
-mod redis_server;
 mod store_fixture;

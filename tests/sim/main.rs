@@ -42,6 +42,7 @@ mod process;
 mod receivers;
 mod regressions;
 mod replay;
+#[path = "../it/rig/redis_only.rs"]
 mod rig;
 mod scenario;
 mod shrink;

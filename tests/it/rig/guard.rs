@@ -15,7 +15,7 @@ use std::process::{Child, ChildStdin, Command, Stdio};
 use std::thread;
 use std::time::Duration;
 
-use super::until;
+use super::wait::until;
 
 /// The number of log lines that a failing test prints.
 const TAIL_LINES: usize = 60;

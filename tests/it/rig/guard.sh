@@ -31,7 +31,7 @@ exec >/dev/null 2>&1
     read -r _ <&3
     trap '' TERM
     kill -9 "$server"
-    while kill -0 "$server"; do sleep 0.02; done
+    while kill -0 "$server"; do sleep 0.005; done
     rm -rf "$directory"
 } &
 reader=$!

@@ -9,9 +9,9 @@ use std::time::Duration;
 use redis::aio::MultiplexedConnection;
 use tempfile::TempDir;
 
-use super::STARTUP_TIMEOUT;
 use super::guard::{self, Guarded};
 use super::ports::Port;
+use super::wait::STARTUP_TIMEOUT;
 
 /// The server under test: `redis-server`, or the program that `RECADERO_TEST_REDIS_SERVER` names, such as a newer one.
 pub fn program() -> String {
@@ -51,7 +51,8 @@ pub struct Options {
     pub skip_repair: bool,
 }
 
-/// A private `redis-server` on 127.0.0.1. It stops when this is dropped, or when the test process ends.
+/// A private `redis-server` on 127.0.0.1 and a Unix socket. It stops when this is dropped, or when the test process
+/// ends.
 pub struct Redis {
     server: Option<Guarded>,
     options: Options,
@@ -68,9 +69,19 @@ impl Redis {
         redis
     }
 
+    /// Starts a server with additional arguments of `redis-server`, and waits until it replies.
+    pub async fn start_with(arguments: &[&str]) -> Self {
+        Self::start(Options { extra: arguments.iter().map(ToString::to_string).collect(), ..Options::default() }).await
+    }
+
     /// `redis://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
         format!("redis://127.0.0.1:{}", self.port())
+    }
+
+    /// The URL of the Unix socket, which is faster than the port.
+    pub fn socket_url(&self) -> String {
+        format!("redis+unix://{}", self.directory.path().join("socket").display())
     }
 
     /// The port, the same after a restart.
@@ -117,6 +128,11 @@ impl Redis {
         // Only the soft limit, because it can be raised again.
         let arguments = ["--pid".to_owned(), self.pid().to_string(), format!("--fsize={limit}:")];
         assert!(Command::new("prlimit").args(arguments).status().unwrap().success(), "prlimit failed");
+    }
+
+    /// The content of one file that the server has written.
+    pub fn read_file(&self, name: &str) -> Vec<u8> {
+        std::fs::read(self.directory.path().join(name)).expect("the server has written it")
     }
 
     /// The content of all files that the server has written.
@@ -182,13 +198,14 @@ impl Redis {
         connect(&self.url()).await.expect("Redis accepts the connection")
     }
 
-    /// Sends a command, like `redis-cli`.
+    /// Sends a command, like `redis-cli`. Panics if it fails.
     pub async fn cli(&self, words: &[&str]) -> redis::Value {
-        let mut command = redis::Cmd::new();
-        for word in words {
-            command.arg(word);
-        }
-        command.query_async(&mut self.connection().await).await.unwrap_or_else(|e| panic!("{words:?}: {e}"))
+        self.query(words).await.unwrap_or_else(|e| panic!("{words:?}: {e}"))
+    }
+
+    /// Sends a command that may fail.
+    pub async fn query(&self, words: &[&str]) -> redis::RedisResult<redis::Value> {
+        redis::Cmd::new().arg(words).query_async(&mut connect(&self.url()).await?).await
     }
 
     fn running(&mut self) -> &mut Guarded {
@@ -217,7 +234,7 @@ impl Redis {
         }
         let mut command = guard::command(self.directory.path(), program());
         command.args(["--bind", "127.0.0.1", "--port"]).arg(self.port().to_string());
-        command.arg("--dir").arg(self.directory.path());
+        command.args(["--unixsocket", "socket", "--dir"]).arg(self.directory.path());
         command.args(["--save", "", "--daemonize", "no", "--maxmemory-policy", "noeviction"]);
         // By default, a primary waits five seconds before it sends its data to a new replica.
         command.args(["--repl-diskless-sync-delay", "0"]);

@@ -1,4 +1,4 @@
-//! A private Redis Cluster with three primaries, each with a replica.
+//! A private Redis Cluster with three primaries, each with or without a replica.
 
 use std::time::Duration;
 
@@ -33,11 +33,20 @@ impl RedisCluster {
     /// Starts a cluster with additional arguments of `redis-server`. `TLS-PORT` is replaced with a different port for
     /// each node.
     pub async fn start_with(arguments: &[&str]) -> Self {
-        let tls: Vec<Port> = (0..2 * PRIMARIES).map(|_| Port::take()).collect();
-        let buses: Vec<Port> = (0..2 * PRIMARIES).map(|_| Port::take()).collect();
+        Self::launch(2 * PRIMARIES, &[&["--cluster-node-timeout", "1000"], arguments].concat()).await
+    }
+
+    /// Starts only the primaries, for tests without a failover.
+    pub async fn start_without_replicas(arguments: &[&str]) -> Self {
+        Self::launch(PRIMARIES, arguments).await
+    }
+
+    async fn launch(node_count: usize, arguments: &[&str]) -> Self {
+        let tls: Vec<Port> = (0..node_count).map(|_| Port::take()).collect();
+        let buses: Vec<Port> = (0..node_count).map(|_| Port::take()).collect();
         let mut nodes = futures_util::future::join_all(buses.iter().zip(&tls).map(|(bus, tls)| {
             let (bus, tls) = (bus.number().to_string(), tls.number().to_string());
-            let own = ["--cluster-enabled", "yes", "--cluster-node-timeout", "1000", "--cluster-port", &bus];
+            let own = ["--cluster-enabled", "yes", "--cluster-port", &bus];
             let all =
                 own.iter().chain(arguments).map(|it| if *it == "TLS-PORT" { tls.clone() } else { it.to_string() });
             Redis::start(Options { extra: all.collect(), ..Options::default() })
@@ -53,8 +62,9 @@ impl RedisCluster {
             let (port, bus) = (nodes[0].port().to_string(), buses[0].number().to_string());
             node.cli(&["CLUSTER", "MEET", "127.0.0.1", &port, &bus]).await;
         }
+        let all_known = format!("cluster_known_nodes:{node_count}");
         for node in &nodes {
-            let know_each_other = async || reply(node, &["CLUSTER", "INFO"]).await.contains("cluster_known_nodes:6");
+            let know_each_other = async || reply(node, &["CLUSTER", "INFO"]).await.contains(&all_known);
             until("the nodes know each other", STARTUP_TIMEOUT, know_each_other).await;
         }
         let replicas = nodes.split_off(PRIMARIES);
@@ -83,7 +93,7 @@ impl RedisCluster {
         self.tls[0].number()
     }
 
-    /// The slot of a key.
+    /// The slot of a key, according to the first replica.
     pub async fn slot(&self, key: &str) -> usize {
         redis::from_redis_value(self.replicas[0].cli(&["CLUSTER", "KEYSLOT", key]).await).unwrap()
     }

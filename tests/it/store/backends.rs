@@ -16,7 +16,7 @@ use recadero::store::memory::MemoryStore;
 use recadero::store::redis::{Access, Durability, Encryption, EncryptionKey, Options, RedisStore};
 use sha2::{Digest, Sha256};
 
-use super::redis_server::RedisServer;
+use crate::rig::redis::Redis;
 
 /// The number of partitions: more than one, and few enough that workspaces share one.
 pub const PARTITIONS: u16 = 4;
@@ -31,14 +31,14 @@ pub struct EmptyStore {
     pub store: Arc<dyn Store>,
     pub clock: ManualClock,
     /// The server of a Redis store.
-    pub server: Option<RedisServer>,
+    pub server: Option<Redis>,
 }
 
 /// Opens an empty store of one kind with a policy.
-pub type Open = dyn Fn(Policy) -> Pin<Box<dyn Future<Output = EmptyStore> + Send>> + Send + Sync;
+pub type Open = dyn Fn(Policy) -> Pin<Box<dyn Future<Output = EmptyStore>>> + Send + Sync;
 
 /// Opens a memory store.
-pub fn open_memory(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore> + Send>> {
+pub fn open_memory(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore>>> {
     Box::pin(async {
         let clock = ManualClock::default();
         let store = Arc::new(MemoryStore::new(policy, PARTITIONS, Clock::new(clock.clone())));
@@ -47,10 +47,10 @@ pub fn open_memory(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore> + 
 }
 
 /// Opens a Redis store on a private server.
-pub fn open_redis(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore> + Send>> {
+pub fn open_redis(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore>>> {
     Box::pin(async {
         let clock = ManualClock::default();
-        let server = RedisServer::start(&[]).await;
+        let server = Redis::start_with(&[]).await;
         let options = redis_options(&server, policy);
         let store = RedisStore::open_at(options, Telemetry::default(), Clock::new(clock.clone())).await;
         EmptyStore { store: Arc::new(store.expect("the server is accepted")), clock, server: Some(server) }
@@ -58,8 +58,8 @@ pub fn open_redis(policy: Policy) -> Pin<Box<dyn Future<Output = EmptyStore> + S
 }
 
 /// The options of a Redis store on this server. Everything that can be encrypted is.
-pub fn redis_options(server: &RedisServer, policy: Policy) -> Options {
-    let (url, prefix, durability) = (server.url(), "t".to_owned(), Durability::Memory);
+pub fn redis_options(server: &Redis, policy: Policy) -> Options {
+    let (url, prefix, durability) = (server.socket_url(), "t".to_owned(), Durability::Memory);
     let encryption = Encryption::new(vec![encryption_key("a")], true);
     Options { url, prefix, partitions: PARTITIONS, durability, policy, encryption, access: Access::default() }
 }

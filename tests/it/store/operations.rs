@@ -22,8 +22,8 @@ use recadero::store::seek::Seek;
 
 use super::backends::{ManualClock, redis_options};
 use super::contract::replays::new_replay;
-use super::redis_server::RedisServer;
 use super::store_fixture::{MINUTE, StoreFixture, ep, erase_contact, ev, failed, lane, partition_of, ws};
+use crate::rig::redis::Redis;
 
 #[derive(Clone, Default)]
 struct Emitted(Arc<Mutex<BTreeSet<StoreOperation>>>);
@@ -38,7 +38,7 @@ impl Sink for Emitted {
 
 #[tokio::test]
 async fn every_store_operation_is_reported() {
-    let server = RedisServer::start(&["--appendonly", "yes", "--appendfsync", "always"]).await;
+    let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
     let (emitted, time) = (Emitted::default(), ManualClock::default());
     let mut policy = Policy::default();
     policy.limits.backlog_events = 3;

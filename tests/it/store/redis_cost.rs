@@ -19,9 +19,9 @@ use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore};
 
 use super::backends::{PARTITIONS, redis_options};
-use super::redis_server::RedisServer;
 use super::store_fixture::{contact, ep, ev, partition_of, ws};
 use crate::fixtures::{attempt_row, endpoint_config, workspace_on};
+use crate::rig::redis::Redis;
 
 const ENDPOINTS: usize = 64;
 const EVENTS: usize = 32_000;
@@ -31,7 +31,7 @@ const BODY_BYTES: usize = 1_024;
 const ROUNDS: usize = 2_000;
 
 /// The CPU time that the server has used, in microseconds, and the bytes of memory that it uses.
-async fn usage(server: &RedisServer) -> (f64, f64) {
+async fn usage(server: &Redis) -> (f64, f64) {
     let info = server.query(&["INFO", "everything"]).await.expect("INFO");
     let info: String = redis::from_redis_value(info).expect("a string");
     let value = |name: &str| {
@@ -74,7 +74,7 @@ fn delivery(lease: &Lease) -> Commit {
 
 /// Measures the cost without a backlog: each event finds its lane idle, and leaves it idle.
 async fn cost_of_idle_lanes(
-    server: &RedisServer,
+    server: &Redis,
     store: &RedisStore,
     intake: &dyn Appender,
     routing_version: u64,
@@ -134,7 +134,7 @@ async fn cost_of_idle_lanes(
 #[tokio::test]
 #[ignore = "a measurement, not a test"]
 async fn what_an_event_costs_redis() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = RedisStore::open(redis_options(&server, Policy::default()), Telemetry::default()).await.expect("opens");
     store.put_workspace(&ws("w"), &workspace_on("advanced")).await.expect("put");
     for endpoint in 0..ENDPOINTS {

@@ -18,14 +18,14 @@ use recadero::store::records::{PutResult, ResendFrom};
 use recadero::store::redis::RedisStore;
 
 use super::backends::{PARTITIONS, open_redis, redis_options};
-use super::redis_server::RedisServer;
 use super::store_fixture::{
     HOUR, MINUTE, StoreFixture, counts, ep, ev, failed, lane, lane_of, maintenance_round, partition_of, ws,
 };
 use crate::fixtures::endpoint_config;
+use crate::rig::redis::Redis;
 
 /// The names of all keys, without the prefix and the partition.
-async fn keys(server: &RedisServer) -> BTreeSet<String> {
+async fn keys(server: &Redis) -> BTreeSet<String> {
     let keys = server.query(&["KEYS", "t:{*"]).await.expect("KEYS");
     let keys: Vec<String> = redis::from_redis_value(keys).expect("a list of names");
     keys.iter().filter_map(|key| Some(key.split_once("}:")?.1.to_owned())).collect()

@@ -10,7 +10,6 @@ use recadero::store::{AppendStore, StoreError};
 
 use super::backends::PARTITIONS;
 use super::redis_open::{expect_refused, open};
-use super::redis_server::RedisServer;
 use super::store_fixture::{StoreFixture, one_workspace_per_partition, partition_of, unmatched_event, ws};
 use crate::rig::redis::Redis;
 use crate::rig::redis_cluster::RedisCluster;
@@ -22,15 +21,15 @@ fn require_disk(options: &mut Options) {
 
 #[tokio::test]
 async fn durability_disk_requires_a_server_that_syncs_every_write() {
-    let without_aof = RedisServer::start(&["--appendonly", "no"]).await;
+    let without_aof = Redis::start_with(&["--appendonly", "no"]).await;
     assert!(expect_refused(open(&without_aof, require_disk).await).contains("appendfsync always"));
-    let always = RedisServer::start(&["--appendonly", "yes", "--appendfsync", "always"]).await;
+    let always = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
     let store = open(&always, require_disk).await.expect("the server is accepted");
     store.open_appender().await.expect("appender").persist().await.expect("the events are on disk");
 }
 
 /// Whether a server supports `WAITAOF` (Redis 7.2). Prints a message if it does not.
-async fn has_waitaof(server: &RedisServer) -> bool {
+async fn has_waitaof(server: &Redis) -> bool {
     let has = server.query(&["WAITAOF", "0", "0", "0"]).await.is_ok();
     if !has {
         println!("skipped: this redis-server does not support WAITAOF");
@@ -40,7 +39,7 @@ async fn has_waitaof(server: &RedisServer) -> bool {
 
 #[tokio::test]
 async fn durability_disk_waits_for_waitaof() {
-    let server = RedisServer::start(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
+    let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
     if !has_waitaof(&server).await {
         return;
     }
@@ -61,12 +60,13 @@ async fn durability_disk_waits_for_waitaof() {
 
 #[tokio::test]
 async fn durability_replica_waits_for_the_disk_of_the_replica() {
-    let aof = ["--appendonly", "yes", "--repl-diskless-sync-delay", "0"];
-    let (primary, port) = RedisServer::start_on_port(&aof).await;
+    let aof = ["--appendonly", "yes"];
+    let primary = Redis::start_with(&aof).await;
     if !has_waitaof(&primary).await {
         return;
     }
-    let replica = RedisServer::start(&[&aof[..], &["--replicaof", "127.0.0.1", &port.to_string()]].concat()).await;
+    let replica =
+        Redis::start_with(&[&aof[..], &["--replicaof", "127.0.0.1", &primary.port().to_string()]].concat()).await;
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
     let persisted = async || {
         let appender = store.open_appender().await.expect("appender");
@@ -86,7 +86,7 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
 
 #[tokio::test]
 async fn durability_disk_checks_the_settings_of_the_server_again() {
-    let server = RedisServer::start(&["--appendonly", "yes", "--appendfsync", "always"]).await;
+    let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
     if has_waitaof(&server).await {
         return; // With WAITAOF, the settings do not matter.
     }
@@ -100,8 +100,8 @@ async fn durability_disk_checks_the_settings_of_the_server_again() {
 
 #[tokio::test]
 async fn a_server_with_several_partitions_is_waited_for_once() {
-    let (primary, port) = RedisServer::start_on_port(&["--repl-diskless-sync-delay", "0"]).await;
-    let _replica = RedisServer::start(&["--replicaof", "127.0.0.1", &port.to_string()]).await;
+    let primary = Redis::start_with(&[]).await;
+    let _replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
     for _ in 0..5 {
         primary.query(&["CONFIG", "RESETSTAT"]).await.expect("CONFIG");
@@ -122,7 +122,7 @@ async fn a_server_with_several_partitions_is_waited_for_once() {
 
 #[tokio::test]
 async fn durability_replica_fails_without_a_replica() {
-    let primary = RedisServer::start(&[]).await;
+    let primary = Redis::start_with(&[]).await;
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
@@ -137,8 +137,8 @@ async fn durability_replica_fails_without_a_replica() {
 
 #[tokio::test]
 async fn durability_replica_requires_one_replica() {
-    let (primary, port) = RedisServer::start_on_port(&["--repl-diskless-sync-delay", "0"]).await;
-    let _replica = RedisServer::start(&["--replicaof", "127.0.0.1", &port.to_string()]).await;
+    let primary = Redis::start_with(&[]).await;
+    let _replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];

@@ -10,8 +10,8 @@ use recadero::store::redis::{Encryption, RedisStore, Rotation};
 
 use super::backends::{encryption_key, encryption_key_of};
 use super::redis_open::{expect_refused, open};
-use super::redis_server::RedisServer;
 use super::store_fixture::{StoreFixture, ep, ev, failed, lane, ws};
+use crate::rig::redis::Redis;
 
 /// What is secret in an endpoint's configuration, and in its events and their responses.
 const SECRETS: [&[u8]; 3] = [b"whsec_", b"receiver.test", b"X-Own"];
@@ -21,12 +21,12 @@ fn encryption(ids: &[&str], payloads: bool) -> Encryption {
     Encryption::new(ids.iter().map(|id| encryption_key(id)).collect(), payloads)
 }
 
-async fn open_with(server: &RedisServer, encryption: Encryption) -> RedisStore {
+async fn open_with(server: &Redis, encryption: Encryption) -> RedisStore {
     open(server, |options| options.encryption = encryption).await.expect("the key ring is accepted")
 }
 
 /// Those of the texts that are in a snapshot of all data.
-async fn found_in_snapshot(server: &RedisServer, texts: &[&'static [u8]]) -> Vec<&'static str> {
+async fn found_in_snapshot(server: &Redis, texts: &[&'static [u8]]) -> Vec<&'static str> {
     server.query(&["SAVE"]).await.expect("SAVE");
     let snapshot = server.read_file("dump.rdb");
     let is_in_snapshot = |text: &&&[u8]| snapshot.windows(text.len()).any(|window| window == **text);
@@ -65,7 +65,7 @@ async fn expect_readable(store: RedisStore) {
 
 #[tokio::test]
 async fn rotating_encrypts_everything_with_the_first_key_and_can_be_repeated() {
-    let server = RedisServer::start(&["--rdbcompression", "no"]).await;
+    let server = Redis::start_with(&["--rdbcompression", "no"]).await;
     let plain = open_with(&server, Encryption::default()).await;
     fill(&StoreFixture::with_store(Arc::new(plain), Policy::default()).await).await;
     assert_eq!(found_in_snapshot(&server, &[SECRETS.as_slice(), &PAYLOADS].concat()).await.len(), 5);
@@ -90,7 +90,7 @@ async fn rotating_encrypts_everything_with_the_first_key_and_can_be_repeated() {
 
 #[tokio::test]
 async fn a_wrong_or_missing_key_is_refused_before_anything_is_written() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     open_with(&server, encryption(&["a"], false)).await;
     let wrong = encryption_key_of("a", "b");
     let cases = [
@@ -115,7 +115,7 @@ async fn a_wrong_or_missing_key_is_refused_before_anything_is_written() {
 /// A process that was not restarted since the last change of its keys.
 #[tokio::test]
 async fn a_key_that_another_process_still_uses_is_not_forgotten() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let old =
         StoreFixture::with_store(Arc::new(open_with(&server, encryption(&["a", "b"], true)).await), Policy::default());
     let old = old.await;

@@ -18,13 +18,15 @@ use recadero::store::{AppendStore, MembershipStore, StoreError};
 
 use super::backends::{ALL_PARTITIONS, START_MS, redis_options};
 use super::redis_data::key;
-use super::redis_server::{Cluster, RedisServer, Sentinel};
 use super::store_fixture::{
     MINUTE, StoreFixture, contact, ep, lane, one_workspace_per_partition, partition_of, unmatched_event, ws,
 };
 use crate::fixtures::endpoint_config;
+use crate::rig::redis::Redis;
+use crate::rig::redis_cluster::RedisCluster;
+use crate::rig::sentinel::Sentinel;
 
-pub async fn open(server: &RedisServer, change: impl FnOnce(&mut Options)) -> Result<RedisStore, StoreError> {
+pub async fn open(server: &Redis, change: impl FnOnce(&mut Options)) -> Result<RedisStore, StoreError> {
     let mut options = redis_options(server, Policy::default());
     change(&mut options);
     RedisStore::open(options, Telemetry::default()).await
@@ -40,13 +42,13 @@ pub fn expect_refused(opened: Result<RedisStore, StoreError>) -> String {
 
 #[tokio::test]
 async fn a_redis_that_evicts_keys_is_refused() {
-    let server = RedisServer::start(&["--maxmemory-policy", "allkeys-lru"]).await;
+    let server = Redis::start_with(&["--maxmemory-policy", "allkeys-lru"]).await;
     assert!(expect_refused(open(&server, |_| ()).await).contains("noeviction"));
 }
 
 #[tokio::test]
 async fn a_different_number_of_partitions_is_refused() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     open(&server, |_| ()).await.expect("the first number is accepted");
     let why = expect_refused(open(&server, |options| options.partitions += 1).await);
     assert!(why.contains("RECADERO_PARTITIONS"), "{why}");
@@ -55,7 +57,7 @@ async fn a_different_number_of_partitions_is_refused() {
 #[tokio::test]
 async fn data_with_another_schema_version_is_refused() {
     for (version, advice) in [("1", "set RECADERO_REDIS_PREFIX to a new prefix"), ("1000", "use a newer release")] {
-        let server = RedisServer::start(&[]).await;
+        let server = Redis::start_with(&[]).await;
         server.query(&["HSET", "t:meta", "schema", version]).await.expect("HSET");
         let why = expect_refused(open(&server, |_| ()).await);
         assert!(why.contains(&format!("schema version {version},")) && why.contains(advice), "{why}");
@@ -75,7 +77,7 @@ async fn open_appender(store: &RedisStore) -> Result<Box<dyn Appender>, String> 
 
 #[tokio::test]
 async fn no_events_are_appended_after_the_eviction_policy_has_changed() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let appender = open_appender(&store).await.expect("the policy is noeviction");
     server.query(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).await.expect("CONFIG SET");
@@ -92,8 +94,8 @@ async fn no_events_are_appended_after_the_eviction_policy_has_changed() {
 
 #[tokio::test]
 async fn every_primary_of_a_cluster_is_checked() {
-    let cluster = Cluster::start(&["--appendonly", "yes", "--appendfsync", "always"]).await;
-    let options = Options { url: cluster.urls(), ..redis_options(&cluster.nodes[0], Policy::default()) };
+    let cluster = RedisCluster::start_without_replicas(&["--appendonly", "yes", "--appendfsync", "always"]).await;
+    let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
     let options = Options { durability: Durability::Disk, ..options };
     let open = async || RedisStore::open(options.clone(), Telemetry::default()).await;
     let store = open().await.expect("opens");
@@ -102,7 +104,7 @@ async fn every_primary_of_a_cluster_is_checked() {
         appender.append(&[unmatched_event(&workspace, "a")], ReservedPermits::NONE).await.expect("append");
     }
     appender.persist().await.expect("the events are on disk");
-    for node in &cluster.nodes {
+    for node in &cluster.primaries {
         node.query(&["CONFIG", "SET", "maxmemory-policy", "allkeys-lru"]).await.expect("CONFIG SET");
         assert!(expect_refused(open().await).contains("allkeys-lru"));
         node.query(&["CONFIG", "SET", "maxmemory-policy", "noeviction", "appendonly", "no"]).await.expect("CONFIG SET");
@@ -121,7 +123,7 @@ async fn a_poll_fails_exactly_when_a_commit_does() {
         (&["CONFIG", "SET", "maxmemory", "1"], true),
     ];
     for (command, works) in cases {
-        let server = RedisServer::start(&[]).await;
+        let server = Redis::start_with(&[]).await;
         let store = open(&server, |_| ()).await.expect("opens");
         let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
         fixture.create_endpoint("ep_a", 1).await;
@@ -137,8 +139,8 @@ async fn a_poll_fails_exactly_when_a_commit_does() {
 
 #[tokio::test]
 async fn the_protocol_in_the_url_has_no_effect() {
-    let (server, port) = RedisServer::start_on_port(&[]).await;
-    let url = format!("redis://127.0.0.1:{port}?protocol=resp3");
+    let server = Redis::start_with(&[]).await;
+    let url = format!("{}?protocol=resp3", server.url());
     let store = open(&server, |options| options.url = url).await.expect("opens");
     assert!(store.memory_usage().await.expect("memory").used > 0);
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
@@ -150,8 +152,8 @@ async fn the_protocol_in_the_url_has_no_effect() {
 
 #[tokio::test]
 async fn the_primary_is_found_through_sentinels() {
-    let (server, port) = RedisServer::start_on_port(&[]).await;
-    let sentinel = Sentinel::start(port);
+    let server = Redis::start_with(&[]).await;
+    let sentinel = Sentinel::start_with(server.port(), "").await;
     let options = Options { url: sentinel.url(), ..redis_options(&server, Policy::default()) };
     for _ in 0..3_000 {
         if let Ok(store) = RedisStore::open(options.clone(), Telemetry::default()).await {
@@ -171,7 +173,7 @@ async fn the_primary_is_found_through_sentinels() {
 
 #[tokio::test]
 async fn a_full_redis_refuses_events_and_can_still_deliver() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     fixture.create_endpoint("ep_a", 1).await;
@@ -191,7 +193,7 @@ async fn a_full_redis_refuses_events_and_can_still_deliver() {
 
 #[tokio::test]
 async fn an_operation_is_refused_only_for_its_own_errors() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
@@ -206,7 +208,7 @@ async fn an_operation_is_refused_only_for_its_own_errors() {
 
 #[tokio::test]
 async fn missing_permissions_are_reported_when_the_store_opens() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     server.query(&["ACL", "SETUSER", "default", "-config"]).await.expect("ACL");
     open(&server, |_| ()).await.expect("INFO contains the required settings");
     server.query(&["ACL", "SETUSER", "default", "-info", "+config"]).await.expect("ACL");
@@ -223,7 +225,7 @@ async fn missing_permissions_are_reported_when_the_store_opens() {
 
 #[tokio::test]
 async fn the_store_reconnects_after_a_restart_of_redis() {
-    let mut server = RedisServer::start(&[]).await;
+    let mut server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
@@ -246,7 +248,7 @@ async fn the_store_reconnects_after_a_restart_of_redis() {
 
 #[tokio::test]
 async fn the_time_is_that_of_the_server() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     fixture.create_endpoint("ep_a", 1).await;
@@ -258,7 +260,7 @@ async fn the_time_is_that_of_the_server() {
 
 #[tokio::test]
 async fn a_deliverer_receives_its_notifications() {
-    let server = RedisServer::start(&[]).await;
+    let server = Redis::start_with(&[]).await;
     let store = open(&server, |_| ()).await.expect("opens");
     let mut notifications = store.ready_notifications("m").await.expect("notify_ready");
     store.notify_ready("other", &[lane("ep_b")]).await.expect("notify_ready");
@@ -268,8 +270,8 @@ async fn a_deliverer_receives_its_notifications() {
 
 #[tokio::test]
 async fn the_store_works_on_a_cluster() {
-    let cluster = Cluster::start(&[]).await;
-    let options = Options { url: cluster.urls(), ..redis_options(&cluster.nodes[0], Policy::default()) };
+    let cluster = RedisCluster::start_without_replicas(&[]).await;
+    let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
     let store = RedisStore::open(options, Telemetry::default()).await.expect("opens");
     let mut notifications = store.ready_notifications("m").await.expect("notify_ready");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
@@ -297,15 +299,15 @@ async fn the_store_works_on_a_cluster() {
 
 #[tokio::test]
 async fn in_a_cluster_events_are_evicted_only_from_the_node_under_memory_pressure() {
-    let cluster = Cluster::start(&[]).await;
-    let options = Options { url: cluster.urls(), ..redis_options(&cluster.nodes[0], Policy::default()) };
+    let cluster = RedisCluster::start_without_replicas(&[]).await;
+    let options = Options { url: cluster.urls(), ..redis_options(&cluster.primaries[0], Policy::default()) };
     let store = RedisStore::open(options, Telemetry::default()).await.expect("opens");
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     fixture.create_endpoint("ep_a", 1).await;
     fixture.publish(&["1", "2", "3", "4"]).await;
     fixture.disable("ep_a").await;
     let mut dropped = Vec::new();
-    for node in &cluster.nodes {
+    for node in &cluster.primaries {
         assert_eq!(fixture.store.memory_usage().await.expect("memory").fullest.1, 0, "no node has a limit");
         node.query(&["CONFIG", "SET", "maxmemory", "1mb"]).await.expect("CONFIG SET");
         let (used, max) = fixture.store.memory_usage().await.expect("memory").fullest;

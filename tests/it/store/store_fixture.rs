@@ -22,8 +22,8 @@ use recadero::store::records::{AttemptRow, DroppedEvent, Endpoint, PutResult};
 use recadero::store::seek::Seek;
 
 use super::backends::{ALL_PARTITIONS, EmptyStore, ManualClock, Open, PARTITIONS};
-use super::redis_server::RedisServer;
 use crate::fixtures::{attempt_row, endpoint_config, workspace_on};
+use crate::rig::redis::Redis;
 
 pub const SECOND: Duration = Duration::from_secs(1);
 pub const MINUTE: Duration = Duration::from_secs(60);
@@ -40,7 +40,7 @@ pub struct StoreFixture {
     appender: Box<dyn Appender>,
     tokens: AtomicU64,
     /// The server of a Redis store.
-    server: Option<RedisServer>,
+    server: Option<Redis>,
 }
 
 pub fn ws(name: &str) -> WorkspaceId {
@@ -137,7 +137,7 @@ impl StoreFixture {
     }
 
     /// The server of a Redis store.
-    pub fn server(&self) -> &RedisServer {
+    pub fn server(&self) -> &Redis {
         self.server.as_ref().expect("the store is on Redis")
     }
 
