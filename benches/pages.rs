@@ -19,7 +19,6 @@ use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use recadero::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-use recadero::decide::conditions::Conditions;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero::decide::retry::AfterFailure;
 use recadero::decide::signing::{Secrets, SignedBy};
@@ -152,24 +151,13 @@ async fn set_up(store: Arc<dyn Store>, number: usize) {
     store.put_workspace(&workspace(number), &record).await.unwrap();
     for index in 0..ENDPOINTS_PER_WORKSPACE {
         let config = Config {
-            version: 1,
             url: format!("https://r.example/{index}"),
-            events: vec![EventType::trusted("*")],
             description: "One of many".to_owned(),
             lanes: if index == WITH_LANES { LANES_MAX } else { 1 },
-            headers: Vec::new(),
             secrets: Secrets::new("whsec_AAAA".to_owned()),
-            past_urls: Vec::new(),
-            conditions: Conditions::default(),
-            contact_key: 0,
             created_ms: index as u64,
             updated_ms: index as u64,
-            rate: None,
-            recover: false,
-            auth: None,
-            client_certificate: None,
-            signing_key: None,
-            unverified: false,
+            ..Config::for_tests()
         };
         let put = store.put_endpoint(&workspace(number), &endpoint(number, index), &config).await.unwrap();
         assert_eq!(put, PutResult::Done);

@@ -2,10 +2,7 @@
 
 use recadero::decide::attempt::{ConnectTimes, Outcome};
 use recadero::decide::client_certificate::ClientCertificate;
-use recadero::decide::conditions::Conditions;
-use recadero::decide::ids::EventType;
 use recadero::decide::signing::{Secrets, SignedBy};
-use recadero::decide::subscription;
 use recadero::store::lease::Lease;
 use recadero::store::records::{AttemptRow, Config, Workspace};
 
@@ -19,22 +16,12 @@ pub fn endpoint_config(version: u64, lanes: u16) -> Config {
     Config {
         version,
         url: "https://receiver.test/".to_owned(),
-        events: vec![EventType::trusted(subscription::ALL_EVENTS)],
-        description: String::new(),
         lanes,
         headers: vec![("X-Own".to_owned(), "value".to_owned())],
         secrets: Secrets::new("whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD".to_owned()),
-        past_urls: Vec::new(),
-        conditions: Conditions::default(),
-        contact_key: 0,
         created_ms: 1,
         updated_ms: version,
-        rate: None,
-        recover: false,
-        auth: None,
-        client_certificate: None,
-        signing_key: None,
-        unverified: false,
+        ..Config::for_tests()
     }
 }
 

@@ -201,24 +201,11 @@ impl Simulation {
     pub async fn create_endpoint(&self, workspace: usize, lanes: u16, unverified: bool) {
         let id = endpoint_id(self.workload.lock().unwrap().endpoints.len());
         let config = Config {
-            version: 1,
             url: url(&id, 1),
-            events: vec![EventType::trusted("*")],
-            description: String::new(),
             lanes,
-            headers: Vec::new(),
             secrets: Secrets::new(SECRET.to_owned()),
-            past_urls: Vec::new(),
-            conditions: Conditions::default(),
-            contact_key: 0,
-            created_ms: 0,
-            updated_ms: 0,
-            rate: None,
-            recover: false,
-            auth: None,
-            client_certificate: None,
-            signing_key: None,
             unverified,
+            ..Config::for_tests()
         };
         let endpoint = KnownEndpoint { workspace, id: id.clone(), config: config.clone(), rate: None, deleted: false };
         self.workload.lock().unwrap().endpoints.push(endpoint);

@@ -1,5 +1,8 @@
 //! The records that people configure and look up: workspaces, endpoints, attempts and dropped events.
 
+#[cfg(any(test, feature = "testing"))]
+mod testing;
+
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};

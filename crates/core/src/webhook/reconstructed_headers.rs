@@ -61,7 +61,6 @@ pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEv
 mod tests {
     use super::*;
     use crate::decide::attempt::{ConnectTimes, Outcome};
-    use crate::decide::conditions::Conditions;
     use crate::decide::ids::{EventId, EventType};
     use crate::decide::signing::{SECRETS_MAX, Secrets, SignedBy};
     use crate::webhook::header_names;
@@ -97,26 +96,7 @@ mod tests {
             traceparent: None,
             resend: false,
         };
-        let config = Config {
-            version: 1,
-            url: String::new(),
-            events: Vec::new(),
-            description: String::new(),
-            lanes: 1,
-            headers: Vec::new(),
-            secrets: secrets.clone(),
-            past_urls: Vec::new(),
-            conditions: Conditions::default(),
-            contact_key: 0,
-            created_ms: 0,
-            updated_ms: 0,
-            rate: None,
-            recover: false,
-            auth: None,
-            client_certificate: None,
-            signing_key: None,
-            unverified: false,
-        };
+        let config = Config { secrets: secrets.clone(), ..Config::for_tests() };
         let attempt = Attempt { number: 1, seq: 1, at_ms: 2_000, next_attempt_ms: None, row };
         let headers = headers(&EndpointId::trusted("ep_a"), &attempt, Some(&event), &config);
         let text = |name| headers.get(name).map(|value| value.to_str().unwrap().to_owned());

@@ -8,10 +8,8 @@ use tokio::time::{Instant, sleep};
 
 use super::*;
 use crate::clock::{Clock, TimeSource};
-use crate::decide::conditions::Conditions;
-use crate::decide::ids::{EndpointId, EventType, WorkspaceId};
+use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::decide::policy::Policy;
-use crate::decide::signing::Secrets;
 use crate::store::memory::MemoryStore;
 use crate::store::records::Config;
 use crate::store::{AdminStore, OutboxStore};
@@ -62,26 +60,7 @@ async fn store_with_disabled(count: usize) -> MemoryStore {
 
 async fn disable_endpoints(store: &MemoryStore, workspace: &str, numbers: Range<usize>) {
     let workspace = WorkspaceId::trusted(workspace);
-    let config = Config {
-        version: 1,
-        url: "https://receiver.test".to_owned(),
-        events: vec![EventType::trusted("*")],
-        description: String::new(),
-        lanes: 1,
-        headers: Vec::new(),
-        secrets: Secrets::default(),
-        past_urls: Vec::new(),
-        conditions: Conditions::default(),
-        contact_key: 0,
-        created_ms: 0,
-        updated_ms: 0,
-        rate: None,
-        recover: false,
-        auth: None,
-        client_certificate: None,
-        signing_key: None,
-        unverified: false,
-    };
+    let config = Config::for_tests();
     for number in numbers {
         let endpoint = EndpointId::trusted(format!("ep_{number}"));
         store.put_endpoint(&workspace, &endpoint, &config).await.unwrap();

@@ -10,12 +10,11 @@ use super::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use crate::clock::Clock;
 use crate::consume::local::LocalBroker;
 use crate::decide::attempt::{ConnectTimes, Outcome};
-use crate::decide::conditions::Conditions;
 use crate::decide::event_types::EventTypes;
 use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use crate::decide::policy::Policy;
 use crate::decide::retry::AfterFailure;
-use crate::decide::signing::{Secrets, SignedBy};
+use crate::decide::signing::SignedBy;
 use crate::observe::telemetry::{Sink, Telemetry};
 use crate::publisher::{OutgoingMessage, Publisher};
 use crate::rejects::REASON_HEADER;
@@ -57,7 +56,7 @@ impl RouterFixture {
     }
 
     pub(super) async fn connect_to(&self, workspace: &str, endpoint: &str, event_type: &str) {
-        let config = Config { events: vec![EventType::trusted(event_type)], ..endpoint_config() };
+        let config = Config { events: vec![EventType::trusted(event_type)], ..Config::for_tests() };
         let id = WorkspaceId::trusted(workspace);
         let record = Workspace { plan: "advanced".to_owned(), ..Workspace::default() };
         self.memory.put_workspace(&id, &record).await.unwrap();
@@ -196,29 +195,6 @@ pub(super) fn lane(workspace: &str) -> LaneId {
 
 fn endpoint(workspace: &str) -> EndpointId {
     EndpointId::trusted(format!("ep_{workspace}"))
-}
-
-fn endpoint_config() -> Config {
-    Config {
-        version: 1,
-        url: "https://receiver.test".to_owned(),
-        events: vec![EventType::trusted("*")],
-        description: String::new(),
-        lanes: 1,
-        headers: Vec::new(),
-        secrets: Secrets::default(),
-        past_urls: Vec::new(),
-        conditions: Conditions::default(),
-        contact_key: 0,
-        created_ms: 0,
-        updated_ms: 0,
-        rate: None,
-        recover: false,
-        auth: None,
-        client_certificate: None,
-        signing_key: None,
-        unverified: false,
-    }
 }
 
 pub(super) fn reason(message: &OutgoingMessage) -> String {

@@ -15,11 +15,9 @@ use super::{Scheduler, Waker};
 use crate::clock::{Clock, TimeSource};
 use crate::decide::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::conditions::Conditions;
 use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::decide::pace::Rate;
 use crate::decide::policy::Policy;
-use crate::decide::signing::Secrets;
 use crate::deliver::announce::Announcer;
 use crate::deliver::commits::CommitQueue;
 use crate::deliver::members::Members;
@@ -179,26 +177,7 @@ async fn until_given_back(store: &MemoryStore) {
 
 /// Each version has its own path.
 fn endpoint_config(version: u64) -> Config {
-    Config {
-        version,
-        url: format!("https://receiver.test/{version}"),
-        events: vec![EventType::trusted("*")],
-        description: String::new(),
-        lanes: 1,
-        headers: vec![],
-        secrets: Secrets::default(),
-        past_urls: Vec::new(),
-        conditions: Conditions::default(),
-        contact_key: 0,
-        created_ms: 0,
-        updated_ms: 0,
-        rate: None,
-        recover: false,
-        auth: None,
-        client_certificate: None,
-        signing_key: None,
-        unverified: false,
-    }
+    Config { version, url: format!("https://receiver.test/{version}"), ..Config::for_tests() }
 }
 
 fn lane() -> LaneId {

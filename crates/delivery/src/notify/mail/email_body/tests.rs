@@ -3,7 +3,6 @@ use std::time::Duration;
 use super::*;
 use crate::decide::attempt::{ConnectTimes, FailureReason, Outcome};
 use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::conditions::Conditions;
 use crate::decide::health::Health;
 use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use crate::decide::signing::{Secrets, SignedBy};
@@ -47,24 +46,11 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
     };
     let last = Attempt { number: 31, seq: 31, at_ms: 1_799_999_999_000, next_attempt_ms: None, row };
     let config = Config {
-        version: 1,
         url: "https://hooks.example.com/in?token=sw0rdfish".to_owned(),
-        events: vec![EventType::trusted("*")],
         description: "to the CRM".to_owned(),
-        lanes: 1,
         headers: vec![("x-key".to_owned(), "sw0rdfish".to_owned())],
         secrets: Secrets::new(SECRET.to_owned()),
-        past_urls: Vec::new(),
-        conditions: Conditions::default(),
-        contact_key: 0,
-        created_ms: 0,
-        updated_ms: 0,
-        rate: None,
-        recover: false,
-        auth: None,
-        client_certificate: None,
-        signing_key: None,
-        unverified: false,
+        ..Config::for_tests()
     };
     let timed_out = FailureCause { reason: FailureReason::Timeout, status: None };
     Facts {
