@@ -14,7 +14,10 @@ promises!(
     plans_without_webhooks_are_explained,
     the_webhook_page_shows_the_next_retry_and_the_quota,
     a_disabled_webhook_shows_the_reason_and_is_tested_when_enabled,
-    forms_send_test_events_rotate_secrets_and_delete_webhooks,
+    a_test_event_can_be_sent_edited_and_sent_again,
+    a_repeated_form_rotates_the_secret_once,
+    a_rotation_shows_its_end_and_can_be_finished_early,
+    deleting_a_webhook_says_what_is_lost,
     untrusted_text_is_escaped_and_truncated,
     attempts_are_filtered_and_paged,
     attempts_are_grouped_by_event,
@@ -243,7 +246,7 @@ async fn a_disabled_webhook_shows_the_reason_and_is_tested_when_enabled(kind: St
     assert!(page.text.contains("Webhook enabled. 1 event discarded."));
 }
 
-async fn forms_send_test_events_rotate_secrets_and_delete_webhooks(kind: StoreKind) {
+async fn a_test_event_can_be_sent_edited_and_sent_again(kind: StoreKind) {
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await;
     let console_path = endpoint.replace("/v1", "/console");
@@ -265,7 +268,14 @@ async fn forms_send_test_events_rotate_secrets_and_delete_webhooks(kind: StoreKi
         invalid.text.contains("it must be a JSON object") && invalid.text.contains("[1]</textarea>"),
         "{invalid:?}"
     );
+}
 
+async fn a_repeated_form_rotates_the_secret_once(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    let console_path = endpoint.replace("/v1", "/console");
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let page = browser.get(&console_path).await;
     let confirmation = browser.get(&format!("{console_path}/rotate-secret")).await;
     assert!(
         confirmation
@@ -282,8 +292,18 @@ async fn forms_send_test_events_rotate_secrets_and_delete_webhooks(kind: StoreKi
         again.status == 412 && !again.text.contains("whsec_"),
         "a repeated form does not rotate the secret again: {again:?}"
     );
+}
 
-    // The page shows until when the previous secret signs, and can finish the rotation.
+async fn a_rotation_shows_its_end_and_can_be_finished_early(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    let console_path = endpoint.replace("/v1", "/console");
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let confirmation = browser.get(&format!("{console_path}/rotate-secret")).await;
+    let version = between(&confirmation.text, "name=\"version\" value=\"", "\"").to_owned();
+    let fields = [("version", version.as_str()), ("overlap_hours", "72")];
+    let rotated = browser.send(&confirmation, &format!("{console_path}/rotate-secret"), &fields).await;
+
     let until = "<time datetime=\"2026-01-04T00:00:00.000Z\">2026-01-04 00:00:00 UTC</time></dd>";
     let signing = format!("{console_path}/signatures");
     let shown = browser.get(&signing).await;
@@ -304,7 +324,13 @@ async fn forms_send_test_events_rotate_secrets_and_delete_webhooks(kind: StoreKi
         assert!(response.contains("Rotation finished. Only the new secret signs."), "also if sent twice: {response}");
         assert!(!response.contains("Finish rotation"), "{response}");
     }
+}
 
+async fn deleting_a_webhook_says_what_is_lost(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    let console_path = endpoint.replace("/v1", "/console");
+    let mut browser = Browser::of(&service, "acme", false).await;
     service.append(&endpoint, "1").await;
     let confirmation = browser.get(&format!("{console_path}/delete")).await;
     for words in ["Delete r.example?", "1 queued event, its log", "This cannot be undone."] {

@@ -34,7 +34,7 @@ const COMMANDS: [&str; 14] = [
 ];
 
 #[tokio::test]
-async fn every_command_has_help_and_different_exit_statuses_for_usage_errors_and_failures() {
+async fn every_command_has_help_and_refuses_unknown_flags() {
     for command in COMMANDS {
         let (status, help) = run(&[command, "--help"], &[]).await;
         assert_eq!(status, 0, "{help}");
@@ -43,9 +43,16 @@ async fn every_command_has_help_and_different_exit_statuses_for_usage_errors_and
     }
     let (status, help) = run(&["--help"], &[]).await;
     assert!(status == 0 && COMMANDS.iter().all(|command| help.contains(command)), "{help}");
+}
+
+#[tokio::test]
+async fn the_version_is_that_of_the_package() {
     let (status, version) = run(&["--version"], &[]).await;
     assert_eq!((status, version.trim()), (0, concat!("recadero ", env!("CARGO_PKG_VERSION"))));
+}
 
+#[tokio::test]
+async fn usage_errors_and_failures_have_different_exit_statuses() {
     let closed_port = Port::take();
     let url = format!("amqp://u:sw0rdfish@127.0.0.1:{}", closed_port.number());
     let closed_address = format!("127.0.0.1:{}", closed_port.number());

@@ -103,30 +103,52 @@ fn text(mail: &Mail) -> String {
     mail.parsed().body_text(0).unwrap().replace("\r\n", "\n")
 }
 
-#[tokio::test]
-async fn e_mails_are_in_the_language_of_the_workspace() {
-    let server = MailServer::start().await;
-    let service = Service::start(&server.variables(&[NO_NOTIFIER])).await;
-    let receiver = Receiver::start(|_| Response::status(503).body("<b>try later</b>")).await;
-    let name = "Añadir «Café» <i>& Söhne</i>";
-    let english = json!({"plan": "advanced", "name": name, "notify": ["ana@acme.test", "bo@acme.test"]});
-    let url = format!("{}/in?token=sw0rdfish", receiver.url());
-    let acme = service.connect_with_recipients("acme", &url, english).await;
-    let spanish = json!({"plan": "advanced", "name": "Globex", "notify": ["eva@globex.test"], "locale": "es"});
-    let globex = service.connect_with_recipients("globex", &receiver.url(), spanish).await;
-    for endpoint in [&acme, &globex] {
-        service.publish_each(endpoint, 1..=7).await;
-        service.until_endpoint(endpoint, "five events are waiting", |shown| shown["backlog"]["events"] == 5).await;
+/// The name of the workspace `acme` in [`QuotaMails`].
+const ACME_NAME: &str = "Añadir «Café» <i>& Söhne</i>";
+
+/// The e-mails after the quota has disabled an endpoint in each of two workspaces: `acme` in English, and `globex` in
+/// Spanish. Each workspace gets a warning first.
+struct QuotaMails {
+    service: Service,
+    receiver: Receiver,
+    acme: Endpoint,
+    globex: Endpoint,
+    mails: Vec<Mail>,
+}
+
+impl QuotaMails {
+    async fn receive() -> Self {
+        let server = MailServer::start().await;
+        let service = Service::start(&server.variables(&[NO_NOTIFIER])).await;
+        let receiver = Receiver::start(|_| Response::status(503).body("<b>try later</b>")).await;
+        let english = json!({"plan": "advanced", "name": ACME_NAME, "notify": ["ana@acme.test", "bo@acme.test"]});
+        let url = format!("{}/in?token=sw0rdfish", receiver.url());
+        let acme = service.connect_with_recipients("acme", &url, english).await;
+        let spanish = json!({"plan": "advanced", "name": "Globex", "notify": ["eva@globex.test"], "locale": "es"});
+        let globex = service.connect_with_recipients("globex", &receiver.url(), spanish).await;
+        for endpoint in [&acme, &globex] {
+            service.publish_each(endpoint, 1..=7).await;
+            service.until_endpoint(endpoint, "five events are waiting", |shown| shown["backlog"]["events"] == 5).await;
+        }
+
+        let notifier = service.start_another(&server.variables(&[NOTIFIER])).await;
+        until("all notices are sent", TIMEOUT, async || outcomes(&notifier, "sent").await == 4.0).await;
+        let mails = server.wait_for(4).await;
+        assert_eq!(mails.len(), 4, "each is sent once");
+        Self { service, receiver, acme, globex, mails }
     }
 
-    let notifier = service.start_another(&server.variables(&[NOTIFIER])).await;
-    let mails = server.wait_for(4).await;
-    let of = |to: &str, subject: &str| {
+    /// The e-mail to this first recipient whose subject starts with `subject`.
+    fn find(&self, to: &str, subject: &str) -> &Mail {
         let is_wanted = |mail: &&Mail| mail.to[0] == to && mail.parsed().subject().unwrap().starts_with(subject);
-        mails.iter().find(is_wanted).unwrap_or_else(|| panic!("{subject} to {to}: {:?}", subjects(&mails)))
-    };
+        self.mails.iter().find(is_wanted).unwrap_or_else(|| panic!("{subject} to {to}: {:?}", subjects(&self.mails)))
+    }
+}
 
-    let mail = of("ana@acme.test", "Webhook disabled:");
+#[tokio::test]
+async fn the_headers_of_an_e_mail_identify_its_notice_sender_and_recipients() {
+    let sent = QuotaMails::receive().await;
+    let mail = sent.find("ana@acme.test", "Webhook disabled:");
     let parsed = mail.parsed();
     assert_eq!(
         (mail.from.as_str(), &mail.to),
@@ -135,21 +157,30 @@ async fn e_mails_are_in_the_language_of_the_workspace() {
     let from = parsed.from().unwrap().first().map(|Addr { name, address }| (name.as_deref(), address.as_deref()));
     assert_eq!(from, Some((Some("Webhooks"), Some("hooks@platform.test"))));
     assert_eq!(parsed.to().unwrap().iter().count(), 2);
-    assert_eq!(parsed.subject().unwrap(), format!("Webhook disabled: 127.0.0.1 ({name})"));
-    assert_eq!(parsed.message_id().unwrap(), format!("disabled-{}-1@platform.test", acme.id));
-    let disabled_at = service.get_endpoint(&acme).await["disabled"]["at"].as_str().unwrap().to_owned();
+    assert_eq!(parsed.subject().unwrap(), format!("Webhook disabled: 127.0.0.1 ({ACME_NAME})"));
+    assert_eq!(parsed.message_id().unwrap(), format!("disabled-{}-1@platform.test", sent.acme.id));
+    let disabled_at = sent.service.get_endpoint(&sent.acme).await["disabled"]["at"].as_str().unwrap().to_owned();
     let date = parsed.date().unwrap().to_rfc3339();
     assert_eq!(date[..19], disabled_at[..19], "the date is the notice's");
     assert_eq!(parsed.header("Auto-Submitted").unwrap().as_text(), Some("auto-generated"));
+    let warning = sent.find("ana@acme.test", "Webhook failing: 127.0.0.1");
+    assert!(warning.parsed().message_id().unwrap().starts_with("warning-acme-"));
+}
+
+#[tokio::test]
+async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
+    let sent = QuotaMails::receive().await;
+    let mail = sent.find("ana@acme.test", "Webhook disabled:");
+    let parsed = mail.parsed();
     let (body, html) = (text(mail), parsed.body_html(0).unwrap().into_owned());
-    let link = format!("{PUBLIC_URL}/console/workspaces/acme/endpoints/{}", acme.id);
+    let link = format!("{PUBLIC_URL}/console/workspaces/acme/endpoints/{}", sent.acme.id);
     for expected in [
         "more than 4 delivery attempts in the workspace failed within 30 minutes",
         "5 × HTTP 503",
         "<b>try later</b>",
         "Waiting now: 5 events",
         &link,
-        &format!("{}/in\n", receiver.url()),
+        &format!("{}/in\n", sent.receiver.url()),
     ] {
         assert!(body.contains(expected), "{expected:?} in {body}");
     }
@@ -161,23 +192,24 @@ async fn e_mails_are_in_the_language_of_the_workspace() {
     ] {
         assert!(html.contains(expected), "{expected:?} in {html}");
     }
-    assert!(!mail.message.contains("sw0rdfish") && !mail.message.contains(&acme.secret), "{}", mail.message);
+    assert!(!mail.message.contains("sw0rdfish") && !mail.message.contains(&sent.acme.secret), "{}", mail.message);
 
-    let warning = of("ana@acme.test", "Webhook failing: 127.0.0.1");
-    assert!(warning.parsed().message_id().unwrap().starts_with("warning-acme-"));
+    let warning = sent.find("ana@acme.test", "Webhook failing: 127.0.0.1");
     assert!(text(warning).contains("3 delivery attempts to the webhooks of"), "{}", text(warning));
+}
 
-    let mail = of("eva@globex.test", "Webhook deshabilitado: 127.0.0.1 (Globex)");
+#[tokio::test]
+async fn e_mails_are_in_the_language_of_the_workspace() {
+    let sent = QuotaMails::receive().await;
+    sent.find("ana@acme.test", "Webhook disabled:");
+    let mail = sent.find("eva@globex.test", "Webhook deshabilitado: 127.0.0.1 (Globex)");
     let html = mail.parsed().body_html(0).unwrap().into_owned();
-    let link = format!("{PUBLIC_URL}/console/workspaces/globex/endpoints/{}", globex.id);
+    let link = format!("{PUBLIC_URL}/console/workspaces/globex/endpoints/{}", sent.globex.id);
     for expected in ["más de 4 intentos de entrega", "5 × HTTP 503", "En espera ahora: 5 eventos", &link] {
         assert!(text(mail).contains(expected), "{expected:?} in {}", text(mail));
     }
     assert!(html.contains("lang=\"es\"") && html.contains("Habilitar el webhook"), "{html}");
-    of("eva@globex.test", "Webhook con fallos: 127.0.0.1");
-
-    until("all notices are sent", TIMEOUT, async || outcomes(&notifier, "sent").await == 4.0).await;
-    assert_eq!(server.smtp.mails().len(), 4, "each is sent once");
+    sent.find("eva@globex.test", "Webhook con fallos: 127.0.0.1");
 }
 
 #[tokio::test]

@@ -94,59 +94,106 @@ fn requests_since(receiver: &Receiver, path: &str, from: usize) -> Vec<(String, 
     requests[from..].iter().map(|r| (value(r, "webhook-id"), value(r, "x-webhook-attempt"))).collect()
 }
 
+/// Two workspaces with one endpoint each, whose receiver fails. Each event has two attempts, so 15 events fail 30 times.
+struct FailingEndpoints {
+    service: Service,
+    outcomes: Outcomes,
+    receiver: Receiver,
+    acme: Endpoint,
+    globex: Endpoint,
+}
+
+impl FailingEndpoints {
+    /// Returns when `acme` has 30 failures and `globex` has 20.
+    async fn at_the_limit() -> Self {
+        let service = Service::start(&[("RECADERO_RETRY_DELAYS", "5ms")]).await;
+        let outcomes = Outcomes::bind(&service.rabbit).await;
+        let receiver = Receiver::start(|_| Response::status(503)).await;
+        let acme = service.connect("acme", &format!("{}/acme", receiver.url())).await;
+        let globex = service.connect("globex", &format!("{}/globex", receiver.url())).await;
+        service.publish("globex", 1..=10).await;
+        service.until_failures("globex", 20).await;
+        let fixture = Self { service, outcomes, receiver, acme, globex };
+        fixture.fail_30_times(1).await;
+        fixture
+    }
+
+    /// Publishes 15 events for `acme`, and waits until all are dropped.
+    async fn fail_30_times(&self, first_id: u32) {
+        self.receiver.respond_with(|_| Response::status(503));
+        self.service.publish("acme", first_id..first_id + 15).await;
+        self.service.until_failures("acme", 30).await;
+        self.service.until_idle(&self.acme).await;
+    }
+
+    /// Publishes the events 16 to 19, and waits until the endpoint of `acme` is disabled.
+    async fn exceed_the_quota(&self) {
+        self.service.publish("acme", 16..=19).await;
+        self.service.until_disabled(&self.acme).await;
+    }
+
+    /// Publishes the events 20 and 21, enables the endpoint, and waits until the backlog is delivered. Returns the
+    /// response of the API.
+    async fn repair_and_enable(&self) -> Value {
+        self.receiver.respond_with(|_| Response::ok());
+        self.service.publish("acme", 20..=21).await;
+        let enabled = self.service.call_endpoint(&self.acme, "POST", "/enable", Value::Null).await;
+        self.service.until_idle(&self.acme).await;
+        enabled
+    }
+}
+
 #[tokio::test]
 async fn the_31st_failure_disables_an_endpoint_and_30_do_not() {
-    // Each event has two attempts, so 15 events fail 30 times.
-    let service = Service::start(&[("RECADERO_RETRY_DELAYS", "5ms")]).await;
-    let mut outcomes = Outcomes::bind(&service.rabbit).await;
-    let receiver = Receiver::start(|_| Response::status(503)).await;
-    let endpoint = service.connect("acme", &format!("{}/acme", receiver.url())).await;
-    let other_endpoint = service.connect("globex", &format!("{}/globex", receiver.url())).await;
-
-    service.publish("globex", 1..=10).await;
-    service.until_failures("globex", 20).await;
-    service.publish("acme", 1..=15).await;
-    service.until_failures("acme", 30).await;
-    service.until_idle(&endpoint).await;
+    let fixture = FailingEndpoints::at_the_limit().await;
+    let FailingEndpoints { service, receiver, acme, globex, .. } = &fixture;
     tokio::time::sleep(SETTLE_TIME).await;
-    assert_eq!(service.status(&endpoint).await, "enabled", "30 failures do not disable the endpoint");
+    assert_eq!(service.status(acme).await, "enabled", "30 failures do not disable the endpoint");
 
-    service.publish("acme", 16..=19).await;
-    service.until_disabled(&endpoint).await;
+    fixture.exceed_the_quota().await;
     tokio::time::sleep(SETTLE_TIME).await;
+    service.until_endpoint(acme, "four events wait", |shown| shown["backlog"]["events"] == 4).await;
     assert_eq!(receiver.requests_at("/acme").len(), 31, "no attempt starts after the endpoint was disabled");
-    let shown = service.get_endpoint(&endpoint).await;
+    let shown = service.get_endpoint(acme).await;
     assert_eq!((&shown["disabled"]["reason"], &shown["backlog"]["events"]), (&json!("quota"), &json!(4)), "{shown}");
     assert_eq!(service.failures("acme").await, 0, "the failures of the endpoint have left the window");
-    assert_eq!((service.failures("globex").await, service.status(&other_endpoint).await), (20, json!("enabled")));
+    assert_eq!((service.failures("globex").await, service.status(globex).await), (20, json!("enabled")));
+}
 
-    receiver.respond_with(|_| Response::ok());
-    service.publish("acme", 20..=21).await;
-    let enabled = service.call_endpoint(&endpoint, "POST", "/enable", Value::Null).await;
+#[tokio::test]
+async fn enabling_delivers_the_backlog_in_new_retry_cycles_and_resets_the_count() {
+    let fixture = FailingEndpoints::at_the_limit().await;
+    let FailingEndpoints { service, receiver, acme, globex, .. } = &fixture;
+    fixture.exceed_the_quota().await;
+    let enabled = fixture.repair_and_enable().await;
     assert_eq!((&enabled["status"], &enabled["disabled"]), (&json!("enabled"), &Value::Null));
-    service.until_idle(&endpoint).await;
     let delivered_after_enabling: Vec<_> = (16..=21).map(|id| (id.to_string(), "1".to_owned())).collect();
     assert_eq!(
-        requests_since(&receiver, "/acme", 31),
+        requests_since(receiver, "/acme", 31),
         delivered_after_enabling,
         "the events are delivered in order, each in a new retry cycle"
     );
 
-    receiver.respond_with(|_| Response::status(503));
-    service.publish("acme", 31..=45).await;
-    service.until_failures("acme", 30).await;
-    service.until_idle(&endpoint).await;
-    assert_eq!(service.status(&endpoint).await, "enabled", "enabling resets the count");
-    assert_eq!(service.status(&other_endpoint).await, "enabled");
+    fixture.fail_30_times(31).await;
+    assert_eq!(service.status(acme).await, "enabled", "enabling resets the count");
+    assert_eq!(service.status(globex).await, "enabled");
+}
 
-    let messages = outcomes.until(|body| body["event"] == "45").await;
+#[tokio::test]
+async fn each_warning_change_of_status_and_dropped_event_is_published_once() {
+    let mut fixture = FailingEndpoints::at_the_limit().await;
+    fixture.exceed_the_quota().await;
+    fixture.repair_and_enable().await;
+    fixture.fail_30_times(31).await;
+
+    let messages = fixture.outcomes.until(|body| body["event"] == "45").await;
     let unique: BTreeSet<_> = messages.iter().map(|(id, _)| id).collect();
     assert_eq!(unique.len(), messages.len(), "each message is published once: {messages:#?}");
     for (_, body) in &messages {
         assert!(body["at"].as_str().unwrap().ends_with('Z'), "{body}");
     }
     let of_acme: Vec<_> = messages.iter().filter(|(_, body)| body["workspace"] == "acme").cloned().collect();
-    assert!(of_acme.iter().all(|(_, body)| body["endpoint"] == endpoint.id.as_str()), "{of_acme:#?}");
+    assert!(of_acme.iter().all(|(_, body)| body["endpoint"] == fixture.acme.id.as_str()), "{of_acme:#?}");
     let disabled = with_type(&messages, "endpoint.disabled");
     assert_eq!(disabled.len(), 1, "the endpoint is disabled once: {messages:#?}");
     assert_eq!((&disabled[0]["workspace"], &disabled[0]["reason"]), (&json!("acme"), &json!("quota")));

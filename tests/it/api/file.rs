@@ -5,7 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::rig::recadero::{ADMIN_TOKEN, run};
-use crate::service::Service;
+use crate::service::{Endpoint, Service};
 
 /// All workspaces with their endpoints, as the API returns them.
 async fn all_workspaces(service: &Service) -> Value {
@@ -55,13 +55,8 @@ async fn applying_an_export_changes_nothing() {
     }
 }
 
-#[tokio::test]
-async fn apply_makes_the_configuration_match_the_file_and_a_dry_run_shows_the_changes() {
-    let service = Service::start(&[]).await;
-    let kept = service.connect("acme", "https://r.example/kept").await;
-    service.connect("acme", "https://r.example/gone").await;
-    service.connect("other", "https://r.example/other").await;
-    let file = "
+/// Compared with [`start_with_endpoints`], it changes, adds and omits an endpoint, and adds a workspace.
+const FILE: &str = "
 workspaces:
   - id: acme
     plan: enterprise
@@ -77,8 +72,28 @@ workspaces:
   - id: fresh
     plan: advanced
 ";
+
+/// Starts a service with three endpoints. Returns the one that is also in [`FILE`].
+async fn start_with_endpoints() -> (Service, Endpoint) {
+    let service = Service::start(&[]).await;
+    let kept = service.connect("acme", "https://r.example/kept").await;
+    service.connect("acme", "https://r.example/gone").await;
+    service.connect("other", "https://r.example/other").await;
+    (service, kept)
+}
+
+async fn start_with_file_applied() -> Service {
+    let (service, _) = start_with_endpoints().await;
+    let (status, output) = apply(&service, FILE, &[]).await;
+    assert_eq!(status, 0, "{output}");
+    service
+}
+
+#[tokio::test]
+async fn a_dry_run_shows_the_changes_and_makes_none() {
+    let (service, kept) = start_with_endpoints().await;
     let before = all_workspaces(&service).await;
-    let (status, plan) = apply(&service, file, &["--dry-run"]).await;
+    let (status, plan) = apply(&service, FILE, &["--dry-run"]).await;
     let expected = [
         "~ acme: notify: [] → [\"ops@acme.example\"]; plan: \"advanced\" → \"enterprise\"".to_owned(),
         format!(
@@ -97,8 +112,13 @@ workspaces:
         (0, expected.iter().map(String::as_str).collect())
     );
     assert_eq!(all_workspaces(&service).await, before);
+}
 
-    let (status, applied) = apply(&service, file, &[]).await;
+#[tokio::test]
+async fn apply_makes_the_configuration_match_the_file() {
+    let (service, kept) = start_with_endpoints().await;
+    let before = all_workspaces(&service).await;
+    let (status, applied) = apply(&service, FILE, &[]).await;
     assert!(status == 0 && applied.ends_with("5 applied\n") && !applied.contains("s3cret"), "{applied}");
     assert!(applied.contains("+ acme https://r.example/new id ep_") && applied.contains(" secret whsec_"), "{applied}");
     let after = all_workspaces(&service).await;
@@ -116,14 +136,23 @@ workspaces:
         (&json!(kept.id), &json!(4), &json!(["x-key"]))
     );
     assert_eq!(other, &before["workspaces"][1], "workspaces that are not in the file do not change");
+}
 
-    assert_eq!(apply(&service, file, &[]).await.1, "no changes\n", "the header already has this value");
-    let blank = file.replace("plan: advanced", "plan: advanced\n    name:\n    notify:");
+#[tokio::test]
+async fn applying_again_changes_only_what_differs() {
+    let service = start_with_file_applied().await;
+    assert_eq!(apply(&service, FILE, &[]).await.1, "no changes\n", "the header already has this value");
+    let blank = FILE.replace("plan: advanced", "plan: advanced\n    name:\n    notify:");
     assert_eq!(apply(&service, &blank, &[]).await.1, "no changes\n", "fields without a value are ignored");
-    let unconditional = file.replace("        conditions: {message.sent: {channel: {source: [sms]}}}\n", "");
+    let unconditional = FILE.replace("        conditions: {message.sent: {channel: {source: [sms]}}}\n", "");
     assert!(apply(&service, &unconditional, &[]).await.1.contains("conditions: "));
     assert_eq!(all_workspaces(&service).await["workspaces"][0]["endpoints"][0]["conditions"], json!({}));
-    assert!(apply(&service, file, &[]).await.1.contains("conditions: "));
+    assert!(apply(&service, FILE, &[]).await.1.contains("conditions: "));
+}
+
+#[tokio::test]
+async fn a_refused_file_deletes_nothing_and_an_invalid_file_changes_nothing() {
+    let service = start_with_file_applied().await;
     let after = all_workspaces(&service).await;
     let invalid_url = "workspaces: [{id: acme, plan: advanced, endpoints: [{url: 'http://10.0.0.1/', events: ['*']}]}]";
     let (status, output) = apply(&service, invalid_url, &[]).await;
