@@ -1,5 +1,7 @@
 //! The error quota (contract, section 4), and the notices about it on `recadero.outcomes`.
 
+mod on_virtual_time;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -14,7 +16,7 @@ use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
 use crate::service::{Endpoint, Service, TIMEOUT};
 
-/// How long tests wait to check that something does not happen.
+/// How long tests wait for further messages after the last one that they expect.
 const SETTLE_TIME: Duration = Duration::from_millis(400);
 
 /// A consumer of messages that are published on `recadero.outcomes` from now on.
@@ -147,11 +149,9 @@ impl FailingEndpoints {
 async fn the_31st_failure_disables_an_endpoint_and_30_do_not() {
     let fixture = FailingEndpoints::at_the_limit().await;
     let FailingEndpoints { service, receiver, acme, globex, .. } = &fixture;
-    tokio::time::sleep(SETTLE_TIME).await;
     assert_eq!(service.status(acme).await, "enabled", "30 failures do not disable the endpoint");
 
     fixture.exceed_the_quota().await;
-    tokio::time::sleep(SETTLE_TIME).await;
     service.until_endpoint(acme, "four events wait", |shown| shown["backlog"]["events"] == 4).await;
     assert_eq!(receiver.requests_at("/acme").len(), 31, "no attempt starts after the endpoint was disabled");
     let shown = service.get_endpoint(acme).await;
@@ -248,12 +248,11 @@ async fn failures_of_all_endpoints_and_processes_count_together() {
 
     publish("message.received", 6).await;
     service.until_disabled(&endpoints[1]).await;
-    tokio::time::sleep(SETTLE_TIME).await;
+    let messages = outcomes.until(|body| body["type"] == "endpoint.disabled").await;
     assert_eq!(receiver.count(), 31, "the 31st failure disables the endpoint");
     let status = [service.status(&endpoints[0]).await, service.status(&endpoints[2]).await];
     assert_eq!(status, ["enabled", "enabled"], "only the endpoint that failed is disabled");
     assert_eq!(service.failures("acme").await, 20, "the failures of the other two endpoints remain");
-    let messages = outcomes.until(|body| body["type"] == "endpoint.disabled").await;
     let disabled = with_type(&messages, "endpoint.disabled");
     assert_eq!((disabled.len(), &disabled[0]["endpoint"]), (1, &json!(endpoints[1].id)), "{messages:#?}");
     drop(second);

@@ -327,12 +327,13 @@ async fn a_pre_lease_is_given_back_at_shutdown() {
     assert!(fixture.receiver.0.lock().unwrap().is_empty());
 }
 
-#[tokio::test]
+#[tokio::test(start_paused = true)]
 async fn shutdown_waits_for_appends_in_progress() {
     let fixture = SchedulerFixture::new(16).await;
     let reservation = fixture.reserve().expect("permits are free");
     let running = tokio::spawn(fixture.scheduler.run(stopped()));
     tokio::time::sleep(Duration::from_millis(50)).await;
+    assert!(!running.is_finished(), "the append is still in progress");
     assert!(fixture.waker.reserve(&[event("2", vec![lane()])]).is_none(), "no append gets a reservation now");
     let leases = append(&fixture.store, "1", reservation.permits()).await;
     reservation.use_pre_leases(leases);
