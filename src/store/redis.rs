@@ -5,8 +5,8 @@
 //!
 //! Where to start:
 //!
-//! - `schema` declares what is stored: keys and records. A lane is a `LaneRecord` and a list of events, which
-//!   `lua/include/queue.lua` describes.
+//! - `schema` declares what is stored: keys, records and constants. A lane is a `LaneRecord` and a list of events,
+//!   which `lua/include/queue.lua` describes.
 //! - `lua` has the scripts, one file for each operation, and what they share in `lua/include`. `scripts` lists them and
 //!   explains their directives.
 //! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`.
@@ -44,6 +44,7 @@ mod reply;
 mod schema;
 mod scripts;
 mod stored_config;
+mod text_record;
 mod writers;
 
 use std::sync::Arc;

@@ -22,7 +22,7 @@ pub mod memory_pressure;
 pub mod notice;
 pub mod pace;
 pub mod policy;
-pub(crate) mod quota;
+pub mod quota;
 pub mod receiver_auth;
 pub mod retry;
 pub mod retry_after;

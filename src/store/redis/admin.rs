@@ -11,6 +11,7 @@ use redis::Value;
 use super::generations::{Generation, Generations, retry_on_change, too_many_changes};
 use super::json::to_json;
 use super::reply::{array_of, bytes, number, string};
+use super::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use super::writers::{ATTEMPTS_MAX, pause_after_conflicts};
 use super::{RedisStore, scripts, stored_config};
 use crate::clock::millis;
@@ -30,7 +31,41 @@ const DISCARDS_PER_STEP: usize = 1_000;
 #[async_trait]
 impl AdminStore for RedisStore {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        self.timed(StoreOperation::PutWorkspace, self.set_workspace(workspace, record)).await
+        let put = async {
+            let plans = &self.policy.plans;
+            let turn = self.writers.turn(workspace).await;
+            for conflicts in 0..ATTEMPTS_MAX {
+                pause_after_conflicts(conflicts).await;
+                let mut routing = self.read_routing(workspace).await?;
+                let read_version = routing.version;
+                let plan = Some(record.plan.as_str());
+                let regains_webhooks =
+                    !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
+                if routing.plan.as_deref() != plan {
+                    routing.version += 1;
+                    routing.plan = Some(record.plan.clone());
+                }
+                let mut frame = self.frame();
+                frame.add_workspace(workspace);
+                let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
+                call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+                call.arg(to_json(record)).arg(record.plan.clone()).arg(flag(regains_webhooks));
+                call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
+                let result = string(self.connections.run(&call).await?)?;
+                if result == "changed" {
+                    continue;
+                }
+                drop(turn);
+                if result == "apply" {
+                    for route in &routing.routes {
+                        self.apply_workspace(workspace, &route.endpoint, regains_webhooks).await?;
+                    }
+                }
+                return Ok(());
+            }
+            Err(too_many_changes())
+        };
+        self.timed(StoreOperation::PutWorkspace, put).await
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
@@ -44,7 +79,54 @@ impl AdminStore for RedisStore {
     }
 
     async fn put_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult> {
-        self.timed(StoreOperation::PutEndpoint, self.set_endpoint(workspace, endpoint, config)).await
+        let put = async {
+            let _turn = self.writers.turn(workspace).await;
+            for conflicts in 0..ATTEMPTS_MAX {
+                pause_after_conflicts(conflicts).await;
+                let mut routing = self.read_routing(workspace).await?;
+                let generations = self.generations(workspace, endpoint).await?;
+                let generation = generation_for(&generations, config.lanes);
+                let read_version = routing.version;
+                routing.version += 1;
+                let route = Route {
+                    endpoint: endpoint.clone(),
+                    events: config.events.clone(),
+                    generation: generation.number,
+                    lanes: generation.lanes,
+                    conditions: config.conditions.clone(),
+                };
+                match routing.routes.iter_mut().find(|route| route.endpoint == *endpoint) {
+                    Some(previous) => *previous = route,
+                    None => routing.routes.push(route),
+                }
+                if !config.conditions.is_empty() && routing.conditions_size() > WORKSPACE_CONDITIONS_BYTES_MAX {
+                    return Ok(PutResult::ConditionsLimit);
+                }
+                let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
+                call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+                call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config));
+                call.arg(config.version.to_string());
+                call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
+                call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
+                call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(flag(config.unverified));
+                let certificate = config.client_certificate.as_ref();
+                let certificate =
+                    certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
+                call.arg(certificate.map(|it| it.text()).unwrap_or_default());
+                return Ok(match string(self.connections.run(&call).await?)?.as_str() {
+                    "changed" => continue,
+                    "done" => PutResult::Done,
+                    // The caller may repeat the call because it got no reply.
+                    "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
+                    "limit" => PutResult::LimitReached,
+                    "missing" => PutResult::Missing,
+                    "draining" => PutResult::Draining,
+                    _ => PutResult::Conflict,
+                });
+            }
+            Err(too_many_changes())
+        };
+        self.timed(StoreOperation::PutEndpoint, put).await
     }
 
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
@@ -52,7 +134,31 @@ impl AdminStore for RedisStore {
     }
 
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        self.timed(StoreOperation::Enable, self.enable_endpoint(workspace, endpoint, discard)).await
+        let enable = async {
+            let (mut total_dropped, mut last_event) = (0, String::new());
+            let mut conflicts = 0;
+            while conflicts < super::generations::RETRIES_MAX {
+                let generations = self.generations(workspace, endpoint).await?;
+                if !generations.exists() {
+                    return Ok(None);
+                }
+                let mut call = self.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
+                call.arg(generations.version)
+                    .arg(flag(discard))
+                    .arg(DISCARDS_PER_STEP.to_string())
+                    .arg(last_event.clone());
+                let [result, dropped, last, _ready] = array_of(self.connections.run(&call).await?)?;
+                total_dropped += number(dropped)?;
+                match string(result)?.as_str() {
+                    "missing" => return Ok(None),
+                    "more" => last_event = number(last)?.to_string(),
+                    "changed" => conflicts += 1,
+                    _ => return Ok(Some(total_dropped)),
+                }
+            }
+            Err(too_many_changes())
+        };
+        self.timed(StoreOperation::Enable, enable).await
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
@@ -106,86 +212,6 @@ impl AdminStore for RedisStore {
 }
 
 impl RedisStore {
-    async fn set_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        let plans = &self.policy.plans;
-        let turn = self.writers.turn(workspace).await;
-        for conflicts in 0..ATTEMPTS_MAX {
-            pause_after_conflicts(conflicts).await;
-            let mut routing = self.read_routing(workspace).await?;
-            let read_version = routing.version;
-            let plan = Some(record.plan.as_str());
-            let regains_webhooks = !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
-            if routing.plan.as_deref() != plan {
-                routing.version += 1;
-                routing.plan = Some(record.plan.clone());
-            }
-            let mut frame = self.frame();
-            frame.add_workspace(workspace);
-            let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
-            call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-            call.arg(to_json(record)).arg(record.plan.clone()).arg(flag(regains_webhooks));
-            call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
-            let result = string(self.connections.run(&call).await?)?;
-            if result == "changed" {
-                continue;
-            }
-            drop(turn);
-            if result == "apply" {
-                for route in &routing.routes {
-                    self.apply_workspace(workspace, &route.endpoint, regains_webhooks).await?;
-                }
-            }
-            return Ok(());
-        }
-        Err(too_many_changes())
-    }
-
-    async fn set_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult> {
-        let _turn = self.writers.turn(workspace).await;
-        for conflicts in 0..ATTEMPTS_MAX {
-            pause_after_conflicts(conflicts).await;
-            let mut routing = self.read_routing(workspace).await?;
-            let generations = self.generations(workspace, endpoint).await?;
-            let generation = generation_for(&generations, config.lanes);
-            let read_version = routing.version;
-            routing.version += 1;
-            let route = Route {
-                endpoint: endpoint.clone(),
-                events: config.events.clone(),
-                generation: generation.number,
-                lanes: generation.lanes,
-                conditions: config.conditions.clone(),
-            };
-            match routing.routes.iter_mut().find(|route| route.endpoint == *endpoint) {
-                Some(previous) => *previous = route,
-                None => routing.routes.push(route),
-            }
-            if !config.conditions.is_empty() && routing.conditions_size() > WORKSPACE_CONDITIONS_BYTES_MAX {
-                return Ok(PutResult::ConditionsLimit);
-            }
-            let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
-            call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-            call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config));
-            call.arg(config.version.to_string());
-            call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
-            call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
-            call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(flag(config.unverified));
-            let certificate = config.client_certificate.as_ref();
-            call.arg(certificate.map_or_else(String::new, |it| format!("{} {}", it.warn_at_ms(), it.fingerprint)));
-            return Ok(match string(self.connections.run(&call).await?)?.as_str() {
-                "changed" => continue,
-                "done" => PutResult::Done,
-                // The caller may repeat the call because it got no reply.
-                "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
-                "limit" => PutResult::LimitReached,
-                "missing" => PutResult::Missing,
-                "draining" => PutResult::Draining,
-                _ => PutResult::Conflict,
-            });
-        }
-        Err(too_many_changes())
-    }
-
     /// Whether an endpoint has this configuration. Scripts cannot compare it, because encrypted values always differ.
     async fn has_config(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<bool> {
         let mut command = redis::cmd("HGET");
@@ -232,33 +258,6 @@ impl RedisStore {
         }
         Err(too_many_changes())
     }
-
-    async fn enable_endpoint(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        discard: bool,
-    ) -> Result<Option<u64>> {
-        let (mut total_dropped, mut last_event) = (0, String::new());
-        let mut conflicts = 0;
-        while conflicts < super::generations::RETRIES_MAX {
-            let generations = self.generations(workspace, endpoint).await?;
-            if !generations.exists() {
-                return Ok(None);
-            }
-            let mut call = self.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(flag(discard)).arg(DISCARDS_PER_STEP.to_string()).arg(last_event.clone());
-            let [result, dropped, last, _ready] = array_of(self.connections.run(&call).await?)?;
-            total_dropped += number(dropped)?;
-            match string(result)?.as_str() {
-                "missing" => return Ok(None),
-                "more" => last_event = number(last)?.to_string(),
-                "changed" => conflicts += 1,
-                _ => return Ok(Some(total_dropped)),
-            }
-        }
-        Err(too_many_changes())
-    }
 }
 
 /// The lane generation for new events if an endpoint has this number of lanes: the newest one, changed if it never had an
@@ -278,13 +277,14 @@ fn generation_for(generations: &Generations, lanes: u16) -> Generation {
 fn rate_text(rate: Option<Rate>) -> String {
     let mut pace = Pace::default();
     pace.set_rate(rate);
-    rate.map(|_| format!("{} {}", pace.interval_us, pace.burst)).unwrap_or_default()
+    rate.map(|_| RateText { interval_us: pace.interval_us, burst: pace.burst }.text()).unwrap_or_default()
 }
 
 /// A retention as scripts read it.
 fn retention_text(retention: Retention) -> String {
     let log_age = retention.log_days.map(|_| millis(retention.log_age(Duration::MAX)).to_string());
-    format!("{} {}", log_age.as_deref().unwrap_or("-"), flag(retention.deletes_payloads))
+    let log_age_ms = log_age.as_deref().unwrap_or(ABSENT);
+    RetentionText { log_age_ms, deletes_payloads: retention.deletes_payloads.into() }.text()
 }
 
 /// A Boolean argument of a script.

@@ -17,7 +17,7 @@ use super::lease::token_bytes;
 use super::maintenance::{Trimmed, split_path};
 use super::record::Record;
 use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use super::schema::{AppendArguments, AppendedEvent, PreLeaseReply};
+use super::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
 use super::{RedisStore, event, scripts};
 use crate::batching::fitting_prefix;
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
@@ -116,7 +116,7 @@ impl RedisAppender {
         let reply = call.run(&mut self.connection().await?).await;
         let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until] =
             array_of(self.close_on_error(reply).await?)?;
-        let outcomes = string(outcomes)?.chars().map(outcome).collect::<Result<Vec<_>>>()?;
+        let outcomes = bytes(outcomes)?.into_iter().map(outcome).collect::<Result<Vec<_>>>()?;
         if self.store.durability_check.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
@@ -308,13 +308,13 @@ async fn check_server(connection: &mut Connection, keys: &Keys) -> Result<()> {
     Ok(())
 }
 
-fn outcome(letter: char) -> Result<AppendOutcome> {
-    match letter {
-        's' => Ok(AppendOutcome::Stored),
-        'p' => Ok(AppendOutcome::Partial),
-        'd' => Ok(AppendOutcome::Duplicate),
-        'u' => Ok(AppendOutcome::Unmatched),
-        'o' => Ok(AppendOutcome::Outdated),
+fn outcome(letter: u8) -> Result<AppendOutcome> {
+    match std::str::from_utf8(&[letter]).unwrap_or_default() {
+        constants::APPEND_STORED => Ok(AppendOutcome::Stored),
+        constants::APPEND_PARTIAL => Ok(AppendOutcome::Partial),
+        constants::APPEND_DUPLICATE => Ok(AppendOutcome::Duplicate),
+        constants::APPEND_UNMATCHED => Ok(AppendOutcome::Unmatched),
+        constants::APPEND_OUTDATED => Ok(AppendOutcome::Outdated),
         _ => Err(corrupt("the result of an append")),
     }
 }

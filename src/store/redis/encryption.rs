@@ -177,11 +177,35 @@ fn missing_key(id: &[u8]) -> StoreError {
 
 #[cfg(test)]
 mod tests {
+    use base64::prelude::*;
+
     use super::*;
 
     fn key(id: &str, byte: u8) -> EncryptionKey {
-        use base64::prelude::*;
         EncryptionKey::parse(&format!("{id}:{}", BASE64_STANDARD.encode([byte; 32]))).expect("a key")
+    }
+
+    #[test]
+    fn stored_format_of_an_encrypted_value() {
+        let (workspace, endpoint, event) =
+            (WorkspaceId::trusted("w"), EndpointId::trusted("ep_a"), EventId::trusted("e"));
+        let values = [
+            (Owner::Config(&workspace, &endpoint), "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+GI0owJ6yCEjRlphiQ8Tv7x"),
+            (Owner::Event(&workspace, &event), "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+FvLAQjDMb8f3KEMjCK7JNd"),
+            (
+                Owner::NoticeUrl(&workspace, Channel::Slack),
+                "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+EaDJHNTv2rLFdA6ofk9lpC",
+            ),
+            (
+                Owner::Attempt(&workspace, &endpoint, &event),
+                "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd+GLBLoadjXhV4jLESfYhX0p",
+            ),
+        ];
+        let encryption = Encryption::new(vec![key("a", 1)], true);
+        for (owner, stored) in values {
+            let stored = BASE64_STANDARD.decode(stored).expect("base64");
+            assert_eq!(encryption.decrypt(owner, stored).expect("it is intact"), b"{}", "{owner:?}");
+        }
     }
 
     #[test]

@@ -1,12 +1,12 @@
-//! The metadata of an event in a lane's queue. `lua/include/queue.lua` describes it.
-//!
-//! It is text, because scripts read single fields with a pattern, and people can read it too.
+//! The metadata of an event in a lane's queue: the record [`MetadataText`].
 
+use std::num::ParseIntError;
 use std::sync::Arc;
 
 use bytes::Bytes;
 
 use super::reply::corrupt;
+use super::schema::texts::{ABSENT, MetadataText};
 use crate::decide::ids::{ContactHash, EventId, EventType};
 use crate::store::Result;
 use crate::store::append::Append;
@@ -17,13 +17,28 @@ pub(super) fn encode(event: &Append) -> String {
     let contact = contact_text(event.contact);
     // A line feed would break other formats that contain the metadata.
     let traceparent = event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains('\n'));
-    let (size, traceparent) = (event.body.len(), traceparent.unwrap_or("-"));
-    format!("{size} 0 {contact} {} {} {traceparent}", event.event_type, event.id)
+    let metadata = MetadataText {
+        seq: 0,
+        at_ms: 0,
+        bytes: event.body.len() as u64,
+        resent: 0,
+        contact: &contact,
+        event_type: event.event_type.as_str(),
+        id: event.id.as_str(),
+        traceparent: traceparent.unwrap_or(ABSENT),
+        body_id: None,
+    };
+    metadata.text_from("bytes")
 }
 
 /// A contact as scripts compare it.
 pub(super) fn contact_text(contact: Option<ContactHash>) -> String {
-    contact.map_or_else(|| "-".to_owned(), |ContactHash(hash)| format!("{hash:016x}"))
+    contact.map_or_else(|| ABSENT.to_owned(), |ContactHash(hash)| format!("{hash:016x}"))
+}
+
+/// The inverse of [`contact_text`].
+pub(super) fn parse_contact(text: &str) -> std::result::Result<Option<ContactHash>, ParseIntError> {
+    if text == ABSENT { Ok(None) } else { u64::from_str_radix(text, 16).map(|hash| Some(ContactHash(hash))) }
 }
 
 /// An event as it was read from the store.
@@ -50,21 +65,17 @@ impl StoredEvent {
     }
 
     fn parse(metadata: &[u8], body: Vec<u8>) -> Option<Self> {
-        let mut fields = std::str::from_utf8(metadata).ok()?.splitn(9, ' ');
-        let seq = fields.next()?.parse().ok()?;
-        let at_ms = fields.next()?.parse().ok()?;
-        let _size = fields.next()?;
-        let resend = fields.next()? == "1";
-        let contact = match fields.next()? {
-            "-" => None,
-            hash => Some(ContactHash(u64::from_str_radix(hash, 16).ok()?)),
+        let metadata = MetadataText::parse(std::str::from_utf8(metadata).ok()?)?;
+        let event = QueuedEvent {
+            id: EventId::trusted(metadata.id),
+            event_type: EventType::trusted(metadata.event_type),
+            contact: parse_contact(metadata.contact).ok()?,
+            traceparent: (metadata.traceparent != ABSENT).then(|| Arc::from(metadata.traceparent)),
+            at_ms: metadata.at_ms,
+            resend: metadata.resent == 1,
+            body: Bytes::from(body),
         };
-        let event_type = EventType::trusted(fields.next()?);
-        let id = EventId::trusted(fields.next()?);
-        let traceparent = fields.next().filter(|text| *text != "-").map(Arc::from);
-        let shared_body = fields.next().map(str::to_owned);
-        let event = QueuedEvent { id, event_type, contact, traceparent, at_ms, resend, body: Bytes::from(body) };
-        Some(Self { seq, shared_body, event })
+        Some(Self { seq: metadata.seq, shared_body: metadata.body_id.map(str::to_owned), event })
     }
 }
 

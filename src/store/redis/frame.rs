@@ -5,6 +5,7 @@
 use bytes::Bytes;
 
 use super::keys::Keys;
+use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
 use super::scripts::Script;
 use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 
@@ -102,21 +103,21 @@ impl<'a> Frame<'a> {
                 encoder.increment(partition_count);
                 prefix = keys.partition_prefix(thing.partition);
                 for name in &names.partition {
-                    encoder.add_key(&[&prefix, if *name == "key" { "partition" } else { name }]);
+                    encoder.add_key(&[&prefix, if *name == "key" { PARTITION_KIND } else { name }]);
                 }
                 workspace_count = encoder.begin_count();
             }
             let has_new_workspace = previous.is_none_or(|previous| previous.workspace != thing.workspace);
             if has_new_workspace {
                 encoder.increment(workspace_count);
-                encoder.add_keys(&prefix, "workspace", &names.workspace, &[thing.workspace.as_str()]);
+                encoder.add_keys(&prefix, WORKSPACE_KIND, &names.workspace, &[thing.workspace.as_str()]);
                 endpoint_count = encoder.begin_count();
             }
             if let Some(endpoint) = thing.endpoint {
                 let path = [thing.workspace.as_str(), "/", endpoint.as_str()];
                 if has_new_workspace || previous.is_none_or(|previous| previous.endpoint != Some(endpoint)) {
                     encoder.increment(endpoint_count);
-                    encoder.add_keys(&prefix, "endpoint", &names.endpoint, &path);
+                    encoder.add_keys(&prefix, ENDPOINT_KIND, &names.endpoint, &path);
                     lane_count = encoder.begin_count();
                 }
                 if let Some((generation, index)) = thing.lane {

@@ -14,6 +14,7 @@ use super::frame::Frame;
 use super::record::Record;
 use super::reply::{array_of, bytes, corrupt, optional_string};
 use super::schema::EndpointRecord;
+use super::schema::texts::{EndedGenerationText, GenerationListText, GenerationText};
 use super::scripts::Script;
 use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::store::{Result, StoreError};
@@ -46,11 +47,11 @@ impl Generations {
     fn decode(reply: Value) -> Result<Self> {
         let [record, current, ended] = array_of(reply)?;
         let Some(current) = optional_string(current)? else { return Ok(Self::default()) };
-        let (version, current) = current.split_once(' ').ok_or_else(|| corrupt("lane generations"))?;
+        let list = GenerationListText::parse(&current).ok_or_else(|| corrupt("lane generations"))?;
         let record = EndpointRecord::decode(&mut &bytes(record)?[..]).ok_or_else(|| corrupt("an endpoint"))?;
         Ok(Self {
-            version: version.to_owned(),
-            current: parse_list(current)?,
+            version: list.version.to_owned(),
+            current: parse_list(list.generations)?,
             ended: parse_list(&optional_string(ended)?.unwrap_or_default())?,
             last_seq: record.last_seq,
         })
@@ -75,15 +76,13 @@ impl Generations {
     }
 }
 
-/// Parses generations, separated by commas: `<number>:<lanes>:<first event>:…`.
+/// Parses generations that are separated by commas, also those that have ended.
 pub(super) fn parse_list(text: &str) -> Result<Vec<Generation>> {
-    let generation = |text: &str| {
-        let mut fields = text.split(':');
-        Some(Generation {
-            number: fields.next()?.parse().ok()?,
-            lanes: fields.next()?.parse().ok()?,
-            first_seq: fields.next()?.parse().ok()?,
-        })
+    let generation = |text: &str| match GenerationText::parse(text) {
+        Some(GenerationText { number, lanes, first_seq, .. }) => Some(Generation { number, lanes, first_seq }),
+        None => {
+            EndedGenerationText::parse(text).map(|it| Generation { number: it.number, lanes: it.lanes, first_seq: 0 })
+        }
     };
     let generations = text.split(',').filter(|text| !text.is_empty()).map(generation);
     generations.collect::<Option<_>>().ok_or_else(|| corrupt("lane generations"))

@@ -5,11 +5,10 @@
 
 use std::sync::Arc;
 
+use super::schema::SEEN_SETS;
+use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, QUEUE_KIND, WORKSPACE_KIND};
 use crate::decide::ids::{LaneId, Partition, WorkspaceId};
 use crate::store::ephemeral::EphemeralKey;
-
-/// The number of sets of seen ids: the current one, and one for each bucket of the dedupe window.
-const SEEN_SETS: u32 = super::schema::SEEN_BUCKETS + 1;
 
 /// Makes the names of keys.
 #[derive(Clone, Debug)]
@@ -65,12 +64,12 @@ impl Keys {
 
     /// The hash of a partition.
     pub fn partition(&self, partition: Partition) -> String {
-        self.of_partition(partition, "partition")
+        self.of_partition(partition, PARTITION_KIND)
     }
 
     /// The hash of a workspace.
     pub fn workspace(&self, partition: Partition, workspace: &WorkspaceId) -> String {
-        self.of_partition(partition, "workspace:") + workspace.as_str()
+        self.of_partition(partition, WORKSPACE_KIND) + ":" + workspace.as_str()
     }
 
     /// The configurations of a workspace's endpoints.
@@ -85,12 +84,12 @@ impl Keys {
 
     /// The hash of an endpoint, given as `<workspace>/<endpoint>`.
     pub fn endpoint(&self, partition: Partition, path: &str) -> String {
-        self.of_partition(partition, "endpoint:") + path
+        self.of_partition(partition, ENDPOINT_KIND) + ":" + path
     }
 
     /// The queue of a lane.
     pub fn queue(&self, partition: Partition, lane: &LaneId) -> String {
-        format!("{}queue:{lane}", self.partition_prefix(partition))
+        format!("{}{QUEUE_KIND}:{lane}", self.partition_prefix(partition))
     }
 
     /// The keys that the script `deliver` needs of a lane. `id` is `<generation>.<index>`.
@@ -98,9 +97,9 @@ impl Keys {
         let prefix = self.partition_prefix(partition);
         let (workspace, endpoint) = (lane.workspace.as_str(), lane.endpoint.as_str());
         [
-            [&prefix, "endpoint:", workspace, "/", endpoint].concat(),
+            [&prefix, ENDPOINT_KIND, ":", workspace, "/", endpoint].concat(),
             [&prefix, "log:", workspace, "/", endpoint].concat(),
-            [&prefix, "queue:", workspace, "/", endpoint, ".", id].concat(),
+            [&prefix, QUEUE_KIND, ":", workspace, "/", endpoint, ".", id].concat(),
         ]
     }
 
@@ -112,5 +111,40 @@ impl Keys {
     /// A text that expires.
     pub fn ephemeral(&self, partition: Partition, key: &EphemeralKey) -> String {
         self.of_partition(partition, "ephemeral:") + key.as_str()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::decide::ids::EndpointId;
+
+    #[test]
+    fn stored_format_of_key_names() {
+        let (keys, partition, workspace) = (Keys::new("r"), Partition(7), WorkspaceId::trusted("w"));
+        let lane = LaneId { workspace: workspace.clone(), endpoint: EndpointId::trusted("e"), generation: 1, index: 2 };
+        let ephemeral = EphemeralKey::of(&["a"]);
+        let names = [
+            (keys.meta(), "r:meta"),
+            (keys.encryption_keys(), "r:encryption_keys"),
+            (keys.run_id(), "r:run_id"),
+            (keys.members(), "r:members"),
+            (keys.ready_channel("m"), "r:ready:m"),
+            (keys.partition(partition), "r:{p0007}:partition"),
+            (keys.workspace(partition, &workspace), "r:{p0007}:workspace:w"),
+            (keys.configs(partition, &workspace), "r:{p0007}:configs:w"),
+            (keys.audit_log(partition, &workspace), "r:{p0007}:audit:w"),
+            (keys.endpoint(partition, "w/e"), "r:{p0007}:endpoint:w/e"),
+            (keys.queue(partition, &lane), "r:{p0007}:queue:w/e.1.2"),
+            (keys.seen(partition).last().expect("there are sets"), "r:{p0007}:seen_4"),
+        ];
+        for (name, stored) in names {
+            assert_eq!(name, stored);
+        }
+        assert_eq!(keys.ephemeral(partition, &ephemeral), format!("r:{{p0007}}:ephemeral:{}", ephemeral.as_str()));
+        assert_eq!(
+            keys.of_delivery(partition, &lane, "1.2"),
+            ["r:{p0007}:endpoint:w/e", "r:{p0007}:log:w/e", "r:{p0007}:queue:w/e.1.2"]
+        );
     }
 }

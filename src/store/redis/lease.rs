@@ -13,6 +13,7 @@ use super::event::StoredEvent;
 use super::frame::Frame;
 use super::record::Record;
 use super::reply::{array, array_of, bytes, corrupt, number, string};
+use super::schema::constants::HEALTHY;
 use super::schema::{ClaimArguments, LeaseReply};
 use super::{RedisStore, scripts, stored_config};
 use crate::decide::ids::LaneId;
@@ -193,7 +194,7 @@ impl LeaseReply {
             retry_cycle: self.attempt.retry_cycle,
             attempt: self.attempt.number,
             enable_epoch: self.enable_epoch,
-            pool: if self.pool == 0 { Pool::Healthy } else { Pool::Suspect },
+            pool: if self.pool == HEALTHY { Pool::Healthy } else { Pool::Suspect },
             event,
             config,
             has_more: self.waiting_events > 1,

@@ -1,7 +1,6 @@
 //! Rows of the attempts log, as text: a line with the summary, and the other fields as JSON, which may be encrypted.
 //!
-//! The summary is `<event number> <outcome> <status> <attempt> <duration, ms> <resent> <contact> <type> <event id>`. Scripts
-//! add the times in front of it, and read single fields with a pattern. `lua/include/attempts_log.lua` describes them.
+//! The summary is the record [`RowText`].
 
 use std::borrow::Cow;
 
@@ -9,10 +8,12 @@ use base64::prelude::*;
 use serde::{Deserialize, Serialize};
 
 use super::encryption::{Encryption, Owner};
+use super::event::{contact_text, parse_contact};
 use super::json::to_json;
 use super::reply::corrupt;
+use super::schema::texts::{NumberedRowText, RowText};
 use crate::decide::attempt::{ConnectTimes, Outcome};
-use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use crate::decide::signing::SignedBy;
 use crate::store::Result;
 use crate::store::records::{Attempt, AttemptRow};
@@ -71,8 +72,7 @@ impl LogRows<'_> {
 
     /// Reads a row with its number and times.
     pub fn decode_numbered(&self, text: &str) -> Result<Attempt> {
-        let parts = text.split_once(' ').and_then(|(number, row)| Some((number.parse().ok()?, row)));
-        let (number, row) = parts.ok_or_else(|| corrupt("an attempt"))?;
+        let NumberedRowText { number, row } = NumberedRowText::parse(text).ok_or_else(|| corrupt("an attempt"))?;
         self.decode(number, row)
     }
 
@@ -109,17 +109,24 @@ fn decode_encrypted(details: &str) -> Result<Option<Vec<u8>>> {
 }
 
 fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
-    let (outcome, separator, reason) = match row.outcome.reason() {
-        Some(reason) => (row.outcome.as_str(), ":", reason),
-        None => (row.outcome.as_str(), "", ""),
+    let outcome = match row.outcome.reason() {
+        Some(reason) => Cow::Owned(format!("{}:{reason}", row.outcome.as_str())),
+        None => Cow::Borrowed(row.outcome.as_str()),
     };
-    let (status, attempt, duration_ms) = (row.status.unwrap_or(0), row.attempt, row.duration_ms);
-    let contact = row.contact.map_or_else(|| "-".to_owned(), |ContactHash(hash)| format!("{hash:016x}"));
-    let (resend, event_type, id) = (u8::from(row.resend), &row.event_type, &row.event_id);
-    format!(
-        "{seq} {outcome}{separator}{reason} {status} {attempt} {duration_ms} {resend} {contact} {event_type} {id}\n"
-    )
-    .into_bytes()
+    let summary = RowText {
+        ended_ms: 0,
+        retry_at_ms: 0,
+        seq,
+        outcome: &outcome,
+        status: row.status.unwrap_or(0),
+        attempt: row.attempt,
+        duration_ms: row.duration_ms,
+        resent: row.resend.into(),
+        contact: &contact_text(row.contact),
+        event_type: row.event_type.as_str(),
+        event_id: row.event_id.as_str(),
+    };
+    (summary.text_from("seq") + "\n").into_bytes()
 }
 
 impl<'a> Details<'a> {
@@ -144,24 +151,18 @@ impl<'a> Details<'a> {
 
 fn parse(number: u64, summary: &str, details: &[u8]) -> Option<Attempt> {
     let details: Details<'_> = serde_json::from_slice(details).ok()?;
-    let mut fields = summary.split(' ');
-    let at_ms = fields.next()?.parse().ok()?;
-    let next_attempt_ms = Some(fields.next()?.parse().ok()?).filter(|next_ms| *next_ms > 0);
-    let seq = fields.next()?.parse().ok()?;
-    let outcome = fields.next()?;
+    let summary = RowText::parse(summary)?;
+    let outcome = summary.outcome;
     let (outcome, reason) = outcome.split_once(':').map_or((outcome, None), |(name, reason)| (name, Some(reason)));
     let row = AttemptRow {
         outcome: Outcome::parse(outcome, reason)?,
-        status: Some(fields.next()?.parse().ok()?).filter(|status| *status > 0),
-        attempt: fields.next()?.parse().ok()?,
-        duration_ms: fields.next()?.parse().ok()?,
-        resend: fields.next()? == "1",
-        contact: match fields.next()? {
-            "-" => None,
-            hash => Some(ContactHash(u64::from_str_radix(hash, 16).ok()?)),
-        },
-        event_type: EventType::trusted(fields.next()?),
-        event_id: EventId::trusted(fields.next()?),
+        status: Some(summary.status).filter(|status| *status > 0),
+        attempt: summary.attempt,
+        duration_ms: summary.duration_ms,
+        resend: summary.resent == 1,
+        contact: parse_contact(summary.contact).ok()?,
+        event_type: EventType::trusted(summary.event_type),
+        event_id: EventId::trusted(summary.event_id),
         excerpt: details.excerpt.into_owned(),
         detail: details.detail.into_owned(),
         response_headers: details.response_headers.into_owned(),
@@ -171,13 +172,15 @@ fn parse(number: u64, summary: &str, details: &[u8]) -> Option<Attempt> {
         signed_by: details.signed_by,
         config_version: details.config_version,
     };
-    Some(Attempt { number, seq, at_ms, next_attempt_ms, row })
+    let next_attempt_ms = Some(summary.retry_at_ms).filter(|at_ms| *at_ms > 0);
+    Some(Attempt { number, seq: summary.seq, at_ms: summary.ended_ms, next_attempt_ms, row })
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::decide::attempt::FailureReason;
+    use crate::decide::ids::ContactHash;
 
     fn row() -> AttemptRow {
         AttemptRow {

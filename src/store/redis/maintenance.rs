@@ -14,6 +14,7 @@ use super::admin::flag;
 use super::connection::{Connection, ScriptCall, server_checks};
 use super::generations::{Generations, parse_list, retry_on_change};
 use super::reply::{array, array_of, corrupt, number, optional_string, string};
+use super::schema::texts::DeletedEndpointText;
 use super::{RedisStore, scripts};
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
@@ -94,7 +95,8 @@ impl MaintenanceStore for RedisStore {
                 if !generations.exists() {
                     return Ok(Some(Trimmed::default()));
                 }
-                let call = self.trim_call(workspace, endpoint, &generations, &bytes);
+                let mut call = self.limits_call(&scripts::EVICT, workspace, endpoint, &generations);
+                call.arg(bytes.clone());
                 let mut trimmed = Trimmed::default();
                 let result = read_trimmed(self, self.connections.run(&call).await?, &mut trimmed)?;
                 Ok((result != "changed").then_some(trimmed))
@@ -126,7 +128,7 @@ impl RedisStore {
             if !generations.exists() {
                 break;
             }
-            let call = self.trim_call(workspace, endpoint, &generations, "");
+            let call = self.limits_call(&scripts::TRIM, workspace, endpoint, &generations);
             if read_trimmed(self, call.run(connection).await?, trimmed)? == "done" {
                 break;
             }
@@ -134,15 +136,16 @@ impl RedisStore {
         Ok(())
     }
 
-    fn trim_call(
+    /// A call of `trim` or `evict`, with the arguments that both have.
+    fn limits_call(
         &self,
+        script: &'static scripts::Script,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         generations: &Generations,
-        bytes_to_free: &str,
     ) -> ScriptCall {
-        let mut call = self.all_lanes_call(&scripts::TRIM, workspace, endpoint, generations);
-        call.arg(generations.version.clone()).arg(EVENTS_PER_STEP.to_string()).arg(bytes_to_free.to_owned());
+        let mut call = self.all_lanes_call(script, workspace, endpoint, generations);
+        call.arg(generations.version.clone()).arg(EVENTS_PER_STEP.to_string());
         call
     }
 
@@ -192,10 +195,10 @@ impl RedisStore {
         let key = self.keys.of_partition(self.partition(workspace), "purging");
         command.arg(key).arg(format!("{workspace}/{endpoint}"));
         let Some(entry) = optional_string(self.connections.send(&command).await?)? else { return Ok(()) };
-        let (shares_bodies, generations) = entry.split_once(' ').ok_or_else(|| corrupt("a deleted endpoint"))?;
-        let generations = Generations { current: parse_list(generations)?, ..Generations::default() };
+        let deleted = DeletedEndpointText::parse(&entry).ok_or_else(|| corrupt("a deleted endpoint"))?;
+        let generations = Generations { current: parse_list(deleted.generations)?, ..Generations::default() };
         let mut call = self.all_lanes_call(&scripts::PURGE, workspace, endpoint, &generations);
-        call.arg(EVENTS_PER_STEP.to_string()).arg(shares_bodies.to_owned());
+        call.arg(EVENTS_PER_STEP.to_string()).arg(deleted.shares_bodies.to_string());
         while string(self.connections.run(&call).await?)? == "more" {}
         Ok(())
     }
@@ -334,7 +337,7 @@ impl RedisStore {
     }
 }
 
-/// Adds the result of a step of `trim`. Returns `done`, `more` or `changed`.
+/// Adds the result of a step of `trim` or `evict`. Returns `done`, `more` or `changed`.
 fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Result<String> {
     let [result, for_events, for_bytes, freed_bytes, emptied, ready] = array_of(reply)?;
     for (reason, count) in [(DropReason::BacklogEvents, for_events), (DropReason::BacklogBytes, for_bytes)] {

@@ -7,6 +7,7 @@ use super::connection::ScriptCall;
 use super::encryption::Owner;
 use super::json::to_json;
 use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use super::schema::texts::{EndpointNoticeText, NoticeText};
 use super::{RedisStore, audit, scripts};
 use crate::clock::millis;
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
@@ -84,24 +85,22 @@ fn read_leased(reply: Value) -> Result<LeasedNotice> {
     Ok(LeasedNotice { notice, channel, tries: small_number(tries)? })
 }
 
-/// Parses the text that `lua/include/outbox.lua` describes.
 fn parse_notice(id: String, text: &str) -> Option<Notice> {
-    let mut lines = text.split('\n').skip(1);
-    let kind = NoticeKind::parse(lines.next()?)?;
-    let at_ms = lines.next()?.parse().ok()?;
-    let workspace = WorkspaceId::trusted(lines.next()?);
+    let NoticeText { kind, at_ms, workspace, details, .. } = NoticeText::parse(text)?;
+    let (kind, workspace) = (NoticeKind::parse(kind)?, WorkspaceId::trusted(workspace));
     if kind == NoticeKind::Audit {
-        return Some(Notice::of_audit(audit::parse_entry(lines.next()?)?, workspace, at_ms));
+        return Some(Notice::of_audit(audit::parse_entry(details)?, workspace, at_ms));
     }
+    let details = EndpointNoticeText::parse(details)?;
     Some(Notice {
         id,
         kind,
         at_ms,
         workspace,
-        endpoint: EndpointId::trusted(lines.next()?),
-        event: Some(lines.next()?).filter(|event| !event.is_empty()).map(EventId::trusted),
-        reason: lines.next()?.to_owned(),
-        count: lines.next()?.parse().ok(),
+        endpoint: EndpointId::trusted(details.endpoint),
+        event: Some(details.event).filter(|event| !event.is_empty()).map(EventId::trusted),
+        reason: details.reason.to_owned(),
+        count: details.count.parse().ok(),
         audit: None,
     })
 }

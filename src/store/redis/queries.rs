@@ -14,6 +14,7 @@ use super::query_replies::{
     read_attempts, read_dropped_event, read_endpoint, read_history, read_queue_place, read_retrying_lane, sum_hours,
 };
 use super::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use super::schema::texts::FailureText;
 use super::{RedisStore, scripts};
 use crate::batching::fitting_prefix;
 use crate::clock::millis;
@@ -232,7 +233,28 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
-        self.timed(StoreOperation::Payload, self.find_payload(workspace, endpoint, event)).await
+        let locate = async {
+            // Each call continues at a higher number, so the search ends.
+            let mut continue_at = 0;
+            loop {
+                let generations = self.generations(workspace, endpoint).await?;
+                let mut call = self.all_lanes_call(&scripts::LOCATE_EVENT, workspace, endpoint, &generations);
+                call.arg(event.to_string()).arg(continue_at.to_string());
+                let mut reply = array(self.connections.run(&call).await?)?.into_iter();
+                let mut next = || reply.next().unwrap_or_default();
+                match string(next())?.as_str() {
+                    "found" => {
+                        let (metadata, body, shared_body) = (bytes(next())?, bytes(next())?, bytes(next())?);
+                        let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
+                        let event = self.encryption.decrypt_event(workspace, stored.event)?;
+                        return Ok(Some(LocatedEvent { event, place: read_queue_place(next())? }));
+                    }
+                    "more" => continue_at = number(next())?,
+                    _ => return Ok(None),
+                }
+            }
+        };
+        self.timed(StoreOperation::LocateEvent, locate).await
     }
 }
 
@@ -314,7 +336,7 @@ impl RedisStore {
         let window_ms = millis(self.policy.quota.window);
         while let (Some(failure), Some(ended_ms)) = (failures.next(), failures.next()) {
             let failure = string(failure)?;
-            let endpoint = failure.split(' ').next().unwrap_or_default();
+            let endpoint = FailureText::parse(&failure).ok_or_else(|| corrupt("a failure"))?.endpoint;
             quota.used += 1;
             let leaves_ms = number(ended_ms)? + window_ms;
             quota.next_leaves_ms = Some(quota.next_leaves_ms.map_or(leaves_ms, |next: u64| next.min(leaves_ms)));
@@ -325,33 +347,6 @@ impl RedisStore {
         }
         quota.by_endpoint.sort();
         Ok(quota)
-    }
-
-    async fn find_payload(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        event: &EventId,
-    ) -> Result<Option<LocatedEvent>> {
-        // Each call continues at a higher number, so the search ends.
-        let mut continue_at = 0;
-        loop {
-            let generations = self.generations(workspace, endpoint).await?;
-            let mut call = self.all_lanes_call(&scripts::PAYLOAD, workspace, endpoint, &generations);
-            call.arg(event.to_string()).arg(continue_at.to_string());
-            let mut reply = array(self.connections.run(&call).await?)?.into_iter();
-            let mut next = || reply.next().unwrap_or_default();
-            match string(next())?.as_str() {
-                "found" => {
-                    let (metadata, body, shared_body) = (bytes(next())?, bytes(next())?, bytes(next())?);
-                    let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-                    let event = self.encryption.decrypt_event(workspace, stored.event)?;
-                    return Ok(Some(LocatedEvent { event, place: read_queue_place(next())? }));
-                }
-                "more" => continue_at = number(next())?,
-                _ => return Ok(None),
-            }
-        }
     }
 }
 

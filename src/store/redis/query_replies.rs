@@ -9,8 +9,11 @@ use super::event::StoredEvent;
 use super::log_row::LogRows;
 use super::record::Record;
 use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use super::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
+use super::schema::texts::{DropText, DroppedEventText};
 use super::schema::{EndpointRecord, HealthRecord, HourRecord};
 use super::stored_config;
+use crate::clock::HOUR_MS;
 use crate::decide::health::{Health, Probe};
 use crate::decide::ids::{EventId, EventType, LaneId};
 use crate::decide::notice::{DisableReason, DropReason};
@@ -19,12 +22,8 @@ use crate::store::Result;
 use crate::store::history::{EventState, History, PastEvent};
 use crate::store::queue_place::QueuePlace;
 use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, DURATION_BUCKETS_MS, Disabled, DroppedEvent, Endpoint, HourStats};
+use crate::store::records::{Attempt, Disabled, DroppedEvent, Endpoint, HourStats, STATS_HOURS};
 use crate::store::retrying_lane::RetryingLane;
-
-const HOUR_MS: u64 = 60 * 60 * 1000;
-/// The number of hours that the statistics cover.
-const HOURS_SHOWN: u64 = 24;
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: bool) -> Result<Endpoint> {
@@ -120,16 +119,20 @@ pub(super) fn read_history(rows: &LogRows<'_>, fields: [Value; 5], after: u64, l
 
 /// Parses an element of the list `drops`.
 fn read_drop(text: &str) -> Option<PastEvent> {
-    let mut fields = text.split(' ');
-    let (seq, at_ms) = (fields.next()?.parse().ok()?, fields.next()?.parse().ok()?);
-    let state = EventState::Dropped(DropReason::parse(fields.next()?)?);
-    let (event_type, id) = (EventType::trusted(fields.next()?), EventId::trusted(fields.next()?));
-    Some(PastEvent { seq, id, event_type, state, at_ms })
+    let DropText { seq, dropped_ms, reason, event_type, id } = DropText::parse(text)?;
+    let state = EventState::Dropped(DropReason::parse(reason)?);
+    Some(PastEvent {
+        seq,
+        id: EventId::trusted(id),
+        event_type: EventType::trusted(event_type),
+        state,
+        at_ms: dropped_ms,
+    })
 }
 
 /// Adds up the records of each of the last 24 hours, oldest hour first.
 pub(super) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStats>> {
-    let first_hour = (now_ms / HOUR_MS).saturating_sub(HOURS_SHOWN - 1);
+    let first_hour = (now_ms / HOUR_MS).saturating_sub(STATS_HOURS - 1);
     let mut stats: Vec<HourStats> = Vec::new();
     for record in records {
         let record = HourRecord::decode(&mut &bytes(record)?[..]).ok_or_else(|| corrupt("statistics"))?;
@@ -143,26 +146,22 @@ pub(super) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStat
 
 /// Adds the counters of a record to the hour that it belongs to.
 fn add_hour(stats: &mut Vec<HourStats>, record: &HourRecord) {
-    const BUCKETS: usize = DURATION_BUCKETS_MS.len() + 1;
     let hour_ms = u64::from(record.hour) * HOUR_MS;
-    let mut counters = record
-        .counters
-        .chunks_exact(4)
-        .map(|counter| counter.iter().fold(0, |value, byte| value << 8 | u64::from(*byte)));
+    let counters = record.counters.map(u64::from);
     let position = stats.iter().position(|hour| hour.hour_ms == hour_ms).unwrap_or_else(|| {
         stats.push(HourStats { hour_ms, ..HourStats::default() });
         stats.len() - 1
     });
     let hour = &mut stats[position];
     let mut attempts = 0;
-    for (total, count) in hour.durations.iter_mut().zip(counters.by_ref().take(BUCKETS)) {
+    for (total, count) in hour.durations.iter_mut().zip(counters) {
         *total += count;
         attempts += count;
     }
-    let failed = counters.next().unwrap_or(0);
+    let failed = counters[FAILED_COUNTER];
     hour.failed += failed;
     hour.delivered += attempts - failed;
-    hour.dropped += counters.next().unwrap_or(0);
+    hour.dropped += counters[DROPPED_COUNTER];
 }
 
 pub(super) fn read_retrying_lane(reply: Value) -> Result<RetryingLane> {
@@ -195,8 +194,8 @@ pub(super) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
 /// Splits an entry of the dropped list into the time, the reason and the metadata of the event.
 pub(super) fn split_dropped(entry: &str) -> Result<(u64, DropReason, &str)> {
     let split = || {
-        let mut fields = entry.splitn(3, ' ');
-        Some((fields.next()?.parse().ok()?, DropReason::parse(fields.next()?)?, fields.next()?))
+        let DroppedEventText { dropped_ms, reason, metadata } = DroppedEventText::parse(entry)?;
+        Some((dropped_ms, DropReason::parse(reason)?, metadata))
     };
     split().ok_or_else(|| corrupt("a dropped event"))
 }

@@ -27,9 +27,9 @@ pub(super) trait Record: Sized {
     fn lua() -> String {
         let name = Self::NAME;
         let empty = "\\0".repeat(size::<Self>());
-        let (mut locals, mut formats, mut table, mut values) = <(String, String, String, String)>::default();
-        for (field, format, _) in Self::FIELDS {
-            formats += format;
+        let formats = formats::<Self>();
+        let (mut locals, mut table, mut values) = <(String, String, String)>::default();
+        for (field, ..) in Self::FIELDS {
             write!(locals, "{field}, ").expect("a String accepts all text");
             write!(table, "{field} = {field}, ").expect("a String accepts all text");
             write!(values, ", record.{field}").expect("a String accepts all text");
@@ -47,7 +47,7 @@ pub(super) trait Record: Sized {
     /// is allocated once in its final size. It also returns `second_result`.
     fn lua_constructor(arguments: &str, more_fields: &str, second_result: &str) -> String {
         let fields: Vec<_> = Self::FIELDS.iter().map(|(field, ..)| *field).collect();
-        let formats: String = Self::FIELDS.iter().map(|(_, format, _)| *format).collect();
+        let formats = formats::<Self>();
         let table: String = fields.iter().map(|field| format!("{field} = {field}, ")).collect();
         format!(
             "local function new_{}(packed, {arguments})\n  local {} = struct.unpack('>{formats}', packed or '{}')\n  return \
@@ -57,6 +57,18 @@ pub(super) trait Record: Sized {
             "\\0".repeat(size::<Self>()),
         )
     }
+}
+
+/// The format of a field that Lua sees as a string of fixed size. The size is added to it.
+pub(super) const BYTES_FORMAT: &str = "c";
+
+/// The formats of all fields of a record.
+fn formats<R: Record>() -> String {
+    let format = |(_, format, size): &(&str, &str, usize)| match *format {
+        BYTES_FORMAT => format!("{format}{size}"),
+        _ => (*format).to_owned(),
+    };
+    R::FIELDS.iter().map(format).collect()
 }
 
 /// The type of a field.
@@ -87,30 +99,28 @@ macro_rules! number_fields {
 // Lua's numbers are exact up to 2^53.
 number_fields!(u8 = "B", u16 = "I2", u32 = "I4", u64 = "I8");
 
-macro_rules! byte_fields {
-    ($($size:literal = $format:literal),+) => {
-        $(impl Field for [u8; $size] {
-            const FORMAT: &'static str = $format;
-            const SIZE_MIN: usize = $size;
+impl<T: Field + Copy + Default, const N: usize> Field for [T; N] {
+    const FORMAT: &'static str = BYTES_FORMAT;
+    const SIZE_MIN: usize = N * T::SIZE_MIN;
 
-            fn encode(&self, output: &mut Vec<u8>) {
-                output.extend_from_slice(self);
-            }
+    fn encode(&self, output: &mut Vec<u8>) {
+        self.iter().for_each(|element| element.encode(output));
+    }
 
-            fn decode(input: &mut &[u8]) -> Option<Self> {
-                input.split_off(..$size)?.try_into().ok()
-            }
-        })+
-    };
+    fn decode(input: &mut &[u8]) -> Option<Self> {
+        let mut elements = [T::default(); N];
+        for element in &mut elements {
+            *element = T::decode(input)?;
+        }
+        Some(elements)
+    }
 }
-
-byte_fields!(8 = "c8", 40 = "c40");
 
 /// Makes records of fixed size usable as fields. Lua sees them as strings.
 macro_rules! nested_records {
-    ($($record:ty = $format:literal),+) => {
+    ($($record:ty),+) => {
         $(impl $crate::store::redis::record::Field for $record {
-            const FORMAT: &'static str = $format;
+            const FORMAT: &'static str = $crate::store::redis::record::BYTES_FORMAT;
             const SIZE_MIN: usize = $crate::store::redis::record::size::<$record>();
 
             fn encode(&self, output: &mut Vec<u8>) {
@@ -132,6 +142,11 @@ pub(super) const fn size<R: Record>() -> usize {
         index += 1;
     }
     total
+}
+
+/// The size of a field of a record.
+pub(super) fn field_size<R: Record>(field: &str) -> usize {
+    R::FIELDS.iter().find(|(name, ..)| *name == field).expect("the record has this field").2
 }
 
 /// Text without zero bytes.

@@ -12,6 +12,7 @@ use super::encryption::{Owner, retire_keys};
 use super::event::StoredEvent;
 use super::query_replies::split_dropped;
 use super::reply::{array, array_of, bytes, string};
+use super::schema::constants::ENDPOINT_KIND;
 use super::{RedisStore, scripts, stored_config};
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::decide::notice::Channel;
@@ -225,7 +226,7 @@ impl RedisStore {
     async fn reencrypt_attempts(&self, target: &Target<'_>) -> Result<u64> {
         let rows = self.log_rows(target.workspace, target.endpoint);
         let renew = |row: &[u8]| rows.renew(&String::from_utf8_lossy(row));
-        let mut count = self.reencrypt_field(target.key(self, "endpoint"), "last_attempt", renew).await?;
+        let mut count = self.reencrypt_field(target.key(self, ENDPOINT_KIND), "last_attempt", renew).await?;
         for name in ["log", "log_failures"] {
             let (log, mut end) = (target.key(self, name), -1);
             loop {

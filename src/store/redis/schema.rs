@@ -1,14 +1,27 @@
-//! What the store keeps in Redis, each record and key declared once.
+//! What the store keeps in Redis: keys, records and constants.
 //!
 //! A record is a sequence of fields, as Lua's `struct.pack` writes them in big-endian order. Its declaration gives it a
 //! Rust type with a codec, and three Lua functions: `read_<name>(packed, position)` returns a table with the fields and the
 //! position behind the record. `pack_<name>(table)` is the inverse, and `make_<name>(field, …)` does the same without a
-//! table. A script requests them with `--@records <name>`.
+//! table. A script requests them with `--@records <name>`. [`texts`] has the records that are stored as text.
+//! They have the same functions, without positions. [`constants`] has the values that scripts share with Rust.
 //!
 //! The keys of a kind of thing are listed with their types and contents below. A script requests those that it needs with
 //! `--@keys <kind> <name> …`, and finds them in the fields of the same name.
+//!
+//! Not declared here:
+//!
+//! - Keys that scripts do not request by name, such as `meta` and ephemeral keys. `keys` has them.
+//! - The names of hash fields, and the names of keys in plain commands. They are written where they are used.
+//! - Values that are JSON or encrypted. Their Rust types and `encryption` define them.
+//! - Texts that Rust never reads or writes: members of the outbox, partial events, resent copies and held counts. The
+//!   file in `lua/include` that writes one describes it.
 
 mod calls;
+pub(super) mod constants;
+#[cfg(test)]
+mod tests;
+pub(super) mod texts;
 
 use bytes::Bytes;
 
@@ -16,6 +29,7 @@ pub(super) use self::calls::{
     AppendArguments, AppendedEvent, ClaimArguments, CommitArguments, DeliveryArguments, LeaseReply, PreLeaseReply,
 };
 use super::record::{Record, lua_enum, nested_records, record};
+use super::text_record::TextFormat;
 use crate::clock::millis;
 use crate::decide::policy::{Policy, QuotaScope};
 use crate::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
@@ -25,7 +39,10 @@ use crate::store::outbox::OUTBOX_ENTRIES_MAX;
 pub const SCHEMA_VERSION: u64 = 3;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
-pub(super) const SEEN_BUCKETS: u32 = 4;
+const SEEN_BUCKETS: u32 = 4;
+
+/// The number of sets of seen ids: the current one, and one for each bucket of the dedupe window.
+pub(super) const SEEN_SETS: u32 = SEEN_BUCKETS + 1;
 
 /// The keys of a partition: name, type, content. `key` is the partition's own hash.
 pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
@@ -197,9 +214,9 @@ record! {
 record! {
     /// A lane. A lane without a record is idle.
     pub(super) struct LaneRecord as "lane" {
-        /// See lua/include/states.lua.
+        /// See [`constants`].
         state: u8,
-        /// 0 for healthy, 1 for suspect.
+        /// `HEALTHY` or `SUSPECT`.
         pool: u8,
         /// The current or next attempt of the head. Zeros until the head is leased.
         attempt: AttemptRecord,
@@ -210,7 +227,7 @@ record! {
         waiting_bytes: u64,
         /// Delivered and skipped events at the beginning of the queue.
         kept_events: u32,
-        /// 1 if an attempt of the head was recorded, 2 if its next one does not wait until the retry is due.
+        /// 1 if an attempt of the head was recorded, `RETRIED_EARLY` if its next one does not wait for the retry.
         is_tried: u8,
         /// The endpoint's enable epoch at the time of the lease.
         enable_epoch: u64,
@@ -235,8 +252,8 @@ record! {
     pub(super) struct HourRecord as "hour" {
         /// Hours since 1970, or 0.
         hour: u32,
-        /// See lua/include/statistics.lua.
-        counters: [u8; 40],
+        /// The attempts in each duration bucket, failed attempts and dropped events.
+        counters: [u32; constants::COUNTERS],
     }
 }
 
@@ -267,7 +284,7 @@ lua_enum! {
     pub(super) enum Step as "step" { Next = 1, Idle = 2, Ready = 3, Waiting = 4, Held = 5, Lost = 6, Gone = 7 }
 }
 
-nested_records!(AttemptRecord = "c24", LastCommitRecord = "c36", CommitReply = "c12", HourRecord = "c44");
+nested_records!(AttemptRecord, LastCommitRecord, CommitReply, HourRecord);
 
 /// The name of a record or enum in Lua, and what writes its Lua code.
 type Definition = (&'static str, fn() -> String);
@@ -294,7 +311,8 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
         (ScopeCode::NAME, ScopeCode::lua),
         (Step::NAME, Step::lua),
     ];
-    definitions.into_iter().find(|(known, _)| *known == name).map(|(_, lua)| lua())
+    let binary = definitions.into_iter().find(|(known, _)| *known == name).map(|(_, lua)| lua());
+    binary.or_else(|| texts::FORMATS.iter().find(|format| format.name == name).map(TextFormat::lua))
 }
 
 /// The record `policy`.

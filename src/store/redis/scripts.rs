@@ -4,6 +4,8 @@
 //!
 //! - `--@include <name> …` inserts the files `lua/include/<name>.lua`, each only once.
 //! - `--@records <name> …` inserts the functions for records of [`schema`].
+//! - `--@constants <NAME> …` replaces these names by their values from [`schema::constants`]. Unlike locals, they cost
+//!   nothing in a call.
 //! - `--@keys <kind> <name> …` says which keys of each partition, workspace, endpoint or lane the script gets.
 //! - `--@flags <flag>` passes a flag to Redis. `allow-oom` is for scripts that free memory, and for small writes that
 //!   they depend on. Others that write are refused when Redis is full, before they have written anything.
@@ -13,7 +15,7 @@
 //! Rejected: transactions (`docs/adr/0004-one-script-per-operation.md`), and a function library
 //! (`docs/adr/0025-calls-span-partitions.md`).
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use super::record::Record;
@@ -66,6 +68,7 @@ scripts! {
     ENABLE = "enable",
     ENDPOINT = "endpoint",
     ERASE_CONTACT = "erase_contact",
+    EVICT = "evict",
     GET = "get",
     GET_AND_DELETE = "get_and_delete",
     GIVE_BACK = "give_back",
@@ -73,10 +76,10 @@ scripts! {
     HISTORY = "history",
     KEPT_PAYLOADS = "kept_payloads",
     LEASE_NOTICES = "lease_notices",
+    LOCATE_EVENT = "locate_event",
     MAINTAIN = "maintain",
     MOVE_OLD_ROWS = "move_old_rows",
     NOTE_RESTART = "note_restart",
-    PAYLOAD = "payload",
     PURGE = "purge",
     PUT_ENDPOINT = "put_endpoint",
     PUT_IF_ABSENT = "put_if_absent",
@@ -113,12 +116,14 @@ includes!(
     "dropped_list",
     "endpoint_counts",
     "endpoint_state",
+    "ephemeral",
     "frame",
     "generations",
     "health",
     "kept",
     "lane_state",
     "lease",
+    "limits",
     "old_rows",
     "outbox",
     "partial_events",
@@ -149,8 +154,9 @@ impl Script {
             }
         }
         let mut text = format!("#!lua{flags}\n{}", keys.lua());
-        expand(source, &mut BTreeSet::new(), &mut text);
-        let text = changed_for_test(without_unused(&text));
+        let mut included = BTreeSet::new();
+        expand(source, &mut included, &mut text);
+        let text = with_constants(&changed_for_test(without_unused(&text)), &included);
         let hash = redis::Script::new(&text).get_hash().to_owned();
         Self { text, hash, keys }
     }
@@ -167,16 +173,35 @@ fn without_unused(text: &str) -> String {
         let statement = lines.split_off(lines.iter().rposition(begins_statement).unwrap_or(0));
         let function = statement[0].strip_prefix("local function ").and_then(|rest| rest.split('(').next());
         if function.is_none_or(|name| used_names.contains(name)) {
-            used_names.extend(statement.iter().flat_map(|line| line.split(|c: char| !c.is_alphanumeric() && c != '_')));
+            used_names.extend(statement.iter().flat_map(|line| line.split(ends_name)));
             kept.push(statement.join("\n") + "\n");
         }
     }
     kept.into_iter().rev().collect()
 }
 
+/// Replaces the constants that a script has requested by their values.
+fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>) -> String {
+    let known = BTreeMap::from_iter(schema::constants::lua_constants());
+    let requested = included.iter().filter(|(directive, _)| *directive == Directive::Constants);
+    let values: BTreeMap<_, _> =
+        requested.map(|(_, name)| (*name, known.get(name).expect("the constant exists").as_str())).collect();
+    let parts = text.split_inclusive(ends_name).flat_map(|part| {
+        let name = part.trim_end_matches(ends_name);
+        [values.get(name).copied().unwrap_or(name), &part[name.len()..]]
+    });
+    parts.collect()
+}
+
+/// Whether a character cannot be part of a name in Lua.
+fn ends_name(character: char) -> bool {
+    !character.is_alphanumeric() && character != '_'
+}
+
 /// A directive that inserts something once.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 enum Directive {
+    Constants,
     Include,
     Records,
 }
@@ -196,6 +221,8 @@ fn expand(source: &'static str, included: &mut BTreeSet<(Directive, &'static str
             for name in names.split(' ').filter(|name| included.insert((Directive::Records, name))) {
                 *text += &schema::lua_definition(name).expect("the record exists");
             }
+        } else if let Some(names) = line.strip_prefix("--@constants ") {
+            included.extend(names.split(' ').map(|name| (Directive::Constants, name)));
         } else if !line.trim_start().starts_with("--") {
             *text += line;
             text.push('\n');
@@ -276,6 +303,20 @@ mod tests {
             assert!(script.text.starts_with("#!lua"), "{file}");
             assert!(!script.text.contains("--@"), "{file}: a directive is indented or misspelt");
         }
+    }
+
+    #[test]
+    fn every_script_requests_the_constants_that_it_uses() {
+        let constants = BTreeMap::from_iter(schema::constants::lua_constants());
+        for (file, script) in ALL {
+            assert_eq!(script.text.split(ends_name).find(|name| constants.contains_key(name)), None, "{file}");
+        }
+    }
+
+    #[test]
+    fn only_whole_names_of_requested_constants_are_replaced() {
+        let requested = BTreeSet::from([(Directive::Constants, "IDLE")]);
+        assert_eq!(with_constants("f(IDLE, STEP_IDLE, READY, IDLE)", &requested), "f(0, STEP_IDLE, READY, 0)");
     }
 
     #[test]

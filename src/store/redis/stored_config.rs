@@ -79,3 +79,46 @@ pub(super) fn renew(
     let config = decode(encryption, workspace, endpoint, json)?;
     Ok(Some(encode(encryption, workspace, endpoint, &config)))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::store::redis::EncryptionKey;
+
+    const PLAIN: &str = concat!(
+        r#"{"version":2,"url":"https://a/","events":["*"],"description":"d","lanes":3,"headers":[["a","b"]],"#,
+        r#""secrets":[{"text":"s","number":1,"until_ms":null}],"contact_key":5,"created_ms":6,"updated_ms":7}"#
+    );
+
+    fn ids() -> (WorkspaceId, EndpointId) {
+        (WorkspaceId::trusted("w"), EndpointId::trusted("ep_a"))
+    }
+
+    #[test]
+    fn stored_format_of_a_configuration() {
+        let ((workspace, endpoint), encryption) = (ids(), Encryption::default());
+        let config = decode(&encryption, &workspace, &endpoint, PLAIN.as_bytes()).expect("a configuration");
+        assert_eq!(String::from_utf8_lossy(&encode(&encryption, &workspace, &endpoint, &config)), PLAIN);
+    }
+
+    #[test]
+    fn stored_format_of_an_encrypted_configuration() {
+        let (start, end) = (
+            r#"{"created_ms":6,"description":"d","encrypted":""#,
+            r#"","events":["*"],"lanes":3,"updated_ms":7,"version":2}"#,
+        );
+        let encrypted = concat!(
+            "AWVuYwFhAgICAgICAgICAgICAwMDAwMDAwMDAwMDd77QEUx+K9mBeQ7Gq8XyhNdCj0qZJQT8",
+            "8/GkEt0hsvi4xtInsXE9jYva2Ph/kqjBq2wJ1kYXVpjWjliNPDdQTK59ai1xm8ZOHeW78R4P",
+            "IEsAvTopBRGojk7trj9G59x+5/RSafLjQi3p+JYTQEsIZrA/1LAFaR7UvkdrFUK4"
+        );
+        let key = EncryptionKey::parse(&format!("a:{}", BASE64_STANDARD.encode([1; 32]))).expect("a key");
+        let ((workspace, endpoint), encryption) = (ids(), Encryption::new(vec![key], false));
+        let stored = [start, encrypted, end].concat();
+        let config = decode(&encryption, &workspace, &endpoint, stored.as_bytes()).expect("a configuration");
+        assert_eq!(String::from_utf8_lossy(&to_json(&*config)), PLAIN);
+        let written = String::from_utf8(encode(&encryption, &workspace, &endpoint, &config)).expect("text");
+        assert!(written.starts_with(start) && written.ends_with(end), "{written}");
+        assert_eq!(written.len(), stored.len());
+    }
+}

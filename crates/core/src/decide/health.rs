@@ -19,7 +19,7 @@ use crate::clock::millis;
 use crate::testing::{Bug, is_active};
 
 /// When the prober succeeds, this many of the waiting lanes continue per second.
-const LANES_PER_SECOND: u64 = 16;
+pub const LANES_PER_SECOND: u64 = 16;
 
 /// An endpoint that was disabled longer ago does not recover automatically.
 pub const RECOVERY_TIME_MAX: Duration = Duration::from_secs(72 * 60 * 60);

@@ -15,16 +15,17 @@ use serde::{Deserialize, Serialize};
 use crate::testing::{Bug, is_active};
 
 /// A gentle start ends at this pace, in events per second.
-const FULL_PACE: u32 = 1_000;
+pub const FULL_PACE: u32 = 1_000;
 
 /// After a failure, a gentle start keeps its pace for this long. The time doubles with each further failure, up to the
 /// maximum. An endpoint that fails above a certain rate therefore has few failures in the window of the error quota.
-const STEADY_MS: u64 = 15_000;
-const STEADY_MS_MAX: u64 = 600_000;
+pub const STEADY_MS: u64 = 15_000;
+/// The maximum of that time.
+pub const STEADY_MS_MAX: u64 = 600_000;
 
 /// After a failure in a gentle start, nothing is sent for this long. A receiver that limits its requests per second
 /// then accepts the next ones.
-const PAUSE_MS: u64 = 1_000;
+pub const PAUSE_MS: u64 = 1_000;
 
 /// A configured rate: at most `events` in `per_seconds`, evenly spaced, after a burst.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]

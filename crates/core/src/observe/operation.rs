@@ -85,6 +85,8 @@ operations! {
     LeaseNotices = "lease_notices",
     "Record that a deliverer stops."
     Leave = "leave",
+    "Find the payload of an event, and its place in the queue."
+    LocateEvent = "locate_event",
     "Run a step of maintenance: limits, retention and repair."
     Maintain = "maintain",
     "Read how much memory the servers use."
@@ -97,8 +99,6 @@ operations! {
     Overview = "overview",
     "Read the counters of partitions."
     PartitionStats = "partition_stats",
-    "Read the payload of an event."
-    Payload = "payload",
     "Wait until appended events are durable."
     Persist = "persist",
     "Create or update an endpoint."

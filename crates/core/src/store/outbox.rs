@@ -50,6 +50,9 @@ use crate::decide::notice::{Channel, Notice};
 /// How long a notifier has a notice to itself.
 pub const NOTICE_LEASE: Duration = Duration::from_secs(60);
 
+/// The period in which the dropped events of an endpoint and reason share one notice.
+pub const DROP_NOTICE_PERIOD_MS: u64 = 60_000;
+
 /// From this number of entries in a partition, events dropped after their retries share one notice per endpoint and
 /// minute.
 pub const OUTBOX_ENTRIES_MAX: usize = 10_000;

@@ -308,6 +308,9 @@ pub struct Attempt {
     pub row: AttemptRow,
 }
 
+/// The number of hours that the statistics cover, including the current one.
+pub const STATS_HOURS: u64 = 24;
+
 /// The upper bounds of the duration buckets in the statistics, in milliseconds. The last bucket has no upper bound.
 pub const DURATION_BUCKETS_MS: [u64; 7] = [50, 100, 250, 500, 1000, 2500, 5000];
 

@@ -4,8 +4,8 @@
 --          record `appended_event` and the numbers of its lanes in this call, from 1
 -- ARGV[5…] the digest of each event's id; then, for each event that has lanes, its metadata from `bytes` on, and its body
 -- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings, parts}.
---         The outcomes are a letter per event: `s` stored, `p` partial, `d` duplicate, `u` unmatched (it has no lane), `o`
---         outdated and ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
+--         The outcomes are a letter per event, one of the constants `APPEND_…`. An unmatched event has no lane, and an
+--         outdated one is ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
 --         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
 --         of an ignored event, from 0, endpoint at which its stored parts end}.
 --
@@ -13,6 +13,7 @@
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
+--@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_UNMATCHED APPEND_OUTDATED
 --@records append appended_event pre_lease
 --@include queue backlog seen partial_events
 local append, at = read_append(ARGV[4])
@@ -32,7 +33,7 @@ end
 local function ignore(workspace)
   workspace.is_outdated = true
   routings[#routings + 1] = {workspace_id(workspace), call('HGET', workspace.key, 'routing') or ''}
-  return 'o'
+  return APPEND_OUTDATED
 end
 
 -- Leases an idle lane for its only event, as a claim would. Returns false if a claim must decide.
@@ -85,7 +86,7 @@ local function append_event(event, event_index, targets)
   local workspace = workspaces[event.workspace]
   local metadata, body = ARGV[next_argument], ARGV[next_argument + 1]
   if event.lanes > 0 then next_argument = next_argument + 2 end
-  if workspace.is_outdated then return 'o' end
+  if workspace.is_outdated then return APPEND_OUTDATED end
   if workspace.routing_version ~= event.routing_version then return ignore(workspace) end
   local digest = ARGV[5 + event_index]
   local stored_until, body_id = read_partial_event(workspace, digest)
@@ -94,7 +95,7 @@ local function append_event(event, event_index, targets)
     return ignore(workspace)
   end
   for i = 1, #targets do targets[i].endpoint.is_target = true end
-  if seen[digest] then return 'd' end
+  if seen[digest] then return APPEND_DUPLICATE end
   if #targets > 1 then
     body_id = share_body(workspace.partition, body, #targets, body_id)
     metadata, body = metadata .. ' ' .. body_id, ''
@@ -102,9 +103,9 @@ local function append_event(event, event_index, targets)
   end
   for i = 1, #targets do push(targets[i], event, event_index, metadata, body) end
   if event.part_until ~= stored_until then save_partial_event(workspace, digest, event.part_until, body_id) end
-  if event.part_until ~= '' then return 'p' end
+  if event.part_until ~= '' then return APPEND_PARTIAL end
   seen[digest] = true
-  return event.lanes == 0 and stored_until == '' and 'u' or 's'
+  return event.lanes == 0 and stored_until == '' and APPEND_UNMATCHED or APPEND_STORED
 end
 
 -- Appends the events of a partition, whose digests are ARGV[first] to ARGV[last]. All ids are remembered as seen, also
@@ -129,7 +130,7 @@ local function append_to_partition(partition, first, last)
     end
     local outcome = append_event(event, argument - 5, targets)
     outcomes[#outcomes + 1] = outcome
-    if outcome ~= 'o' and outcome ~= 'p' then remembered[#remembered + 1] = ARGV[argument] end
+    if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then remembered[#remembered + 1] = ARGV[argument] end
   end
   for from, to in chunks(1, #remembered) do call('SADD', current_set, unpack(remembered, from, to)) end
 end

@@ -19,7 +19,7 @@ local function rows_before(list, count)
   local low, high = 0, call('LLEN', list)
   while low < high do
     local middle = math.floor((low + high) / 2)
-    if tonumber(string.match(call('LINDEX', list, middle), '^%d+')) < before then low = middle + 1 else high = middle end
+    if read_numbered_row(call('LINDEX', list, middle)).number < before then low = middle + 1 else high = middle end
   end
   if low == 0 or count == 0 then return {} end
   return call('LRANGE', list, math.max(0, low - count), low - 1)

@@ -2,10 +2,10 @@
 -- recoveries of disabled endpoints, and needs more keys.
 --
 -- ARGV[4]  per lane the record `commit_request`
--- ARGV[5…] per lane the row for the attempts log, as JSON
--- Returns {results, lanes whose endpoint has old rows to move, from 1, now}. A result is the record `commit_result`. If the
---         worker has a lease for the next event, the record `lease` follows. The result is empty if `commit_failures` has to
---         record the outcome.
+-- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details
+-- Returns {results, lanes whose endpoint has old rows to move, from 1, now in Unix ms}. A result is the record
+--         `commit_result`. If the worker has a lease for the next event, the record `lease` follows. The result is empty if
+--         `commit_failures` has to record the outcome.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses

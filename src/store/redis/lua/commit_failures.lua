@@ -1,14 +1,17 @@
--- Records the outcomes of attempts, of which at least one failed. See `commit`.
+-- Records the outcomes of attempts, of which at least one failed or was made to a disabled endpoint.
+--
+-- ARGV[4]  per lane the record `commit_request`
+-- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details
+-- Returns the same as `commit`, but no result is empty.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled
 --@keys workspace key failures configs audit
 --@keys endpoint key log failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@records commit_request scope
+--@records commit_request scope failure
 --@include dropped endpoint_state audit subscription release
-
-local TOKEN_FAILURE_INTERVAL_MS = 60000
+--@constants TOKEN_FAILURE_INTERVAL_MS
 
 -- Interrupts a gentle start and halves its pace.
 local function slow_down(endpoint)
@@ -30,8 +33,8 @@ local function exceeds_quota(lane, attempt, ended_ms)
     save_health(endpoint)
   end
   local owner = quota_owner(endpoint)
-  local failure = {endpoint_id(endpoint), lane_name(lane), attempt.seq, attempt.retry_cycle, attempt.number}
-  call('ZADD', owner.failures, ended_ms, table.concat(failure, ' '))
+  local failure = make_failure(endpoint_id(endpoint), lane_name(lane), attempt.seq, attempt.retry_cycle, attempt.number)
+  call('ZADD', owner.failures, ended_ms, failure)
   call('ZREMRANGEBYSCORE', owner.failures, '-inf', now - policy.quota_window_ms)
   local count = call('ZCARD', owner.failures)
   if count > policy.quota_limit then return true end
@@ -55,7 +58,7 @@ local function has_recent_failure(endpoint, ended_ms)
   -- The window holds few failures: when it has too many, it loses those of the disabled endpoint.
   local failures = call('ZRANGEBYSCORE', quota_owner(endpoint).failures, ended_ms - interval_ms + 1, '+inf')
   for i = 1, #failures do
-    local failed = string.match(failures[i], '^%S+')
+    local failed = string.match(failures[i], FAILURE_ENDPOINT)
     if failed == id then return true end
   end
   return false

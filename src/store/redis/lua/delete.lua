@@ -12,6 +12,8 @@
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events
+--@records deleted_endpoint generation_list
+--@constants URL_CHANNELS
 local workspace, deletes_workspace = workspaces[1], ARGV[7] == '1'
 if (call('HGET', workspace.key, 'routing_version') or '1') ~= ARGV[4] then return {'changed', 0} end
 if deletes_workspace then
@@ -29,7 +31,8 @@ local function delete_endpoint(endpoint)
   count_held(endpoint, false, 0)
   count_waiting(endpoint, -waiting)
   local fields = call('HMGET', endpoint.key, 'ended_generations', 'generations')
-  call('HSET', partition.purging, path, endpoint.shares_bodies .. ' ' .. (fields[1] or '') .. string.match(fields[2], ' (.*)$'))
+  local generations = (fields[1] or '') .. read_generation_list(fields[2]).generations
+  call('HSET', partition.purging, path, make_deleted_endpoint(endpoint.shares_bodies, generations))
   call('SREM', partition.releasing, path)
   call('SREM', partition.replaying, path)
   for _, ranking in ipairs({partition.disabled, partition.backlogs, partition.oldest}) do call('ZREM', ranking, path) end
@@ -50,7 +53,7 @@ if deletes_workspace then
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))
-  call('HDEL', workspace.key, 'notices_slack', 'notices_teams', 'notices_webhook')
+  for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, 'notices_' .. channel) end
 end
 save()
 return {'done', dropped}

@@ -9,11 +9,12 @@
 -- Returns the same as `commit`. A result is empty if the case is not the usual one. Then nothing was written.
 --
 --@flags allow-oom
+--@constants PARTITION_KIND QUEUE_PREFIX METADATA_SEQ
 --@include time policy states attempts_log statistics
 --@records endpoint lane attempt delivery commit_result lease step
 local lease_end_ms = now + policy.lease_ms
 local LANES = #ARGV - 3
-local LANE_NAME_AT = #KEYS[3 * LANES + 1] - #'partition' + #'queue:' + 1
+local LANE_NAME_AT = #KEYS[3 * LANES + 1] - #PARTITION_KIND + #QUEUE_PREFIX + 1
 local EMPTY, NEXT = make_commit_result(STEP_IDLE, 0, 0, 0, 0), make_commit_result(STEP_NEXT, 0, 0, 0, 0)
 local deliveries, entitled = {}, {}
 
@@ -52,7 +53,7 @@ local function deliver(request, row, endpoint_key, log, queue)
     local delivered = read_attempt(request.attempt)
     -- If the lane has all later events of its endpoint, their numbers have no gaps.
     local seq = delivered.seq + waiting_events == endpoint.last_seq and delivered.seq + 1
-      or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), '^%d+'))
+      or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), METADATA_SEQ))
     if lane.due_ms < lease_end_ms - policy.lease_renewal_ms then
       call('ZADD', due_healthy, decimal(lease_end_ms), string.sub(queue, LANE_NAME_AT))
       lane.due_ms = lease_end_ms
@@ -72,7 +73,7 @@ local function deliver(request, row, endpoint_key, log, queue)
   return result .. lease, has_old_rows
 end
 
--- If an error ends the work on a lane, the others go on. `commit` repeats it and reports the error.
+-- If an error ends the work on a lane, the others continue. `commit` repeats it and reports the error.
 local results, long_logs, at = {}, {}, 1
 for i = 1, LANES do
   local request, is_ok, result, has_old_rows

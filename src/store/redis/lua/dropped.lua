@@ -3,7 +3,7 @@
 -- ARGV[4]  `after` or `before`: whether the numbers are above or below the position
 -- ARGV[5]  the position; empty for all events
 -- ARGV[6]  the maximum number of events
--- Returns per event {`<dropped at> <reason> <metadata>`, body, shared body}, those next to the position first.
+-- Returns per event {the record `dropped_event`, body, shared body}, those next to the position first.
 --
 --@flags no-writes
 --@keys partition key bodies

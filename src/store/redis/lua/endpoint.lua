@@ -3,8 +3,8 @@
 -- ARGV[4…] per endpoint the version of the lane generations by which its lanes were named
 -- Returns per endpoint {} (it does not exist), {`changed`} (read the lane generations and call again), or {`exists`,
 --         configuration, the records `endpoint` and `health`, waiting events, reason and time of disabling, last attempt,
---         when its oldest event was received or 0, when the prober's next attempt is due or 0}. The last attempt is
---         `<number> <times>` and the row, a line each, or empty.
+--         when its oldest event was received or 0, when the prober's next attempt is due or 0}. Times are in Unix ms. The
+--         last attempt is the record `numbered_row`, or empty.
 --
 --@flags no-writes
 --@keys partition key

@@ -34,7 +34,7 @@ local function erase_dropped(after)
   local limit = rest
   local ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '(' .. after, '+inf', 'WITHSCORES', 'LIMIT', 0, limit)
   for i = 1, #ids, 2 do
-    local event = parse_metadata(metadata_of_dropped(call('HGET', endpoint.dropped, ids[i])))
+    local event = read_metadata(metadata_of_dropped(call('HGET', endpoint.dropped, ids[i])))
     if event.contact == contact then
       delete_dropped(endpoint, ids[i])
       dropped = dropped + 1
@@ -45,9 +45,10 @@ local function erase_dropped(after)
 end
 
 -- Replaces an event by a tombstone with the same number, times, type and id.
-local function bury(list, position, metadata, event)
+local function bury(list, position, event)
   release_body(endpoint.workspace.partition, event.body_id)
-  local tombstone = string.gsub(metadata, '^(%d+ %d+) %d+ (%d) %S+ (%S+ %S+) .*$', '%1 0 %2 - %3 -')
+  local tombstone =
+    make_metadata(event.seq, event.at_ms, 0, event.resent, ABSENT, event.event_type, event.id, ABSENT, NO_SHARED_BODY)
   call('LSET', list, 2 * position, tombstone)
   call('LSET', list, 2 * position + 1, '')
   rest = rest - REPLACEMENT_COST
@@ -74,9 +75,9 @@ local function erase_from_list(lane, list, after)
   local elements = first < count and call('LRANGE', list, 2 * first, 2 * (first + limit) - 1) or {}
   local waiting_before, is_head_erased, last_seq = waiting, false, nil
   for i = 1, #elements, 2 do
-    local event, position = parse_metadata(elements[i]), first + (i - 1) / 2
+    local event, position = read_metadata(elements[i]), first + (i - 1) / 2
     if event.contact == contact then
-      bury(list, position, elements[i], event)
+      bury(list, position, event)
       if list == lane.queue and position >= lane.kept_events then
         waiting, lane.waiting_bytes = waiting + 1, math.max(0, lane.waiting_bytes - event.bytes)
         is_head_erased = is_head_erased or position == lane.kept_events
@@ -131,8 +132,8 @@ local function erase_old_rows(list, after)
   return last and seq_of(call('LINDEX', list, last - 1))
 end
 
--- Events can move from one place to another between two steps. Those that were dropped meanwhile are found in the second
--- search, resent ones at the end of their lane, and rows in the lists of old rows.
+-- Events can move from one place to another between two steps. Those that were dropped since the first search are found in
+-- the second, resent ones at the end of their lane, and rows in the lists of old rows.
 local PARTS = {
   erase_dropped,
   erase_events,

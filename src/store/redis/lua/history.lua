@@ -13,6 +13,7 @@
 --@keys endpoint key log log_failures log_summaries drops
 --@keys lane queue
 --@include queue old_rows
+--@constants ROW_SEQ NUMBERED_ROW_SEQ DROP_SEQ
 local endpoint, after, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
 if not exists(endpoint) then return {} end
 if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
@@ -64,7 +65,7 @@ end
 
 move_old_rows(endpoint)
 local waiting = find_waiting()
-local recent = search(endpoint.log, '^%d+ %d+ (%d+)')
-local summaries = search(endpoint.log_summaries, '^%d+ %d+ %d+ (%d+)')
-local drops = search(endpoint.drops, '^%d+')
+local recent = search(endpoint.log, ROW_SEQ)
+local summaries = search(endpoint.log_summaries, NUMBERED_ROW_SEQ)
+local drops = search(endpoint.drops, DROP_SEQ)
 return {'exists', endpoint.last_seq, waiting, recent, summaries, drops}

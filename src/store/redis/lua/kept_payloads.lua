@@ -15,7 +15,7 @@ while #payloads < tonumber(ARGV[4]) do
   local newest, newest_metadata
   for i = 1, #lanes do
     local metadata = lanes[i].next_kept or kept_metadata(lanes[i], next_ages[i])
-    while metadata and metadata ~= '' and is_erased(parse_metadata(metadata)) do
+    while metadata and metadata ~= '' and is_erased(read_metadata(metadata)) do
       next_ages[i] = next_ages[i] + 1
       metadata = kept_metadata(lanes[i], next_ages[i])
     end

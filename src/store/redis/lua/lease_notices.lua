@@ -4,7 +4,7 @@
 -- KEYS[2]  the notices
 -- ARGV[2]  the maximum number of notices
 -- ARGV[3]  the duration of a lease, in ms
--- Returns per notice {id, channel, earlier leases, text}. See include/outbox.lua for the text.
+-- Returns per notice {id, channel, earlier leases, the record `notice`}.
 --
 --@flags allow-oom
 --@include time

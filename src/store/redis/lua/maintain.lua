@@ -3,9 +3,9 @@
 --
 -- ARGV[4]   the maximum number of items to delete
 -- ARGV[5…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
--- Returns {rest of the maximum, now, names of lanes that became ready, endpoints}. If the rest is 0, call again. Each
---         endpoint is {events dropped, when its oldest event was received or 0, 1 if it may send, bytes that can be
---         evicted, 1 if events wait because of its pace, 1 if its owner was warned of the expiry of its client certificate}.
+-- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
+--         Each endpoint is {events dropped, when its oldest event was received in Unix ms or 0, 1 if it may send, bytes that
+--         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires}.
 --         An endpoint whose lane generations have changed is left to the next round.
 --
 --@flags allow-oom
@@ -14,6 +14,8 @@
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped backlog release old_rows statistics endpoint_counts
+--@records retention ended_generation certificate
+--@constants ROW_ENDED_MS NUMBERED_ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
 
 local function delete_expired_dropped(endpoint)
@@ -26,9 +28,9 @@ end
 -- Reads the retention of a workspace: the maximum age of its logs, and whether payloads of delivered events are deleted.
 local function load_retention(workspace)
   if workspace.log_age_ms then return end
-  local log_age_ms, deletes_payloads = string.match(call('HGET', workspace.key, 'retention') or '', '^(%S+) (%d)$')
-  workspace.log_age_ms = math.min(tonumber(log_age_ms) or policy.log_age_ms, policy.log_age_ms)
-  workspace.deletes_payloads = deletes_payloads == '1'
+  local retention = read_retention(call('HGET', workspace.key, 'retention'))
+  workspace.log_age_ms = math.min(tonumber(retention.log_age_ms) or policy.log_age_ms, policy.log_age_ms)
+  workspace.deletes_payloads = retention.deletes_payloads == 1
 end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
@@ -58,13 +60,13 @@ end
 local function delete_expired_rows(endpoint)
   move_old_rows(endpoint)
   local log_age_ms = endpoint.workspace.log_age_ms
-  local count = delete_expired(endpoint.log, '^%d+', log_age_ms)
+  local count = delete_expired(endpoint.log, ROW_ENDED_MS, log_age_ms)
   if count > 0 then call('HINCRBY', endpoint.key, 'log_removed', count) end
-  for _, list in ipairs({endpoint.log_failures, endpoint.log_summaries, endpoint.drops}) do
-    delete_expired(list, '^%d+ (%d+)', log_age_ms)
-  end
+  delete_expired(endpoint.log_failures, NUMBERED_ROW_ENDED_MS, log_age_ms)
+  delete_expired(endpoint.log_summaries, NUMBERED_ROW_ENDED_MS, log_age_ms)
+  delete_expired(endpoint.drops, DROP_DROPPED_MS, log_age_ms)
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
-  if last_attempt and tonumber(string.match(last_attempt, '^%d+ (%d+)')) + log_age_ms <= now then
+  if last_attempt and tonumber(string.match(last_attempt, NUMBERED_ROW_ENDED_MS)) + log_age_ms <= now then
     call('HDEL', endpoint.key, 'last_attempt')
   end
 end
@@ -97,14 +99,14 @@ local function delete_ended_lanes(endpoint)
     local kept = math.min(lane.kept_events + call('LLEN', lane.kept) / 2, policy.log_payloads)
     kept_by_generation[number] = (kept_by_generation[number] or 0) + kept
   end
-  for number, lane_count, ended_ms in string.gmatch(ended, '(%d+):(%d+):(%d+),') do
-    local newer_payloads = 0
-    for generation, kept in pairs(kept_by_generation) do
-      if generation > tonumber(number) then newer_payloads = newer_payloads + kept end
+  for text in string.gmatch(ended, '[^,]+') do
+    local generation, newer_payloads = read_ended_generation(text), 0
+    for number, kept in pairs(kept_by_generation) do
+      if number > generation.number then newer_payloads = newer_payloads + kept end
     end
-    if tonumber(ended_ms) + policy.lease_ms <= now and newer_payloads >= needed_payloads then
+    if generation.ended_ms + policy.lease_ms <= now and newer_payloads >= needed_payloads then
       for _, lane in ipairs(endpoint.lanes) do
-        if generation_of(lane) == tonumber(number) then
+        if generation_of(lane) == generation.number then
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
           if read_hour(lane.hour).hour > 0 then save_hour(lane) end
@@ -113,7 +115,7 @@ local function delete_ended_lanes(endpoint)
         end
       end
     else
-      left[#left + 1] = number .. ':' .. lane_count .. ':' .. ended_ms .. ','
+      left[#left + 1] = text .. ','
     end
   end
   call('HSET', endpoint.key, 'ended_generations', table.concat(left))
@@ -143,10 +145,10 @@ local function warn_of_expiry(endpoint)
   local fields = call('HMGET', endpoint.key, 'certificate', 'warned_certificate')
   local certificate = fields[1]
   if not certificate or certificate == fields[2] then return 0 end
-  local warn_at_ms, fingerprint = string.match(certificate, '^(%d+) (%x+)$')
-  if tonumber(warn_at_ms) > now then return 0 end
+  local expiry = read_certificate(certificate)
+  if expiry.warn_at_ms > now then return 0 end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
-  local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. fingerprint
+  local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. expiry.fingerprint
   record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
   return 1
 end

@@ -10,10 +10,10 @@
 -- ARGV[11] its number of lanes
 -- ARGV[12] the maximum number of endpoints in a workspace
 -- ARGV[13] the maximum number of lane generations
--- ARGV[14] the endpoint's own rate, as `<us between two events> <burst>`, or empty for that of the workspace
+-- ARGV[14] the endpoint's own rate, as the record `rate`, or empty for that of the workspace
 -- ARGV[15] `1` if the endpoint may recover automatically
 -- ARGV[16] `1` if its URL has not been verified, so a new endpoint is disabled
--- ARGV[17] when to warn of the expiry of its client certificate, as `<ms> <fingerprint>`, or empty if it has none
+-- ARGV[17] the record `certificate`, or empty if it has no client certificate
 -- Returns `done`, `changed` (the routing or the lane generations have changed: read them again), `conflict` (this is not the
 --         next version, or the call is repeated), `missing`, `limit` or `draining` (there are too many lane generations).
 --

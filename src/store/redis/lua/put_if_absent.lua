@@ -6,9 +6,9 @@
 -- Returns the existing text, or nil.
 --
 --@flags allow-oom
---@include time
-local expires_ms, existing = string.match(redis.call('GET', KEYS[1]) or '', '^(%d+) (.*)$')
-if expires_ms and now < tonumber(expires_ms) then return existing end
+--@include ephemeral
+local existing = unexpired_text(redis.call('GET', KEYS[1]))
+if existing then return existing end
 -- The key's own expiry only frees its memory. It is later, because the store's time decides.
-redis.call('SET', KEYS[1], string.format('%.0f ', now + tonumber(ARGV[3])) .. ARGV[2], 'PX', 2 * tonumber(ARGV[3]))
+redis.call('SET', KEYS[1], make_ephemeral(now + tonumber(ARGV[3]), ARGV[2]), 'PX', 2 * tonumber(ARGV[3]))
 return false

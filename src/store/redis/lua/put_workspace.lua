@@ -6,8 +6,8 @@
 -- ARGV[7]  the record
 -- ARGV[8]  the plan
 -- ARGV[9]  `1` if the plan includes webhooks again
--- ARGV[10] the rate for endpoints without their own, as `<us between two events> <burst>`, or empty
--- ARGV[11] the retention, as `<maximum age of logs, ms, or -> <1 if payloads of delivered events are deleted>`
+-- ARGV[10] the rate for endpoints without their own, as the record `rate`, or empty
+-- ARGV[11] the record `retention`
 -- Returns `done`, `apply` if the change has to be applied to each endpoint, or `changed` if the routing has changed: read it
 --         again.
 --

@@ -11,6 +11,7 @@
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
 --@include dropped kept release waiting
+--@constants ABSENT METADATA_FROM_BYTES
 local endpoint, source = endpoints[1], ARGV[5]
 if not exists(endpoint) then return {'done', '', {}} end
 local generations = generations_of(endpoint)
@@ -25,16 +26,17 @@ end
 -- Returns the lane of a contact: its 64-bit hash modulo the number of lanes. The hash is split into two halves, because
 -- Lua's numbers are exact up to 53 bits.
 local function lane_of(contact)
-  if contact == '-' then return targets[1] end
+  if contact == ABSENT then return targets[1] end
   local high, low, count = tonumber(string.sub(contact, 1, 8), 16), tonumber(string.sub(contact, 9), 16), #targets
   return targets[((high % count) * (4294967296 % count) + low) % count + 1]
 end
 
 -- Appends an event with a new number and marks it as resent.
 local function push(metadata, body)
-  local event = parse_metadata(metadata)
+  local event = read_metadata(metadata)
   local lane = lane_of(event.contact)
-  push_event(lane, event.bytes, event.bytes .. ' 1' .. string.match(metadata, '^%d+ %d+ %d+ %d( .*)$'), body)
+  event.resent = 1
+  push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
   local copies = {}
   for i, copy in ipairs(waiting_copies(endpoint, event.id)) do
     copies[i] = string.format('%.0f %s,', copy.seq, copy.lane.id)
@@ -49,7 +51,7 @@ local function resend_kept(id)
   if #waiting_copies(endpoint, id) > 0 then return true end
   local metadata, body = find_kept(endpoint, id)
   if not metadata then return false end
-  local body_id = parse_metadata(metadata).body_id
+  local body_id = read_metadata(metadata).body_id
   if body_id ~= NO_SHARED_BODY then call('HINCRBY', endpoint.workspace.partition.body_uses, body_id, 1) end
   push(metadata, body)
   return true

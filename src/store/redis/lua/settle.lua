@@ -10,11 +10,14 @@
 --
 --@flags allow-oom
 --@include time
+--@records notice endpoint_notice
+--@constants CHANNELS
 local outbox, notices, id, channel, pause_ms = KEYS[1], KEYS[2], ARGV[2], ARGV[3], tonumber(ARGV[4])
 local text = redis.call('HGET', notices, id)
 if not text then return 0 end
-local notice = string.match(text, '^%d+') .. ' ' .. id
-local member, leases = notice .. ' ' .. channel, id .. ' ' .. channel
+local notice = read_notice(text)
+local member_prefix = notice.number .. ' ' .. id
+local member, leases = member_prefix .. ' ' .. channel, id .. ' ' .. channel
 local score = redis.call('ZSCORE', outbox, member)
 -- A notice that waits for the previous one cannot have been sent.
 if not score or score == 'inf' then return 0 end
@@ -33,12 +36,12 @@ local next_member = redis.call('HGET', notices, 'next ' .. member)
 if next_member then
   redis.call('ZADD', outbox, now, next_member)
   redis.call('HDEL', notices, 'next ' .. member)
-else
-  local last = 'last ' .. string.match(text, '^[^\n]*\n[^\n]*\n[^\n]*\n[^\n]*\n([^\n]*)')
+elseif notice.kind ~= 'audit' then
+  local last = 'last ' .. read_endpoint_notice(notice.details).endpoint
   if redis.call('HGET', notices, last) == member then redis.call('HDEL', notices, last) end
 end
-for _, other in ipairs({'amqp', 'mail', 'slack', 'teams', 'webhook'}) do
-  if redis.call('ZSCORE', outbox, notice .. ' ' .. other) then return 1 end
+for _, other in ipairs(CHANNELS) do
+  if redis.call('ZSCORE', outbox, member_prefix .. ' ' .. other) then return 1 end
 end
 redis.call('HDEL', notices, id)
 return 1

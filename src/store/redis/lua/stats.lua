@@ -1,6 +1,6 @@
 -- Reads an endpoint's statistics.
 --
--- Returns {now, hours}. Each hour is the record `hour`. Several may be of the same hour: add them up.
+-- Returns {now in Unix ms, hours}. Each hour is the record `hour`. Several may be of the same hour: add them up.
 --
 --@flags no-writes
 --@keys partition key

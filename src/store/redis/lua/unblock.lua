@@ -13,7 +13,7 @@
 local lane = lanes[1]
 if not exists(lane.endpoint) or lane.waiting_events == 0 or lane.is_tried == 0 or is_leased(lane) then return 0 end
 local head = waiting_metadata(lane, 0)
-if not head or parse_metadata(head).id ~= ARGV[4] then return 0 end
+if not head or read_metadata(head).id ~= ARGV[4] then return 0 end
 
 local waits = lane.state ~= HELD and lane.due_ms > now
 if ARGV[5] == 'retry' then

@@ -12,10 +12,10 @@ use super::MUTATION_SEEDS;
 /// A text that occurs in exactly one place, and the wrong text in its place.
 const BUGS: &[(&str, &str)] = &[
     // append
-    ("if workspace.is_outdated then return 'o' end", ""),
-    ("if seen[digest] then return 'd' end", ""),
-    ("if outcome ~= 'o' and outcome ~= 'p' then", "if outcome == 's' then"),
-    ("and outcome ~= 'p' then", "then"),
+    ("if workspace.is_outdated then return APPEND_OUTDATED end", ""),
+    ("if seen[digest] then return APPEND_DUPLICATE end", ""),
+    ("if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then", "if outcome == APPEND_STORED then"),
+    ("and outcome ~= APPEND_PARTIAL then", "then"),
     ("if stored_until ~= event.part_after and not seen[digest] then", "if false then"),
     ("lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
     ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
@@ -29,14 +29,14 @@ const BUGS: &[(&str, &str)] = &[
     ("lane.due_ms <= request.takeover_until_ms or", "true or"),
     ("retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
     ("elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
-    ("if event.resent then return true end", ""),
+    ("if event.resent == 1 then return true end", ""),
     // commit
     ("lane.waiting_bytes - body_bytes", "lane.waiting_bytes"),
     ("request.wants_next == 1 and not changes_pool", "request.wants_next == 1"),
     ("has_failed and SUSPECT or HEALTHY", "HEALTHY"),
     ("if not is_skipped then count_attempt", "if true then count_attempt"),
     ("== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
-    ("if has_failed then lane.hour = add(lane.hour, FAILED, 1) end", ""),
+    ("if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     ("if saved_hour == hour.hour then", "if false then"),
     // usual deliveries
     ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
@@ -56,7 +56,7 @@ const BUGS: &[(&str, &str)] = &[
     ("attempt.retry_cycle, attempt.number + 1), 1", "attempt.retry_cycle, attempt.number), 1"),
     ("ended_ms + request.retry_delay_ms", "now + request.retry_delay_ms"),
     ("local counts = request.enable_epoch == endpoint.enable_epoch", "local counts = true"),
-    ("if string.match(failures[i], '^%S+') == id then", "if true then"),
+    ("if string.match(failures[i], FAILURE_ENDPOINT) == id then", "if true then"),
     ("audit_automatic(endpoint, 'quota', 'endpoint_disabled')", ""),
     ("ended_ms - interval_ms + 1, '+inf'", "ended_ms + 1, '+inf'"),
     // lanes and their generations
@@ -67,7 +67,7 @@ const BUGS: &[(&str, &str)] = &[
     ("endpoint.is_enabled = ARGV[16] == '1' and 0 or 1", "endpoint.is_enabled = 1"),
     // client certificates
     ("if not certificate or certificate == fields[2] then", "if not certificate then"),
-    ("if tonumber(warn_at_ms) > now then return 0 end", ""),
+    ("if expiry.warn_at_ms > now then return 0 end", ""),
     // health and pace
     ("local is_first = lane.seen_failures == endpoint.counted_failures", "local is_first = true"),
     ("    if is_after_prober(lane) then", "    if false then"),
@@ -112,7 +112,7 @@ const BUGS: &[(&str, &str)] = &[
     ),
     ("pattern)) + log_age_ms > now", "pattern)) + log_age_ms > now - 60000"),
     ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
-    ("decimal(removed + i) .. ' ' .. rows[i]", "removed .. ' ' .. rows[i]"),
+    ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     ("if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
     ("if age >= policy.log_payloads then return nil end", ""),
     ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
@@ -128,10 +128,10 @@ fn occurrences(text: &str) -> usize {
 }
 
 /// Runs the comparison of the stores in another process, because scripts are read only once.
-fn compare_with_bug((correct, wrong): (&str, &str), seed: u64) -> Output {
+fn compare(bug: Option<(&str, &str)>, seed: u64) -> Output {
     Command::new(std::env::current_exe().expect("the path of this program"))
         .args(["--exact", "store::differential::the_memory_store_and_the_redis_store_agree"])
-        .env("RECADERO_TEST_BUG", format!("{correct} => {wrong}"))
+        .envs(bug.map(|(correct, wrong)| ("RECADERO_TEST_BUG", format!("{correct} => {wrong}"))))
         .env("RECADERO_DIFF_SEED", seed.to_string())
         .output()
         .expect("the test program starts")
@@ -147,9 +147,15 @@ fn every_bug_in_a_script_can_be_inserted() {
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found() {
+    // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
+    for seed in MUTATION_SEEDS {
+        let output = compare(None, seed);
+        let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+        assert!(output.status.success(), "the comparison fails without a bug, with seed {seed}:\n{report}");
+    }
     let mut missed = Vec::new();
     for (number, bug) in BUGS.iter().enumerate() {
-        let found = MUTATION_SEEDS.into_iter().find(|seed| !compare_with_bug(*bug, *seed).status.success());
+        let found = MUTATION_SEEDS.into_iter().find(|seed| !compare(Some(*bug), *seed).status.success());
         println!("{:2} of {}: {found:?} {}", number + 1, BUGS.len(), bug.0);
         if found.is_none() {
             missed.push(bug.0);

@@ -1,25 +1,26 @@
 -- The attempts log of an endpoint, in the list `log`.
 --
--- Each row is `<ended at, ms> <next attempt at, ms, or 0> <row>`, and `log_row.rs` describes the rest. The first line of it is
--- the summary. Rows are numbered without gaps. The field `log_removed` of the endpoint's hash is how many were removed from
--- the front. Rows beyond the limit are moved to other lists, in groups; see `old_rows`.
+-- The first line of a row is its summary, the record `row`. Rows are numbered without gaps. The field `log_removed` of the
+-- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
+-- `old_rows`.
 --@include time policy
+--@constants SKIPPED_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ABSENT
 
 -- The list may have this many rows more than the limit.
 local LOG_SLACK = 256
 
 -- Whether a row is about a skipped event.
-local function is_skip(row) return string.find(row, '^%d+ %d+ %d+ skipped') ~= nil end
+local function is_skip(row) return string.find(row, SKIPPED_ROW) ~= nil end
 
-local function is_failure(row) return string.find(row, '^%d+ %d+ %d+ failed') ~= nil end
+local function is_failure(row) return string.find(row, FAILED_ROW) ~= nil end
 
 -- Returns the contact of a row, which may have further numbers in front.
-local function contact_of(row) return string.match(row, '^%d[%d ]* %a%S* %d+ %d+ %d+ %d (%S+)') end
+local function contact_of(row) return string.match(row, ROW_CONTACT) end
 
 -- Returns what does not identify the contact: the summary without it.
-local function without_contact(row) return (string.gsub(row, '^(%d[%d ]* %a%S* %d+ %d+ %d+ %d) %S+([^\n]*).*$', '%1 -%2')) end
+local function without_contact(row) return (string.gsub(row, ROW_AROUND_CONTACT, '%1' .. ABSENT .. '%2')) end
 
--- Returns the newest row as `<number> <row>`, unless it is about a skipped event.
+-- Returns the newest row as the record `numbered_row`, unless it is about a skipped event.
 local function newest_attempt(endpoint)
   local newest = call('LINDEX', endpoint.log, -1)
   if not newest or policy.log_attempts == 0 or is_skip(newest) then return nil end

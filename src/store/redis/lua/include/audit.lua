@@ -1,8 +1,6 @@
 -- The audit log of a workspace: a sorted set of entries as JSON, by their number.
 --@include outbox
-
--- As in store/audit.rs.
-local AUDIT_ENTRIES_MAX, AUDIT_READS_MAX, AUDIT_AGE_MS = 10000, 5000, 90 * 86400000
+--@constants AUDIT_ENTRIES_MAX AUDIT_READS_MAX AUDIT_AGE_MS
 
 -- Counts an entry about a payload that was read, and deletes the oldest such entries beyond the limit.
 local function limit_reads(workspace, number)
@@ -17,7 +15,7 @@ local function limit_reads(workspace, number)
   call('PEXPIRE', reads, AUDIT_AGE_MS)
 end
 
--- Adds an entry, and a notice about it. Its text in the outbox has the entry as the fifth line.
+-- Adds an entry, and a notice about it.
 local function record_audit(workspace, id, entry, is_read)
   local log, partition = workspace.audit, workspace.partition
   local newest = call('ZREVRANGE', log, 0, 0, 'WITHSCORES')[2]
@@ -28,10 +26,8 @@ local function record_audit(workspace, id, entry, is_read)
   call('ZREMRANGEBYRANK', log, 0, -AUDIT_ENTRIES_MAX - 1)
   call('PEXPIRE', log, AUDIT_AGE_MS)
   if is_suppressed(partition, 1) then return end
-  id = 'audit-' .. id
-  local position = string.format('%016.0f', call('HINCRBY', partition.key, 'notices', 1))
-  call('HSET', partition.notices, id, table.concat({position, 'audit', now_text, workspace_id(workspace), entry}, '\n'))
-  call('ZADD', partition.outbox, now_text, position .. ' ' .. id .. ' amqp')
+  local member = store_notice('audit-' .. id, 'audit', workspace, entry)
+  call('ZADD', partition.outbox, now_text, member .. ' ' .. AMQP_CHANNEL)
 end
 
 -- Records that an endpoint was just disabled or enabled automatically.

@@ -28,7 +28,7 @@ local function oldest_event_ms(endpoint)
   local oldest = 0
   for _, lane in ipairs(endpoint.lanes) do
     local metadata = lane.waiting_events > 0 and waiting_metadata(lane, 0)
-    local at_ms = metadata and parse_metadata(metadata).at_ms
+    local at_ms = metadata and read_metadata(metadata).at_ms
     if at_ms and (oldest == 0 or at_ms < oldest) then oldest = at_ms end
   end
   return oldest

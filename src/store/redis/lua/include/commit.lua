@@ -132,7 +132,7 @@ local function commit(lane, request, row)
   local has_failed, is_skipped = request.outcome == OUTCOME_FAILED, request.outcome == OUTCOME_SKIPPED
   local is_before_erasure = lane.state == LEASED_BEFORE_ERASURE
   -- The worker had the body, but the event was erased during the attempt.
-  if lane.state ~= LEASED and request.body_bytes > 0 and is_erased(parse_metadata(waiting_metadata(lane, 0))) then
+  if lane.state ~= LEASED and request.body_bytes > 0 and is_erased(read_metadata(waiting_metadata(lane, 0))) then
     row, request.body_bytes = without_contact(row), 0
   end
   local is_disabled, is_dropped, retry_at_ms, waits = 0, 0, 0, false

@@ -1,11 +1,11 @@
 -- Events that leave a lane without being delivered, and the dropped list.
 --
--- The hash `dropped` has `<dropped at, ms> <reason> <metadata>` for each event id, and the hash `dropped_bodies` its body,
+-- The hash `dropped` has the record `dropped_event` for each event id, and the hash `dropped_bodies` its body,
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
--- The list `drops` has `<number> <dropped at, ms> <reason> <type> <id>` for the last dropped events, also for those that are
--- no longer in the dropped list.
+-- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
 --@include queue outbox dropped_list
+--@records drop
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
 local function take_dropped(endpoint, id)
@@ -17,14 +17,14 @@ local function take_dropped(endpoint, id)
   call('HDEL', endpoint.dropped_bodies, id)
   call('ZREM', endpoint.dropped_by_number, id)
   call('ZREM', endpoint.dropped_by_time, id)
-  resize_dropped_list(endpoint, -1, -parse_metadata(metadata).bytes)
+  resize_dropped_list(endpoint, -1, -read_metadata(metadata).bytes)
   return metadata, body
 end
 
 -- Deletes an event of the dropped list.
 local function delete_dropped(endpoint, id)
   local metadata = take_dropped(endpoint, id)
-  if metadata then release_body(endpoint.workspace.partition, parse_metadata(metadata).body_id) end
+  if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
 local function delete_oldest_dropped(endpoint)
@@ -33,7 +33,7 @@ end
 
 local function add_dropped(endpoint, event, metadata, body, reason)
   delete_dropped(endpoint, event.id)
-  call('HSET', endpoint.dropped, event.id, now_text .. ' ' .. reason .. ' ' .. metadata)
+  call('HSET', endpoint.dropped, event.id, make_dropped_event(now, reason, metadata))
   if event.body_id == NO_SHARED_BODY then call('HSET', endpoint.dropped_bodies, event.id, body) end
   call('ZADD', endpoint.dropped_by_number, event.seq, event.id)
   call('ZADD', endpoint.dropped_by_time, now_text, event.id)
@@ -57,13 +57,13 @@ local function drop_event(lane, is_head, reason, keep)
   local head = not is_head and call('LPOP', lane.queue, 2)
   local dropped = call('LPOP', lane.queue, 2)
   if head then call('LPUSH', lane.queue, head[2], head[1]) end
-  local event = parse_metadata(dropped[1])
+  local event = read_metadata(dropped[1])
   count_waiting(endpoint, -1)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
   if is_head then forget_head(lane) end
-  local drop = {event.seq, now_text, reason, event.event_type, event.id}
-  if call('RPUSH', endpoint.drops, table.concat(drop, ' ')) > policy.log_events then call('LPOP', endpoint.drops) end
+  local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
+  if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)
   else
@@ -78,7 +78,7 @@ local function first_droppable(lane, can_drop_leased)
   local is_head = lane.attempt == NO_ATTEMPT or can_drop_leased(lane)
   local metadata = waiting_metadata(lane, is_head and 0 or 1)
   if not metadata then return nil end
-  local event = parse_metadata(metadata)
+  local event = read_metadata(metadata)
   event.is_head = is_head
   return event
 end

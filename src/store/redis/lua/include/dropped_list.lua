@@ -1,6 +1,6 @@
 -- The size of an endpoint's dropped list, in the field `dropped` of its hash.
 --@include frame
---@records dropped_list
+--@records dropped_list dropped_event
 
 -- Returns the number of `events` and `bytes`.
 local function dropped_list(endpoint)
@@ -14,5 +14,5 @@ local function resize_dropped_list(endpoint, events, bytes)
   call('HSET', endpoint.key, 'dropped', pack_dropped_list(list))
 end
 
--- Returns the metadata of an entry of the hash `dropped`. `include/dropped.lua` describes it.
-local function metadata_of_dropped(entry) return string.match(entry, '^%d+ %S+ (.*)$') end
+-- Returns the metadata of an entry of the hash `dropped`.
+local function metadata_of_dropped(entry) return read_dropped_event(entry).metadata end

@@ -1,11 +1,9 @@
 -- Enables and disables endpoints, and removes their failures from the window of the error quota.
 --
--- A failure is a member `<endpoint> <lane> <event number> <retry cycle> <attempt>` of the sorted set `failures`, by the
--- time at which the attempt ended. The set belongs to the workspace or the endpoint, as the operator has configured.
+-- The sorted set `failures` has a record `failure` for each, by the time at which the attempt ended.
+-- The set belongs to the workspace or the endpoint, as the operator has configured.
 --@include outbox health endpoint_counts
-
--- An endpoint that was disabled longer ago does not recover automatically.
-local RECOVERY_MS_MAX = 72 * 3600000
+--@constants RECOVERY_MS_MAX FAILURE_ENDPOINT
 
 -- Returns the endpoint or workspace that the quota applies to.
 local function quota_owner(endpoint) return policy.quota_by_endpoint == 1 and endpoint or endpoint.workspace end
@@ -15,7 +13,7 @@ local function forget_failures(endpoint)
   local window, id = quota_owner(endpoint).failures, endpoint_id(endpoint)
   local failures = call('ZRANGE', window, 0, -1)
   for i = 1, #failures do
-    if string.match(failures[i], '^%S+') == id then call('ZREM', window, failures[i]) end
+    if string.match(failures[i], FAILURE_ENDPOINT) == id then call('ZREM', window, failures[i]) end
   end
 end
 

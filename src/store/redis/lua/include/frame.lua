@@ -8,14 +8,15 @@
 -- What is not stored reads as zeros. The script's own arguments begin at ARGV[4].
 --@include time policy chunks
 --@records endpoint lane
+--@constants PARTITION_KIND WORKSPACE_PREFIX ENDPOINT_PREFIX
 local partitions, workspaces, endpoints, lanes = {}, {}, {}, {}
 
 -- Every key begins with the same number of characters before its kind and name.
-local PREFIX_BYTES = #KEYS[1] - #'partition'
+local PREFIX_BYTES = #KEYS[1] - #PARTITION_KIND
 
-local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #'workspace:' + 1) end
+local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #WORKSPACE_PREFIX + 1) end
 -- `<workspace>/<endpoint>`
-local function endpoint_path(endpoint) return string.sub(endpoint.key, PREFIX_BYTES + #'endpoint:' + 1) end
+local function endpoint_path(endpoint) return string.sub(endpoint.key, PREFIX_BYTES + #ENDPOINT_PREFIX + 1) end
 local function endpoint_id(endpoint) return string.match(endpoint_path(endpoint), '[^/]*$') end
 -- `<workspace>/<endpoint>.<generation>.<index>`
 local function lane_name(lane) return endpoint_path(lane.endpoint) .. '.' .. lane.id end

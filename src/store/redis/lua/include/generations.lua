@@ -1,20 +1,19 @@
 -- The lane generations of an endpoint: one for each setting of `lanes` whose events are not all gone.
 --
--- The field `generations` of an endpoint's hash is `<version> <generation>,…`, oldest generation first, each as
--- `<number>:<lanes>:<first event>:<busy lanes>`. The version increases when the list changes. Callers read the list
--- before a call, to name its lanes, and a script refuses to work if the version has changed since.
+-- The field `generations` of an endpoint's hash is the record `generation_list`. Callers read the list before a call, to name
+-- its lanes, and a script refuses to work if the version has changed since.
 --
 -- Lanes of newer generations are held until the older ones are empty. Busy lanes are counted only if there are several
--- generations. The field `ended_generations` has those that are empty, each as `<number>:<lanes>:<end in ms>`, until
--- their lanes are deleted.
+-- generations. The field `ended_generations` has those that are empty, until their lanes are deleted.
 --@include frame
+--@constants GENERATION_LIST_PATTERN GENERATION_LIST_FORMAT GENERATION_PATTERN GENERATION_FORMAT ENDED_GENERATION_FORMAT
 
 -- Returns the list of generations, each with `number`, `lanes`, `first_seq` and `busy`.
 local function generations_of(endpoint)
   if not endpoint.generation_list then
     local list = {}
-    local version, text = string.match(call('HGET', endpoint.key, 'generations') or '0 ', '^(%d+) (.*)$')
-    for number, lane_count, first_seq, busy in string.gmatch(text, '(%d+):(%d+):(%d+):(%d+)') do
+    local version, text = string.match(call('HGET', endpoint.key, 'generations') or '0 ', GENERATION_LIST_PATTERN)
+    for number, lane_count, first_seq, busy in string.gmatch(text, GENERATION_PATTERN) do
       list[#list + 1] = {
         number = tonumber(number), lanes = tonumber(lane_count), first_seq = tonumber(first_seq), busy = tonumber(busy),
       }
@@ -29,9 +28,9 @@ local function save_generations(endpoint)
   local list, texts = endpoint.generation_list, {}
   for i = 1, #list do
     local it = list[i]
-    texts[i] = string.format('%d:%d:%.0f:%d', it.number, it.lanes, it.first_seq, it.busy)
+    texts[i] = string.format(GENERATION_FORMAT, it.number, it.lanes, it.first_seq, it.busy)
   end
-  call('HSET', endpoint.key, 'generations', list.version .. ' ' .. table.concat(texts, ','))
+  call('HSET', endpoint.key, 'generations', string.format(GENERATION_LIST_FORMAT, list.version, table.concat(texts, ',')))
   endpoint.generations, endpoint.changed = #list, true
 end
 
@@ -49,7 +48,8 @@ local function end_empty_generations(endpoint)
   while #list > 1 and list[1].busy == 0 do
     local ended = table.remove(list, 1)
     local before = call('HGET', endpoint.key, 'ended_generations') or ''
-    call('HSET', endpoint.key, 'ended_generations', before .. ended.number .. ':' .. ended.lanes .. ':' .. now_text .. ',')
+    local text = string.format(ENDED_GENERATION_FORMAT, ended.number, ended.lanes, now)
+    call('HSET', endpoint.key, 'ended_generations', before .. text .. ',')
     list.version, endpoint.has_new_oldest = list.version + 1, true
   end
 end

@@ -5,8 +5,7 @@
 -- the health restricts its attempts. Most calls need not read it.
 --@include lane_state
 --@records health step
-local LANES_PER_SECOND = 16
-local FULL_PACE, STEADY_MS, STEADY_MS_MAX, PAUSE_MS = 1000, 15000, 600000, 1000
+--@constants LANES_PER_SECOND FULL_PACE STEADY_MS STEADY_MS_MAX PAUSE_MS
 
 local function health_of(endpoint)
   endpoint.health = endpoint.health or read_health(call('HGET', endpoint.key, 'health'))

@@ -1,6 +1,6 @@
 -- Changes the states of lanes, and their places in the sets of due lanes.
 --@include frame states generations
-local NO_TOKEN = string.rep('\0', 8)
+local NO_TOKEN = string.rep('\0', TOKEN_BYTES)
 
 local function due_set(lane)
   local partition = lane.endpoint.workspace.partition
@@ -34,7 +34,7 @@ end
 
 -- Ends a lease. The token can no longer commit.
 local function end_lease(lane)
-  lane.attempt, lane.changed = NO_TOKEN .. string.sub(lane.attempt, 9), true
+  lane.attempt, lane.changed = NO_TOKEN .. string.sub(lane.attempt, TOKEN_BYTES + 1), true
 end
 
 -- Whether the workspace's plan includes webhooks.

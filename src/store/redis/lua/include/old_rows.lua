@@ -1,6 +1,7 @@
 -- The rows of an attempts log beyond its limit. Failed attempts stay complete in the list `log_failures`. Of the others, the
--- list `log_summaries` has the summaries. In both lists, the number of the row comes first.
+-- list `log_summaries` has the summaries. The elements of both lists are the record `numbered_row`.
 --@include attempts_log chunks
+--@records numbered_row
 
 -- Deletes the oldest elements of a list beyond `count`.
 local function keep_newest(list, count)
@@ -18,7 +19,7 @@ local function move_old_rows(endpoint)
   local removed = tonumber(call('HGET', endpoint.key, 'log_removed') or 0)
   local rows, failures, summaries = call('LRANGE', endpoint.log, 0, excess - 1), {}, {}
   for i = 1, #rows do
-    local numbered = decimal(removed + i) .. ' ' .. rows[i]
+    local numbered = make_numbered_row(removed + i, rows[i])
     if is_failure(rows[i]) then
       failures[#failures + 1] = numbered
     else

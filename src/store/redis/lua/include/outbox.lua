@@ -1,16 +1,23 @@
 -- The outbox: notices that have to be sent.
 --
--- The hash `notices` has each notice under its id, as lines: its number in the order of recording, kind, at_ms,
--- workspace, endpoint, event, reason, count. The sorted set `outbox` has a member `<number> <id> <channel>` for each
--- channel, by the time at which it is due. `<id> <channel>` in `notices` counts how often that was leased.
+-- The hash `notices` has the record `notice` under its id. The sorted set `outbox` has a member `<number> <id> <channel>` for
+-- each channel, by the time at which it is due. `<id> <channel>` in `notices` counts how often that was leased.
 --
 -- Changes of an endpoint's state are published one after the other. The next one waits at `+inf`, and is named by
 -- `next <member>`. `last <endpoint>` is the last of them.
 --
 -- The fields `notices_<channel>` of a workspace's hash have the URLs that get its notices.
 --@include frame
-local MINUTE_MS = 60000
-local PEOPLE_CHANNELS = {'mail', 'slack', 'teams', 'webhook'}
+--@records notice endpoint_notice
+--@constants CHANNELS PEOPLE_CHANNELS AMQP_CHANNEL MAIL_CHANNEL OUTBOX_ENTRIES_SUPPRESS DROP_NOTICE_PERIOD_MS
+
+-- Stores a notice, with the next number unless it has one. Returns `<number> <id>`, the beginning of its members.
+local function store_notice(id, kind, workspace, details, number)
+  local partition = workspace.partition
+  number = number or string.format('%016.0f', call('HINCRBY', partition.key, 'notices', 1))
+  call('HSET', partition.notices, id, make_notice(number, kind, now, workspace_id(workspace), details))
+  return number .. ' ' .. id
+end
 
 -- Puts a notice about an endpoint's state behind the previous one, if that is still to be published.
 local function queue_state_change(endpoint, member, due_ms)
@@ -33,20 +40,20 @@ end
 local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   local partition = endpoint.workspace.partition
   local recorded = call('HGET', partition.notices, id)
-  local number = recorded and string.match(recorded, '^%d+')
-    or string.format('%016.0f', call('HINCRBY', partition.key, 'notices', 1))
-  local lines = {number, kind, now_text, workspace_id(endpoint.workspace), endpoint_id(endpoint), event, reason, count}
-  call('HSET', partition.notices, id, table.concat(lines, '\n'))
-  call('HDEL', partition.notices, id .. ' amqp', id .. ' mail', id .. ' slack', id .. ' teams', id .. ' webhook')
-  local member = number .. ' ' .. id
+  local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count)
+  local member = store_notice(id, kind, endpoint.workspace, details, read_notice(recorded).number)
+  if recorded then
+    for _, channel in ipairs(CHANNELS) do call('HDEL', partition.notices, id .. ' ' .. channel) end
+  end
   if kind == 'event.dropped' then
-    call('ZADD', partition.outbox, due_ms, member .. ' amqp')
+    call('ZADD', partition.outbox, due_ms, member .. ' ' .. AMQP_CHANNEL)
   else
-    queue_state_change(endpoint, member .. ' amqp', due_ms)
+    queue_state_change(endpoint, member .. ' ' .. AMQP_CHANNEL, due_ms)
   end
   local is_for_people = kind == 'endpoint.disabled' or kind == 'endpoint.warning' or reason == 'recovered'
   for _, channel in ipairs(PEOPLE_CHANNELS) do
-    if is_for_people and (channel == 'mail' or call('HEXISTS', endpoint.workspace.key, 'notices_' .. channel) == 1) then
+    if is_for_people and (channel == MAIL_CHANNEL
+      or call('HEXISTS', endpoint.workspace.key, 'notices_' .. channel) == 1) then
       call('ZADD', partition.outbox, due_ms, member .. ' ' .. channel)
     elseif recorded then
       call('ZREM', partition.outbox, member .. ' ' .. channel)
@@ -56,20 +63,23 @@ end
 
 -- Returns whether the outbox is too full for a notice about drops or a warning. Such notices are only counted then.
 local function is_suppressed(partition, count)
-  if call('ZCARD', partition.outbox) < 2 * policy.outbox_entries then return false end
+  if call('ZCARD', partition.outbox) < OUTBOX_ENTRIES_SUPPRESS then return false end
   call('HINCRBY', partition.key, 'suppressed_notices', count)
   return true
 end
 
 -- Adds dropped events to the notice of their endpoint, reason and minute. It is due at the end of the minute.
 local function count_drops(endpoint, reason, count)
-  local partition, minute = endpoint.workspace.partition, math.floor(now / MINUTE_MS)
+  local partition, minute = endpoint.workspace.partition, math.floor(now / DROP_NOTICE_PERIOD_MS)
   local id = 'dropped-' .. endpoint_id(endpoint) .. '-' .. reason .. '-' .. minute
   local recorded = call('HGET', partition.notices, id)
   if recorded then
-    local lines, counted = string.match(recorded, '^(.*\n)(%d+)$')
-    call('HSET', partition.notices, id, lines .. (counted + count))
+    local notice = read_notice(recorded)
+    local details = read_endpoint_notice(notice.details)
+    details.count = details.count + count
+    notice.details = pack_endpoint_notice(details)
+    call('HSET', partition.notices, id, pack_notice(notice))
   elseif not is_suppressed(partition, count) then
-    record_notice(id, 'event.dropped', endpoint, '', reason, count, (minute + 1) * MINUTE_MS)
+    record_notice(id, 'event.dropped', endpoint, '', reason, count, (minute + 1) * DROP_NOTICE_PERIOD_MS)
   end
 end

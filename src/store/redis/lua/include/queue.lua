@@ -4,28 +4,20 @@
 -- stay in the list so that they can be viewed and resent. Behind them are `waiting_events` events. The first of these is
 -- the lane's head.
 --
--- Metadata: `<number> <received at, ms> <bytes> <resent> <contact> <type> <id> <traceparent>`. An event that went to
--- several lanes has its body only once, in the hash `bodies`, and an empty body in the list. Then ` <shared body>` follows.
+-- The metadata is the record `metadata`. An event that went to several lanes has its body only once, in the hash `bodies`,
+-- and an empty body in the list.
 --
 -- An event that was erased is still in the list, with 0 bytes and without a contact.
 --@include lane_state
---@records attempt
+--@records attempt metadata
+--@constants METADATA_SEQ METADATA_BODY_ID
 local NO_SHARED_BODY = ''
-
-local function parse_metadata(metadata)
-  local seq, at_ms, bytes, resent, contact, event_type, id, body_id =
-    string.match(metadata, '^(%d+) (%d+) (%d+) (%d) (%S+) (%S+) (%S+) %S+ ?(%S*)$')
-  return {
-    seq = tonumber(seq), at_ms = tonumber(at_ms), body_id = body_id, bytes = tonumber(bytes), resent = resent == '1',
-    contact = contact, event_type = event_type, id = id,
-  }
-end
 
 -- Whether only a tombstone is left of an event.
 local function is_erased(event) return event.bytes == 0 end
 
 -- Returns the number of the event with this metadata.
-local function seq_of(metadata) return tonumber(string.match(metadata, '^%d+')) end
+local function seq_of(metadata) return tonumber(string.match(metadata, METADATA_SEQ)) end
 
 -- Returns the metadata of a waiting event; the head is the first, 0.
 local function waiting_metadata(lane, index) return call('LINDEX', lane.queue, 2 * (lane.kept_events + index)) end
@@ -43,7 +35,7 @@ end
 
 -- Returns the shared body of the event with this metadata, or an empty text if it has its own.
 local function shared_body_of(partition, metadata)
-  local body_id = parse_metadata(metadata).body_id
+  local body_id = string.match(metadata, METADATA_BODY_ID)
   return body_id ~= NO_SHARED_BODY and call('HGET', partition.bodies, body_id) or ''
 end
 
@@ -59,7 +51,9 @@ end
 local function delete_oldest(endpoint, list, count)
   if endpoint.shares_bodies == 1 then
     local elements = call('LRANGE', list, 0, 2 * count - 1)
-    for i = 1, #elements, 2 do release_body(endpoint.workspace.partition, parse_metadata(elements[i]).body_id) end
+    for i = 1, #elements, 2 do
+      release_body(endpoint.workspace.partition, string.match(elements[i], METADATA_BODY_ID))
+    end
   end
   call('LTRIM', list, 2 * count, -1)
 end

@@ -14,5 +14,5 @@ local function retry_of(lane)
   local head = number and waiting_metadata(lane, 0)
   if not head then return {} end
   local due_ms = (is_leased(lane) or lane.state == HELD) and 0 or lane.due_ms
-  return {lane_name(lane), number, due_ms, lane.waiting_events, parse_metadata(head).id}
+  return {lane_name(lane), number, due_ms, lane.waiting_events, read_metadata(head).id}
 end

@@ -4,7 +4,7 @@
 -- four. The fields `seen_set` (the index of the current set, from 0) and `seen_set_ends_ms` of the partition's hash say
 -- when the next one is due.
 --@include frame
-local SEEN_SETS = 5
+--@constants SEEN_SETS
 
 -- Returns the keys of all sets, and that of the current one. Clears those that are due for reuse.
 local function seen_sets(partition)

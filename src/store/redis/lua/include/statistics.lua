@@ -4,40 +4,41 @@
 -- field `hour.<hour of the day>` of the endpoint's hash. Both are the record `hour`.
 --@include time policy
 --@records hour
-local HOURS = 24
-local current_hour = math.floor(now / 3600000)
-local CURRENT_HOUR = struct.pack('>I4', current_hour)
--- The record has a counter for each duration bucket, and these two.
-local FAILED, DROPPED, COUNTERS = 8, 9, 10
+--@constants STATS_HOURS HOUR_MS HOUR_FIELD_BYTES HOUR_FIELD_FORMAT COUNTERS FAILED_COUNTER DROPPED_COUNTER
+local current_hour = math.floor(now / HOUR_MS)
+local CURRENT_HOUR = struct.pack(HOUR_FIELD_FORMAT, current_hour)
 
 -- Returns the record with `change` added to a counter.
 local function add(hour, index, change)
-  local at = 4 * (index + 1)
-  local count = struct.unpack('>I4', hour, at + 1)
-  return string.sub(hour, 1, at) .. struct.pack('>I4', count + change) .. string.sub(hour, at + 5)
+  local at = HOUR_FIELD_BYTES * (index + 1)
+  local count = struct.unpack(HOUR_FIELD_FORMAT, hour, at + 1)
+  local counter = struct.pack(HOUR_FIELD_FORMAT, count + change)
+  return string.sub(hour, 1, at) .. counter .. string.sub(hour, at + (HOUR_FIELD_BYTES + 1))
 end
 
 -- Adds the attempts of an hour that is over to those of the endpoint's other lanes.
 local function save_hour(lane)
   local hour = read_hour(lane.hour)
-  local field = 'hour.' .. hour.hour % HOURS
+  local field = 'hour.' .. hour.hour % STATS_HOURS
   local saved, sum = call('HGET', lane.endpoint.key, field), lane.hour
   local saved_hour = read_hour(saved).hour
   -- The lane's hour may be a day older than that of another lane.
   if saved_hour > hour.hour then return end
   if saved_hour == hour.hour then
-    for index = 0, COUNTERS - 1 do sum = add(sum, index, (struct.unpack('>I4', saved, 4 * (index + 1) + 1))) end
+    for index = 0, COUNTERS - 1 do
+      sum = add(sum, index, (struct.unpack(HOUR_FIELD_FORMAT, saved, HOUR_FIELD_BYTES * (index + 1) + 1)))
+    end
   end
   call('HSET', lane.endpoint.key, field, sum)
 end
 
 -- Counts an attempt.
 local function count_attempt(lane, duration_bucket, has_failed, is_dropped)
-  if string.sub(lane.hour, 1, 4) ~= CURRENT_HOUR then
+  if string.sub(lane.hour, 1, HOUR_FIELD_BYTES) ~= CURRENT_HOUR then
     if read_hour(lane.hour).hour > 0 then save_hour(lane) end
-    lane.hour = CURRENT_HOUR .. string.rep('\0', 4 * COUNTERS)
+    lane.hour = CURRENT_HOUR .. string.rep('\0', HOUR_FIELD_BYTES * COUNTERS)
   end
   lane.hour = add(lane.hour, duration_bucket, 1)
-  if has_failed then lane.hour = add(lane.hour, FAILED, 1) end
-  if is_dropped then lane.hour = add(lane.hour, DROPPED, 1) end
+  if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end
+  if is_dropped then lane.hour = add(lane.hour, DROPPED_COUNTER, 1) end
 end

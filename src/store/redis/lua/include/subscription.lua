@@ -8,9 +8,9 @@ local function config_of(endpoint) return call('HGET', endpoint.workspace.config
 local function wants_head(config, lane)
   local head = waiting_metadata(lane, 0)
   if not head then return true end
-  local event = parse_metadata(head)
+  local event = read_metadata(head)
   if is_erased(event) then return false end
-  if event.resent then return true end
+  if event.resent == 1 then return true end
   local subscriptions = cjson.decode(config).events
   for i = 1, #subscriptions do
     if subscriptions[i] == event.event_type or subscriptions[i] == '*' then return true end

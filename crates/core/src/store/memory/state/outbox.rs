@@ -5,9 +5,7 @@ use std::collections::{BTreeMap, VecDeque};
 use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::decide::notice::{Channel, DropReason, Notice, NoticeKind};
 use crate::store::notice_urls::NoticeUrls;
-use crate::store::outbox::{OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
-
-const MINUTE_MS: u64 = 60_000;
+use crate::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 
 /// The notices of a partition that have to be sent.
 #[derive(Default)]
@@ -75,14 +73,14 @@ impl Outbox {
             self.record(&notice, notice.at_ms);
             return;
         }
-        let minute = notice.at_ms / MINUTE_MS;
+        let minute = notice.at_ms / DROP_NOTICE_PERIOD_MS;
         let id = format!("dropped-{}-{}-{minute}", notice.endpoint, reason.as_str());
         if let Some(entry) = self.entries.get_mut(&(id.clone(), Channel::Amqp)) {
             entry.notice.count = entry.notice.count.map(|count| count + 1);
         } else if self.is_full() {
             self.suppressed += 1;
         } else {
-            self.record(&Notice { id, event: None, count: Some(1), ..notice }, (minute + 1) * MINUTE_MS);
+            self.record(&Notice { id, event: None, count: Some(1), ..notice }, (minute + 1) * DROP_NOTICE_PERIOD_MS);
         }
     }
 

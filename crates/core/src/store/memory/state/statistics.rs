@@ -3,10 +3,7 @@
 use std::collections::BTreeMap;
 
 use crate::clock::HOUR_MS;
-use crate::store::records::{DURATION_BUCKETS_MS, HourStats};
-
-/// The number of hours that the statistics cover, including the current one.
-const HOURS: u64 = 24;
+use crate::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
 
 /// The statistics of an endpoint, by the number of the hour since the Unix epoch.
 #[derive(Default)]
@@ -35,5 +32,5 @@ impl Statistics {
 }
 
 fn first_hour(now_ms: u64) -> u64 {
-    (now_ms / HOUR_MS).saturating_sub(HOURS - 1)
+    (now_ms / HOUR_MS).saturating_sub(STATS_HOURS - 1)
 }

@@ -30,7 +30,7 @@ end
 -- Searches what can be found without reading the backlog: resent events, kept payloads, the dropped list, and heads.
 local function find_outside_backlog()
   for _, copy in ipairs(waiting_copies(endpoint, id)) do
-    if not is_erased(parse_metadata(waiting_metadata(copy.lane, copy.position))) then
+    if not is_erased(read_metadata(waiting_metadata(copy.lane, copy.position))) then
       return found_at(copy.lane, copy.position)
     end
   end
@@ -40,7 +40,7 @@ local function find_outside_backlog()
   if dropped then return metadata_of_dropped(dropped), call('HGET', endpoint.dropped_bodies, id) or '' end
   for _, lane in ipairs(endpoint.lanes) do
     local head = lane.attempt ~= NO_ATTEMPT and waiting_metadata(lane, 0)
-    local event = head and parse_metadata(head)
+    local event = head and read_metadata(head)
     if event and event.id == id and not is_erased(event) then
       return found_at(lane, 0)
     end
@@ -70,7 +70,7 @@ local function find_in_backlog()
     local start = 2 * (lane.kept_events + first)
     local elements = first <= last and call('LRANGE', lane.queue, start, 2 * (lane.kept_events + last) + 1) or {}
     for i = 1, #elements, 2 do
-      local event = string.find(elements[i], id, 1, true) and parse_metadata(elements[i])
+      local event = string.find(elements[i], id, 1, true) and read_metadata(elements[i])
       if event and event.id == id and not is_erased(event) and (not lowest or event.seq < lowest) then
         found_lane, position, lowest = lane, first + (i - 1) / 2, event.seq
       end

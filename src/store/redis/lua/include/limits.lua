@@ -1,0 +1,32 @@
+-- Reduces the backlog and the dropped list of an endpoint.
+--@include dropped backlog release
+
+local function stored_bytes(endpoint)
+  local _, bytes = sum_backlog(endpoint.lanes)
+  return bytes + dropped_list(endpoint).bytes
+end
+
+-- Removes up to `limit` events, until the endpoint is within both maximums. Returns the reply of `trim`.
+local function reduce_backlog(endpoint, limit, events_max, bytes_max)
+  local function never() return false end
+  local function always() return true end
+  local function exceeds_bytes() return stored_bytes(endpoint) > bytes_max end
+  local events_before, bytes_before = sum_backlog(endpoint.lanes), stored_bytes(endpoint)
+
+  local for_events =
+    drop_oldest(endpoint, math.min(limit, events_before - events_max), 'backlog_events', true, always, never)
+  local deleted = 0
+  while for_events + deleted < limit and dropped_list(endpoint).events > 0 and exceeds_bytes() do
+    delete_oldest_dropped(endpoint)
+    deleted = deleted + 1
+  end
+  local for_bytes = 0
+  if dropped_list(endpoint).events == 0 then
+    for_bytes = drop_oldest(endpoint, limit - for_events - deleted, 'backlog_bytes', false, exceeds_bytes, never)
+  end
+  local freed_bytes = bytes_before - stored_bytes(endpoint)
+  set_bounds(endpoint, endpoint.lanes)
+  save_and_release()
+  local result = for_events + deleted + for_bytes >= limit and 'more' or 'done'
+  return {result, for_events, for_bytes, freed_bytes, emptied_lanes, ready_lanes}
+end

@@ -1,0 +1,152 @@
+//! The values that scripts share with Rust. A script requests them with `--@constants <NAME> …`.
+
+use super::texts::{
+    ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,
+    NumberedRowText, RowText,
+};
+use super::{AttemptRecord, HourRecord, SEEN_SETS};
+use crate::clock::{HOUR_MS, millis};
+use crate::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
+use crate::decide::notice::Channel;
+use crate::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
+use crate::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
+use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_READS_MAX};
+use crate::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
+use crate::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
+use crate::store::redis::record::{Field, field_size, size};
+use crate::store::redis::text_record::lua_string;
+
+/// The hash of a partition is named by its kind.
+pub const PARTITION_KIND: &str = "partition";
+/// The name of a workspace's hash begins with this and a colon. The same applies to endpoints and to the queues of lanes.
+pub const WORKSPACE_KIND: &str = "workspace";
+pub const ENDPOINT_KIND: &str = "endpoint";
+pub const QUEUE_KIND: &str = "queue";
+
+/// The values of a lane's `pool`.
+pub const HEALTHY: u8 = 0;
+pub const SUSPECT: u8 = 1;
+
+/// The positions in the `counters` of an hour: first one for each duration bucket, then these.
+pub const FAILED_COUNTER: usize = DURATION_BUCKETS_MS.len() + 1;
+pub const DROPPED_COUNTER: usize = FAILED_COUNTER + 1;
+pub const COUNTERS: usize = DROPPED_COUNTER + 1;
+
+/// The letters in the reply of `append`. See `AppendOutcome`.
+pub const APPEND_STORED: &str = "s";
+pub const APPEND_PARTIAL: &str = "p";
+pub const APPEND_DUPLICATE: &str = "d";
+pub const APPEND_UNMATCHED: &str = "u";
+pub const APPEND_OUTDATED: &str = "o";
+
+/// All constants, with their values as Lua literals.
+pub fn lua_constants() -> Vec<(&'static str, String)> {
+    [rules(), stored_values(), names(), patterns()].concat()
+}
+
+/// The rules that the memory store also follows.
+fn rules() -> Vec<(&'static str, String)> {
+    vec![
+        ("AUDIT_AGE_MS", millis(AUDIT_AGE_MAX).to_string()),
+        ("AUDIT_ENTRIES_MAX", AUDIT_ENTRIES_MAX.to_string()),
+        ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
+        ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
+        ("FULL_PACE", FULL_PACE.to_string()),
+        ("HOUR_MS", HOUR_MS.to_string()),
+        ("LANES_PER_SECOND", LANES_PER_SECOND.to_string()),
+        ("OUTBOX_ENTRIES_SUPPRESS", OUTBOX_ENTRIES_SUPPRESS.to_string()),
+        ("PAUSE_MS", PAUSE_MS.to_string()),
+        ("RECOVERY_MS_MAX", millis(RECOVERY_TIME_MAX).to_string()),
+        ("STATS_HOURS", STATS_HOURS.to_string()),
+        ("STEADY_MS", STEADY_MS.to_string()),
+        ("STEADY_MS_MAX", STEADY_MS_MAX.to_string()),
+        ("TOKEN_FAILURE_INTERVAL_MS", TOKEN_FAILURE_INTERVAL_MS.to_string()),
+    ]
+}
+
+/// The values and sizes of fields.
+fn stored_values() -> Vec<(&'static str, String)> {
+    vec![
+        // The values of a lane's `state`.
+        ("IDLE", 0.to_string()),
+        ("READY", 1.to_string()),
+        ("LEASED", 2.to_string()),
+        ("WAITING", 3.to_string()),
+        ("HELD", 4.to_string()),
+        // Waits until the token of its next attempt is valid.
+        ("WAITING_WITH_TOKEN", 5.to_string()),
+        // Leased, and events of the lane were erased since. The worker may have read them, so it does not continue with
+        // the next one.
+        ("LEASED_BEFORE_ERASURE", 6.to_string()),
+        ("HEALTHY", HEALTHY.to_string()),
+        ("SUSPECT", SUSPECT.to_string()),
+        // The value of a lane's `is_tried` if the next attempt does not wait until the retry is due.
+        ("RETRIED_EARLY", 2.to_string()),
+        ("ATTEMPT_BYTES", size::<AttemptRecord>().to_string()),
+        ("TOKEN_BYTES", field_size::<AttemptRecord>("token").to_string()),
+        // The record `hour` is a sequence of numbers of one type: the hour and its counters.
+        ("HOUR_FIELD_BYTES", field_size::<HourRecord>("hour").to_string()),
+        ("HOUR_FIELD_FORMAT", lua_string(&format!(">{}", u32::FORMAT))),
+        ("COUNTERS", COUNTERS.to_string()),
+        ("FAILED_COUNTER", FAILED_COUNTER.to_string()),
+        ("DROPPED_COUNTER", DROPPED_COUNTER.to_string()),
+        ("SEEN_SETS", SEEN_SETS.to_string()),
+        ("ABSENT", lua_string(ABSENT)),
+    ]
+}
+
+/// The names of keys, channels and outcomes.
+fn names() -> Vec<(&'static str, String)> {
+    let list = |channels: &[Channel]| {
+        let names: Vec<_> = channels.iter().map(|channel| lua_string(channel.as_str())).collect();
+        format!("{{{}}}", names.join(", "))
+    };
+    let for_people: Vec<_> = Channel::ALL.into_iter().filter(|channel| *channel != Channel::Amqp).collect();
+    vec![
+        ("PARTITION_KIND", lua_string(PARTITION_KIND)),
+        ("WORKSPACE_PREFIX", lua_string(&format!("{WORKSPACE_KIND}:"))),
+        ("ENDPOINT_PREFIX", lua_string(&format!("{ENDPOINT_KIND}:"))),
+        ("QUEUE_PREFIX", lua_string(&format!("{QUEUE_KIND}:"))),
+        ("CHANNELS", list(&Channel::ALL)),
+        ("PEOPLE_CHANNELS", list(&for_people)),
+        ("URL_CHANNELS", list(&Channel::WITH_URL)),
+        ("AMQP_CHANNEL", lua_string(Channel::Amqp.as_str())),
+        ("MAIL_CHANNEL", lua_string(Channel::Mail.as_str())),
+        ("APPEND_STORED", lua_string(APPEND_STORED)),
+        ("APPEND_PARTIAL", lua_string(APPEND_PARTIAL)),
+        ("APPEND_DUPLICATE", lua_string(APPEND_DUPLICATE)),
+        ("APPEND_UNMATCHED", lua_string(APPEND_UNMATCHED)),
+        ("APPEND_OUTDATED", lua_string(APPEND_OUTDATED)),
+    ]
+}
+
+/// Patterns and formats of text records. `<RECORD>_<FIELD>` is a pattern that captures this field.
+fn patterns() -> Vec<(&'static str, String)> {
+    let (metadata, row, drop) = (MetadataText::FORMAT, RowText::FORMAT, DropText::FORMAT);
+    let number = NumberedRowText::FORMAT.before("row");
+    // A row may have a number, and has no times until it is logged. So any numbers can be in front of its outcome.
+    let before_contact = row.before("contact").replacen(&row.before("outcome"), "[%d ]+", 1);
+    let patterns = [
+        ("METADATA_SEQ", format!("^{}", metadata.capture("seq"))),
+        ("METADATA_BODY_ID", format!("^{}", metadata.capture("body_id"))),
+        ("METADATA_FROM_BYTES", format!("^{}(.*)$", metadata.before("bytes"))),
+        ("DROP_SEQ", format!("^{}", drop.capture("seq"))),
+        ("DROP_DROPPED_MS", format!("^{}", drop.capture("dropped_ms"))),
+        ("FAILURE_ENDPOINT", format!("^{}", FailureText::FORMAT.capture("endpoint"))),
+        ("ROW_SEQ", format!("^{}", row.capture("seq"))),
+        ("ROW_ENDED_MS", format!("^{}", row.capture("ended_ms"))),
+        ("SKIPPED_ROW", format!("^{}skipped", row.before("outcome"))),
+        ("FAILED_ROW", format!("^{}failed", row.before("outcome"))),
+        ("NUMBERED_ROW_SEQ", format!("^{number}{}", row.capture("seq"))),
+        ("NUMBERED_ROW_ENDED_MS", format!("^{number}{}", row.capture("ended_ms"))),
+        ("ROW_CONTACT", format!("^{before_contact}(%S+)")),
+        // Captures the summary on both sides of the contact.
+        ("ROW_AROUND_CONTACT", format!("^({before_contact})%S+([^\n]*).*$")),
+        ("GENERATION_LIST_PATTERN", format!("^{}$", GenerationListText::FORMAT.capture_all())),
+        ("GENERATION_LIST_FORMAT", GenerationListText::FORMAT.lua_format()),
+        ("GENERATION_PATTERN", GenerationText::FORMAT.capture_all()),
+        ("GENERATION_FORMAT", GenerationText::FORMAT.lua_format()),
+        ("ENDED_GENERATION_FORMAT", EndedGenerationText::FORMAT.lua_format()),
+    ];
+    patterns.into_iter().map(|(name, pattern)| (name, lua_string(&pattern))).collect()
+}
