@@ -16,7 +16,7 @@ use super::send::IDLE_MAX;
 use crate::decide::ids::{LaneId, WorkspaceId};
 
 /// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
-const INTERVAL: Duration = Duration::from_millis(2);
+const INTERVAL: Duration = Duration::from_millis(4);
 
 /// How many cold lanes of a workspace can start at once.
 const BURST: u32 = 8;
@@ -114,7 +114,7 @@ mod tests {
     fn after_a_burst_cold_lanes_start_one_by_one_but_wait_for_at_most_two_seconds() {
         let mut starts = with_active(&["calm", "loud", "loud"]);
         let delays = delays_ms(&mut starts, 20_000, NOW);
-        assert_eq!((&delays[6..11], delays[999] / 100, delays[19_999]), (&[0, 0, 2, 4, 6][..], 12, 2_000));
+        assert_eq!((&delays[6..11], delays[999] / 100, delays[19_999]), (&[0, 0, 4, 8, 12][..], 17, 2_000));
         assert_eq!(starts.reserve(&lane("calm", 0), NOW), Duration::ZERO);
     }
 
@@ -129,9 +129,9 @@ mod tests {
         let mut starts = with_active(&["calm"]);
         (0..100).for_each(|index| starts.record_end(&lane("loud", index), true, NOW));
         (0..10).for_each(|index| starts.record_end(&lane("loud", index), false, NOW));
-        assert_eq!(delays_ms(&mut starts, 100, NOW)[8..12], [2, 4, 0, 0]);
+        assert_eq!(delays_ms(&mut starts, 100, NOW)[8..12], [4, 8, 0, 0]);
         let later = NOW + 2 * PERIOD;
         starts.record_start(WorkspaceId::trusted("calm"), later);
-        assert_eq!(delays_ms(&mut starts, 100, later)[8..12], [2, 4, 6, 8]);
+        assert_eq!(delays_ms(&mut starts, 100, later)[8..12], [4, 8, 12, 16]);
     }
 }

@@ -70,7 +70,7 @@ async fn cold_lanes_of_a_workspace_start_one_by_one_while_another_is_active() {
     let mut scheduler = until_delivered(fixture, "1/1").await.scheduler;
     // A poll reports the same lanes again.
     scheduler.enqueue_all(Pool::Healthy, (0..200).map(|index| lane_of("loud", index % 100)).collect());
-    for (wait_ms, ready) in [(0, 8), (20, 18), (1_000, 100)] {
+    for (wait_ms, ready) in [(0, 8), (20, 13), (1_000, 100)] {
         tokio::time::advance(Duration::from_millis(wait_ms)).await;
         scheduler.enqueue_due_lanes();
         assert_eq!(scheduler.ready.healthy.len(), ready);
