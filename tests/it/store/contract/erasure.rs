@@ -23,6 +23,7 @@ promises! {
     a_lane_does_not_wait_to_retry_an_erased_event,
     an_erased_event_is_neither_retried_nor_kept_for_resending,
     payloads_dropped_events_and_log_rows_of_the_contact_are_erased,
+    the_last_attempt_is_erased_although_a_skipped_event_follows_it,
     a_long_lane_is_erased_in_several_steps,
     a_workspace_can_keep_no_payloads_and_a_shorter_log,
 }
@@ -188,6 +189,20 @@ async fn payloads_dropped_events_and_log_rows_of_the_contact_are_erased(open: &O
     }
     let resendable = fixture.store.resendable(&ws("w"), &ep("ep_a"), 0, 10).await.expect("resendable");
     assert_eq!(resendable.iter().map(|event| event.id.as_str()).collect::<Vec<_>>(), ["2", "4"]);
+}
+
+async fn the_last_attempt_is_erased_although_a_skipped_event_follows_it(open: &Open) {
+    let fixture = fixture_with_events(open, &[ERASED, OTHER]).await;
+    let first = fixture.lease(&lane("ep_a")).await;
+    let second = expect_next(fixture.commit(&commit_of(&fixture, &first, Outcome::Delivered)).await);
+    fixture.commit(&commit_of(&fixture, &second, Outcome::Skipped(SkipReason::Unsubscribed))).await;
+    let last_attempt = async || {
+        let row = fixture.endpoint("ep_a").await.last_attempt.expect("there was an attempt").row;
+        (row.event_id, row.contact)
+    };
+    assert_eq!(last_attempt().await, (ev("1"), Some(ContactHash(ERASED).keyed(0))));
+    erase(&fixture).await;
+    assert_eq!(last_attempt().await, (ev("1"), None));
 }
 
 async fn a_long_lane_is_erased_in_several_steps(open: &Open) {
