@@ -183,11 +183,11 @@ fn submodules_have_no_dependency_cycles() {
     assert!(wrong.is_empty(), "\n{}\n", wrong.join("\n"));
 }
 
-/// Prints the graph of the checkout in `RECADERO_GRAPH_OF`, or of this one (docs/adr/0030-one-direction.md).
+/// Prints the graph of the checkout in `RECADERO_TEST_GRAPH_OF`, or of this one (docs/adr/0030-one-direction.md).
 #[test]
 #[ignore = "prints a report and checks nothing"]
 fn print_graph() {
-    let files = std::env::var_os("RECADERO_GRAPH_OF").map_or_else(files, |top| files_in(top.as_ref()));
+    let files = std::env::var_os("RECADERO_TEST_GRAPH_OF").map_or_else(files, |top| files_in(top.as_ref()));
     let uses = uses(&files);
     // Before the levels existed, `operate` was the API and the console, and `command` was `cli`.
     let has_former_names = files.iter().any(|file| file.is_in("operate"));
