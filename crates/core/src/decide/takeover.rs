@@ -4,8 +4,8 @@
 //! takeover would send that event again. So a deliverer takes over lanes only after the store has been available for a
 //! while. A new process does not know of earlier outages, so it waits as well.
 //!
-//! A claim can reach the store much later than it was made, and an outage can lie in between. It therefore names a time
-//! on the store's clock, and takes over only a lease that had ended by then.
+//! A claim that was made before an outage can reach the store after it. A claim therefore includes a time on the store's
+//! clock, and takes over only a lease that had ended by then.
 //!
 //! Rejected: a pause of all claims. It delays lanes without a lease too, so it has to be short and cannot apply at
 //! startup.
@@ -22,7 +22,7 @@ const SILENCE_MAX: Duration = Duration::from_secs(5);
 /// How long holders get to commit. It covers a call that times out, the pause after it, and the next call.
 const COMMIT_WITHIN: Duration = Duration::from_secs(7);
 
-/// What a deliverer has seen of the store. Times of the type `Duration` are monotonic.
+/// What a deliverer has seen of the store. Times in milliseconds are the store's; all others are monotonic.
 #[derive(Default, Debug)]
 pub struct StoreAvailability {
     /// The first reply after the last silence.

@@ -34,7 +34,7 @@ const ORPHAN_RETRY_PAUSE: Duration = Duration::from_secs(1);
 pub struct PollResult {
     /// Lanes that are due.
     pub lanes: Vec<(Pool, LaneId)>,
-    /// The partitions that have any, each with the store's time.
+    /// The partitions that have due lanes, each with the store's time of the poll.
     pub polled_at_ms: Vec<(Partition, u64)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,

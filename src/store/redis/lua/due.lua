@@ -5,7 +5,7 @@
 -- Returns {now, lanes of the first set, …}. The lanes of a set are a sequence of name and due time in ms, longest due
 --         first.
 --
--- It writes nothing, but has the flag of a commit. Redis therefore refuses it whenever it refuses commits.
+-- The script writes nothing, but has the same flag as the commit scripts. Redis therefore refuses it whenever it refuses them.
 --
 --@flags allow-oom
 --@include time
