@@ -35,7 +35,7 @@ fn value(metrics: &Metrics, series: &str) -> String {
 
 #[test]
 fn the_metrics_are_those_of_the_contract() {
-    let contract = include_str!("../../../docs/contract/metrics.md");
+    let contract = include_str!("../../../../../docs/contract/metrics.md");
     let rows = contract.lines().filter(|line| line.starts_with("| `"));
     let names = rows.flat_map(|row| row.split(" | ").next().expect("names").split('`').skip(1).step_by(2));
     let full_name = |name: &str| match name.starts_with("process_") {
@@ -258,7 +258,7 @@ fn selected_operations(text: &str) -> Vec<String> {
 
 #[test]
 fn dashboards_alerts_and_documents_use_existing_operations() {
-    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
+    let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
     let mut count = 0;
     for folder in ["helm/recadero/files", "helm/recadero/files/dashboards", "docs", "tests/ops"] {
         for file in std::fs::read_dir(root.join(folder)).unwrap() {
