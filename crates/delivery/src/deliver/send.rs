@@ -306,7 +306,8 @@ impl HttpSender {
 impl Sender for HttpSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         if let Some(tokens) = request.tokens.clone() {
-            return self.send_with_token(request, &tokens).await;
+            // Boxed, because the future of every other attempt would be twice as large.
+            return Box::pin(self.send_with_token(request, &tokens)).await;
         }
         let started_at = self.clock.monotonic();
         let timer = std::pin::pin!(sleep(self.timeout));

@@ -169,6 +169,7 @@ impl RedisStore {
                     position: lease.kept_events,
                     waiting_events: lease.waiting_events,
                     body_bytes: commit.body_bytes,
+                    read_before: commit.read_ahead.events_read(),
                 });
             }
             versions.push((commit, lease.config_version));

@@ -17,7 +17,9 @@ use crate::store::Result;
 use crate::store::lease::ReadAhead;
 use crate::store::queued_event::QueuedEvent;
 
-/// How many events of a lane are read at once, and about how many bytes.
+/// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn,
+/// because turns are short while many lanes wait, and what was read ahead is discarded at their end.
+const EVENTS_MIN: usize = 4;
 const EVENTS_MAX: usize = 16;
 const BYTES_MAX: usize = 32 * 1024;
 
@@ -32,6 +34,17 @@ pub(super) struct HeadRequest<'a> {
     pub waiting_events: u32,
     /// The size of the lane's previous event, from which that of the next ones is estimated.
     pub body_bytes: usize,
+    /// The number of events of the previous read in this turn, or 0.
+    pub read_before: usize,
+}
+
+impl HeadRequest<'_> {
+    /// The number of events to read, including the head.
+    fn events(&self) -> usize {
+        let likely_needed = (2 * self.read_before).clamp(EVENTS_MIN, EVENTS_MAX);
+        let affordable = (BYTES_MAX / self.body_bytes.max(1)).max(1);
+        likely_needed.min(affordable).min(self.waiting_events as usize)
+    }
 }
 
 /// An event and those behind it that were also read.
@@ -45,11 +58,9 @@ impl RedisStore {
         }
         let mut commands = Pipeline::with_capacity(requests.len());
         for request in requests {
-            let affordable = (BYTES_MAX / request.body_bytes.max(1)).clamp(1, EVENTS_MAX);
-            let count = affordable.min(request.waiting_events as usize);
             let first = 2 * request.position as usize;
             let queue = self.keys.queue(self.partition(&request.lane.workspace), request.lane);
-            commands.cmd("LRANGE").arg(queue).arg(first).arg(first + 2 * count - 1);
+            commands.cmd("LRANGE").arg(queue).arg(first).arg(first + 2 * request.events() - 1);
         }
         let mut lanes = Vec::with_capacity(requests.len());
         for reply in self.connections.send_all(&commands).await? {
@@ -105,5 +116,26 @@ impl RedisStore {
             }
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn events_to_read(read_before: usize, body_bytes: usize, waiting_events: u32) -> usize {
+        let lane = LaneId::parse("w/ep_1.1.0").expect("it is the name of a lane");
+        HeadRequest { lane: &lane, seq: 1, position: 0, waiting_events, body_bytes, read_before }.events()
+    }
+
+    #[test]
+    fn each_read_of_a_turn_takes_twice_as_many_events() {
+        assert_eq!([0, 4, 8, 16].map(|read_before| events_to_read(read_before, 100, 1_000)), [4, 8, 16, 16]);
+    }
+
+    #[test]
+    fn a_read_is_limited_by_the_size_and_the_number_of_waiting_events() {
+        assert_eq!([10_000, 1 << 20].map(|body_bytes| events_to_read(16, body_bytes, 1_000)), [3, 1]);
+        assert_eq!(events_to_read(16, 100, 2), 2);
     }
 }

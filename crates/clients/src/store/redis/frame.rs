@@ -4,13 +4,10 @@
 
 use bytes::Bytes;
 
-use super::keys::Keys;
+use super::keys::{KEY_BYTES, Keys};
 use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
 use super::scripts::Script;
 use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-
-/// Room for a key of usual length, in bytes.
-const KEY_BYTES: usize = 96;
 
 /// What a script works on. It is sorted: things of the same owner follow each other.
 #[derive(Debug)]

@@ -3,12 +3,16 @@
 //! All keys of a partition contain its hash tag, such as `{p0007}`, so they are in one slot of a Redis Cluster. Ids
 //! contain no `/`. [`schema`](super::schema) lists the keys of partitions, workspaces, endpoints and lanes.
 
+use std::fmt::Write as _;
 use std::sync::Arc;
 
 use super::schema::SEEN_SETS;
 use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, QUEUE_KIND, WORKSPACE_KIND};
 use crate::decide::ids::{LaneId, Partition, WorkspaceId};
 use crate::store::ephemeral::EphemeralKey;
+
+/// Room for a key of usual length, in bytes.
+pub(super) const KEY_BYTES: usize = 96;
 
 /// Makes the names of keys.
 #[derive(Clone, Debug)]
@@ -53,8 +57,10 @@ impl Keys {
 
     /// What the keys of a partition begin with.
     pub fn partition_prefix(&self, partition: Partition) -> String {
+        let mut key = String::with_capacity(KEY_BYTES);
         // All have the same length, so scripts find the name of a thing at the same position in each key.
-        format!("{}:{{p{:04}}}:", self.prefix, partition.0)
+        write!(key, "{}:{{p{:04}}}:", self.prefix, partition.0).expect("a String accepts all text");
+        key
     }
 
     /// A key of a partition other than its hash.

@@ -23,6 +23,11 @@ impl ReadAhead {
         Self { events: events.into(), start: 0 }
     }
 
+    /// The number of events that were read together, including those that are no longer needed.
+    pub fn events_read(&self) -> usize {
+        self.events.len()
+    }
+
     /// Returns the event with this number, and the events behind it.
     pub fn get(&self, seq: u64) -> Option<(Arc<QueuedEvent>, Self)> {
         let position = self.start + self.events[self.start..].iter().position(|(number, _)| *number == seq)?;

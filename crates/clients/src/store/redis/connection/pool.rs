@@ -123,7 +123,8 @@ impl ConnectionPool {
         if let Some(current) = slot.current()? {
             return Ok(current);
         }
-        let opened = self.0.connector.connect().await;
+        // Boxed, because the future of every operation would otherwise be some kilobytes larger.
+        let opened = Box::pin(self.0.connector.connect()).await;
         let mut state = slot.state();
         match opened {
             Ok(connection) => {
