@@ -8,11 +8,10 @@ use std::time::Duration;
 use async_trait::async_trait;
 use redis::Value;
 
-use super::generations::{Generation, Generations, retry_on_change, too_many_changes};
+use super::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
 use super::json::to_json;
 use super::reply::{array_of, bytes, number, string};
 use super::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
-use super::writers::{ATTEMPTS_MAX, pause_after_conflicts};
 use super::{RedisStore, scripts, stored_config};
 use crate::clock::millis;
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
@@ -32,38 +31,11 @@ const DISCARDS_PER_STEP: usize = 1_000;
 impl AdminStore for RedisStore {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
         let put = async {
-            let plans = &self.policy.plans;
-            let turn = self.writers.turn(workspace).await;
-            for conflicts in 0..ATTEMPTS_MAX {
-                pause_after_conflicts(conflicts).await;
-                let mut routing = self.read_routing(workspace).await?;
-                let read_version = routing.version;
-                let plan = Some(record.plan.as_str());
-                let regains_webhooks =
-                    !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
-                if routing.plan.as_deref() != plan {
-                    routing.version += 1;
-                    routing.plan = Some(record.plan.clone());
-                }
-                let mut frame = self.frame();
-                frame.add_workspace(workspace);
-                let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
-                call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-                call.arg(to_json(record)).arg(record.plan.clone()).arg(flag(regains_webhooks));
-                call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
-                let result = string(self.connections.run(&call).await?)?;
-                if result == "changed" {
-                    continue;
-                }
-                drop(turn);
-                if result == "apply" {
-                    for route in &routing.routes {
-                        self.apply_workspace(workspace, &route.endpoint, regains_webhooks).await?;
-                    }
-                }
-                return Ok(());
+            let stored = self.writers.change(workspace, || self.try_put_workspace(workspace, record)).await?;
+            for route in &stored.to_apply {
+                self.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
             }
-            Err(too_many_changes())
+            Ok(())
         };
         self.timed(StoreOperation::PutWorkspace, put).await
     }
@@ -79,53 +51,7 @@ impl AdminStore for RedisStore {
     }
 
     async fn put_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult> {
-        let put = async {
-            let _turn = self.writers.turn(workspace).await;
-            for conflicts in 0..ATTEMPTS_MAX {
-                pause_after_conflicts(conflicts).await;
-                let mut routing = self.read_routing(workspace).await?;
-                let generations = self.generations(workspace, endpoint).await?;
-                let generation = generation_for(&generations, config.lanes);
-                let read_version = routing.version;
-                routing.version += 1;
-                let route = Route {
-                    endpoint: endpoint.clone(),
-                    events: config.events.clone(),
-                    generation: generation.number,
-                    lanes: generation.lanes,
-                    conditions: config.conditions.clone(),
-                };
-                match routing.routes.iter_mut().find(|route| route.endpoint == *endpoint) {
-                    Some(previous) => *previous = route,
-                    None => routing.routes.push(route),
-                }
-                if !config.conditions.is_empty() && routing.conditions_size() > WORKSPACE_CONDITIONS_BYTES_MAX {
-                    return Ok(PutResult::ConditionsLimit);
-                }
-                let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
-                call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-                call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config));
-                call.arg(config.version.to_string());
-                call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
-                call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
-                call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(flag(config.unverified));
-                let certificate = config.client_certificate.as_ref();
-                let certificate =
-                    certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
-                call.arg(certificate.map(|it| it.text()).unwrap_or_default());
-                return Ok(match string(self.connections.run(&call).await?)?.as_str() {
-                    "changed" => continue,
-                    "done" => PutResult::Done,
-                    // The caller may repeat the call because it got no reply.
-                    "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
-                    "limit" => PutResult::LimitReached,
-                    "missing" => PutResult::Missing,
-                    "draining" => PutResult::Draining,
-                    _ => PutResult::Conflict,
-                });
-            }
-            Err(too_many_changes())
-        };
+        let put = self.writers.change(workspace, || self.try_put_endpoint(workspace, endpoint, config));
         self.timed(StoreOperation::PutEndpoint, put).await
     }
 
@@ -137,7 +63,7 @@ impl AdminStore for RedisStore {
         let enable = async {
             let (mut total_dropped, mut last_event) = (0, String::new());
             let mut conflicts = 0;
-            while conflicts < super::generations::RETRIES_MAX {
+            while conflicts < RETRIES_MAX {
                 let generations = self.generations(workspace, endpoint).await?;
                 if !generations.exists() {
                     return Ok(None);
@@ -211,7 +137,93 @@ impl AdminStore for RedisStore {
     }
 }
 
+/// What remains to be done after a workspace was stored.
+struct StoredWorkspace {
+    /// The endpoints that have to adopt its new settings.
+    to_apply: Vec<Route>,
+    regains_webhooks: bool,
+}
+
+/// What a deletion has removed from a workspace's routing.
+struct Deletion {
+    routes: Vec<Route>,
+    /// The number of dropped events. `None` if there was nothing to delete.
+    dropped: Option<u64>,
+}
+
+/// The methods that begin with `try_` return `None` if the routing has changed since they read it.
 impl RedisStore {
+    async fn try_put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<Option<StoredWorkspace>> {
+        let mut routing = self.read_routing(workspace).await?;
+        let read_version = routing.version;
+        let (plans, plan) = (&self.policy.plans, Some(record.plan.as_str()));
+        let regains_webhooks = !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
+        if routing.plan.as_deref() != plan {
+            routing.version += 1;
+            routing.plan = Some(record.plan.clone());
+        }
+        let mut frame = self.frame();
+        frame.add_workspace(workspace);
+        let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
+        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+        call.arg(to_json(record)).arg(record.plan.clone()).arg(flag(regains_webhooks));
+        call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
+        let to_apply = match string(self.connections.run(&call).await?)?.as_str() {
+            "changed" => return Ok(None),
+            "apply" => routing.routes,
+            _ => Vec::new(),
+        };
+        Ok(Some(StoredWorkspace { to_apply, regains_webhooks }))
+    }
+
+    async fn try_put_endpoint(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        config: &Config,
+    ) -> Result<Option<PutResult>> {
+        let mut routing = self.read_routing(workspace).await?;
+        let generations = self.generations(workspace, endpoint).await?;
+        let generation = generation_for(&generations, config.lanes);
+        let read_version = routing.version;
+        routing.version += 1;
+        let route = Route {
+            endpoint: endpoint.clone(),
+            events: config.events.clone(),
+            generation: generation.number,
+            lanes: generation.lanes,
+            conditions: config.conditions.clone(),
+        };
+        match routing.routes.iter_mut().find(|route| route.endpoint == *endpoint) {
+            Some(previous) => *previous = route,
+            None => routing.routes.push(route),
+        }
+        if !config.conditions.is_empty() && routing.conditions_size() > WORKSPACE_CONDITIONS_BYTES_MAX {
+            return Ok(Some(PutResult::ConditionsLimit));
+        }
+        let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
+        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config));
+        call.arg(config.version.to_string());
+        call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
+        call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
+        call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(flag(config.unverified));
+        let certificate = config.client_certificate.as_ref();
+        let certificate =
+            certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
+        call.arg(certificate.map(|it| it.text()).unwrap_or_default());
+        Ok(Some(match string(self.connections.run(&call).await?)?.as_str() {
+            "changed" => return Ok(None),
+            "done" => PutResult::Done,
+            // The caller may repeat the call because it got no reply.
+            "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
+            "limit" => PutResult::LimitReached,
+            "missing" => PutResult::Missing,
+            "draining" => PutResult::Draining,
+            _ => PutResult::Conflict,
+        }))
+    }
+
     /// Whether an endpoint has this configuration. Scripts cannot compare it, because encrypted values always differ.
     async fn has_config(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<bool> {
         let mut command = redis::cmd("HGET");
@@ -225,38 +237,37 @@ impl RedisStore {
 
     /// Deletes an endpoint, or a workspace with all of its endpoints. Returns the number of dropped events.
     async fn delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<u64>> {
-        let turn = self.writers.turn(workspace).await;
-        for conflicts in 0..ATTEMPTS_MAX {
-            pause_after_conflicts(conflicts).await;
-            let mut routing = self.read_routing(workspace).await?;
-            let read_version = routing.version;
-            let is_deleted = |route: &Route| endpoint.is_none_or(|endpoint| route.endpoint == *endpoint);
-            let deleted: Vec<Route> = routing.routes.extract_if(.., |route| is_deleted(route)).collect();
-            routing.version += 1;
-            if endpoint.is_none() {
-                routing.plan = None;
-            } else if deleted.is_empty() {
-                return Ok(None);
-            }
-            let mut frame = self.frame();
-            frame.add_workspace(workspace);
-            deleted.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
-            let mut call = self.call(&scripts::DELETE, &frame.sorted());
-            call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-            call.arg(flag(endpoint.is_none()));
-            let [result, dropped] = array_of(self.connections.run(&call).await?)?;
-            match string(result)?.as_str() {
-                "changed" => continue,
-                "missing" => return Ok(None),
-                _ => {}
-            }
-            drop(turn);
-            for route in &deleted {
-                self.purge(workspace, &route.endpoint).await?;
-            }
-            return number(dropped).map(Some);
+        let deletion = self.writers.change(workspace, || self.try_delete(workspace, endpoint)).await?;
+        for route in &deletion.routes {
+            self.purge(workspace, &route.endpoint).await?;
         }
-        Err(too_many_changes())
+        Ok(deletion.dropped)
+    }
+
+    async fn try_delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<Deletion>> {
+        const NOTHING: Deletion = Deletion { routes: Vec::new(), dropped: None };
+        let mut routing = self.read_routing(workspace).await?;
+        let read_version = routing.version;
+        let is_deleted = |route: &Route| endpoint.is_none_or(|endpoint| route.endpoint == *endpoint);
+        let routes: Vec<Route> = routing.routes.extract_if(.., |route| is_deleted(route)).collect();
+        routing.version += 1;
+        if endpoint.is_none() {
+            routing.plan = None;
+        } else if routes.is_empty() {
+            return Ok(Some(NOTHING));
+        }
+        let mut frame = self.frame();
+        frame.add_workspace(workspace);
+        routes.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
+        let mut call = self.call(&scripts::DELETE, &frame.sorted());
+        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+        call.arg(flag(endpoint.is_none()));
+        let [result, dropped] = array_of(self.connections.run(&call).await?)?;
+        Ok(match string(result)?.as_str() {
+            "changed" => None,
+            "missing" => Some(NOTHING),
+            _ => Some(Deletion { routes, dropped: Some(number(dropped)?) }),
+        })
     }
 }
 

@@ -309,7 +309,7 @@ async fn check_server(connection: &mut Connection, keys: &Keys) -> Result<()> {
 }
 
 fn outcome(letter: u8) -> Result<AppendOutcome> {
-    match std::str::from_utf8(&[letter]).unwrap_or_default() {
+    match letter {
         constants::APPEND_STORED => Ok(AppendOutcome::Stored),
         constants::APPEND_PARTIAL => Ok(AppendOutcome::Partial),
         constants::APPEND_DUPLICATE => Ok(AppendOutcome::Duplicate),

@@ -7,20 +7,22 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt as _;
-use tokio::sync::{Mutex, MutexGuard};
+use tokio::sync::Mutex;
 
+use super::generations::too_many_changes;
 use crate::decide::ids::{WorkspaceId, fnv1a};
+use crate::store::Result;
 
 /// The number of locks. Workspaces that share one wait for each other, for some milliseconds.
 const LOCKS: u64 = 256;
 /// How often a change starts before it fails.
-pub(super) const ATTEMPTS_MAX: usize = 64;
+const ATTEMPTS_MAX: usize = 64;
 /// The longest pause before a change starts again.
 const PAUSE_MAX_MS: u64 = 32;
 
 /// Pauses before a change starts again after this many conflicts. The pause is random: processes with equal pauses could
 /// keep one of them from ever succeeding.
-pub(super) async fn pause_after_conflicts(conflicts: usize) {
+async fn pause_after_conflicts(conflicts: usize) {
     if conflicts > 0 {
         let longest_ms = 1_u64 << conflicts.min(16);
         let pause_ms = rand::rng().random_range(0..=longest_ms.min(PAUSE_MAX_MS));
@@ -39,9 +41,20 @@ impl Default for Writers {
 }
 
 impl Writers {
-    /// Waits for a turn, which ends when the guard is dropped.
-    pub async fn turn(&self, workspace: &WorkspaceId) -> MutexGuard<'_, ()> {
+    /// Changes a workspace's routing when it is its turn. `try_change` is repeated while it returns `None`, which means that
+    /// the routing has changed since it was read.
+    pub async fn change<T, F>(&self, workspace: &WorkspaceId, try_change: impl Fn() -> F) -> Result<T>
+    where
+        F: Future<Output = Result<Option<T>>>,
+    {
         let lock = usize::try_from(fnv1a(workspace.as_str().as_bytes()) % LOCKS).expect("it is less than 256");
-        self.0[lock].lock().await
+        let _turn = self.0[lock].lock().await;
+        for conflicts in 0..ATTEMPTS_MAX {
+            pause_after_conflicts(conflicts).await;
+            if let Some(result) = try_change().await? {
+                return Ok(result);
+            }
+        }
+        Err(too_many_changes())
     }
 }

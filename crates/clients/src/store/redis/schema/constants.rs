@@ -33,11 +33,11 @@ pub const DROPPED_COUNTER: usize = FAILED_COUNTER + 1;
 pub const COUNTERS: usize = DROPPED_COUNTER + 1;
 
 /// The letters in the reply of `append`. See `AppendOutcome`.
-pub const APPEND_STORED: &str = "s";
-pub const APPEND_PARTIAL: &str = "p";
-pub const APPEND_DUPLICATE: &str = "d";
-pub const APPEND_UNMATCHED: &str = "u";
-pub const APPEND_OUTDATED: &str = "o";
+pub const APPEND_STORED: u8 = b's';
+pub const APPEND_PARTIAL: u8 = b'p';
+pub const APPEND_DUPLICATE: u8 = b'd';
+pub const APPEND_UNMATCHED: u8 = b'u';
+pub const APPEND_OUTDATED: u8 = b'o';
 
 /// All constants, with their values as Lua literals.
 pub fn lua_constants() -> Vec<(&'static str, String)> {
@@ -101,6 +101,7 @@ fn names() -> Vec<(&'static str, String)> {
         let names: Vec<_> = channels.iter().map(|channel| lua_string(channel.as_str())).collect();
         format!("{{{}}}", names.join(", "))
     };
+    let letter = |letter: u8| lua_string(&char::from(letter).to_string());
     let for_people: Vec<_> = Channel::ALL.into_iter().filter(|channel| *channel != Channel::Amqp).collect();
     vec![
         ("PARTITION_KIND", lua_string(PARTITION_KIND)),
@@ -112,11 +113,11 @@ fn names() -> Vec<(&'static str, String)> {
         ("URL_CHANNELS", list(&Channel::WITH_URL)),
         ("AMQP_CHANNEL", lua_string(Channel::Amqp.as_str())),
         ("MAIL_CHANNEL", lua_string(Channel::Mail.as_str())),
-        ("APPEND_STORED", lua_string(APPEND_STORED)),
-        ("APPEND_PARTIAL", lua_string(APPEND_PARTIAL)),
-        ("APPEND_DUPLICATE", lua_string(APPEND_DUPLICATE)),
-        ("APPEND_UNMATCHED", lua_string(APPEND_UNMATCHED)),
-        ("APPEND_OUTDATED", lua_string(APPEND_OUTDATED)),
+        ("APPEND_STORED", letter(APPEND_STORED)),
+        ("APPEND_PARTIAL", letter(APPEND_PARTIAL)),
+        ("APPEND_DUPLICATE", letter(APPEND_DUPLICATE)),
+        ("APPEND_UNMATCHED", letter(APPEND_UNMATCHED)),
+        ("APPEND_OUTDATED", letter(APPEND_OUTDATED)),
     ]
 }
 
