@@ -44,6 +44,10 @@ use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
 
+/// That of `recadero`, to make the comparison with the forwarder fair.
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
 const EXAMPLES: &str = "\
 Examples:
   recadero bench               Measure the throughput
