@@ -7,7 +7,7 @@
 //! |---|---|---|
 //! | [`consume`] | moves events from RabbitMQ's ordered queues to lanes | `delivery`, `clients` |
 //! | [`decide`] | the rules: validation, routing, outcomes, retries and the error quota | `core` |
-//! | [`store`] | lanes, leases and all other state, in memory and on Redis | `core`, `clients` |
+//! | [`store`] | lanes, leases and all other state, in memory and on Redis | `core`, `memory`, `clients` |
 //! | [`deliver`] | claims lanes, sends their events, commits the outcomes | `delivery` |
 //! | [`notify`] | sends the notices in the outbox by e-mail and over RabbitMQ | `delivery`, `cli` |
 //! | [`observe`] | log, metrics, health checks and traces | `core`, `clients`, `cli` |
@@ -18,8 +18,14 @@
 //! `docs/contract.md` defines the behaviour. `ARCHITECTURE.md` has the invariants and a map of the code.
 
 pub use recadero_cli::{cli, config, dns};
-pub use recadero_clients::{consume, observe, store, tls};
+pub use recadero_clients::{consume, observe, tls};
 pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, webhook};
 pub use recadero_delivery::{deliver, notify};
 pub use recadero_dev::{app, command, dev};
 pub use recadero_web::{api, public_port};
+
+/// The [store](recadero_core::store) with both implementations.
+pub mod store {
+    pub use recadero_clients::store::*;
+    pub use recadero_memory::store::memory;
+}

@@ -15,7 +15,7 @@
 //! | [`EphemeralStore`] | short texts that expire, such as one-time codes |
 //!
 //! The documentation of the traits is the specification of their operations. There are two implementations, whose own
-//! documentation only says how they work. `redis` is for production. [`memory`] serves `recadero dev` and the
+//! documentation only says how they work. `redis` is for production. `memory` serves `recadero dev` and the
 //! simulation. It is also the reference: tests compare `redis` with it, operation by operation.
 //!
 //! # Rules for all operations
@@ -84,7 +84,6 @@ pub mod history;
 pub mod lease;
 pub mod maintenance;
 pub mod membership;
-pub mod memory;
 pub mod notice_status;
 pub mod notice_urls;
 pub mod outbox;

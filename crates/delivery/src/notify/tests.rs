@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Mutex;
 
+use recadero_memory::store::memory::MemoryStore;
 use tokio::time::{Instant, sleep};
 
 use super::*;
 use crate::clock::{Clock, TimeSource};
 use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::decide::policy::Policy;
-use crate::store::memory::MemoryStore;
 use crate::store::records::Config;
 use crate::store::{AdminStore, OutboxStore};
 

@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_memory::store::memory::MemoryStore;
 use tokio::task::yield_now;
 use tokio::time::Instant;
 
@@ -20,7 +21,6 @@ use crate::store::append::{
     Append, AppendStore, Appended, Appender, MemoryUsage, PermitReservation, PreLease, ReservedPermits,
 };
 use crate::store::lease::Token;
-use crate::store::memory::MemoryStore;
 use crate::store::{Result, StoreError};
 
 /// Operations that can fail.

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_memory::store::memory::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Faults, FlakyBroker, FlakyStore, POLL_INTERVAL, Recorder};
@@ -19,7 +20,6 @@ use crate::observe::telemetry::{Sink, Telemetry};
 use crate::publisher::{OutgoingMessage, Publisher};
 use crate::rejects::REASON_HEADER;
 use crate::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
-use crate::store::memory::MemoryStore;
 use crate::store::records::{AttemptRow, Config, PutResult, Workspace};
 use crate::store::{AdminStore, LeaseStore};
 

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_memory::store::memory::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::{Scheduler, Waker};
@@ -25,7 +26,6 @@ use crate::deliver::{Components, Options};
 use crate::observe::telemetry::Telemetry;
 use crate::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
 use crate::store::lease::{DueQuery, Pool};
-use crate::store::memory::MemoryStore;
 use crate::store::records::{Config, Workspace};
 use crate::store::{AdminStore, LeaseStore, QueryStore};
 use crate::webhook::client_certificate::CertificateProblem;

@@ -1,5 +1,6 @@
 //! Opens connections to the target of the URL: one server, a Cluster, or the primary that Sentinels report.
 
+use futures_util::future::{BoxFuture, FutureExt as _, TryFutureExt as _};
 use redis::{ConnectionInfo, RedisResult};
 use tokio::sync::mpsc::Receiver;
 
@@ -66,13 +67,13 @@ impl Connector {
         }
     }
 
-    /// Opens a connection.
-    pub async fn connect(&self) -> Result<Connection> {
+    /// Opens a connection. The future is boxed, because it is large and would be part of that of every operation.
+    pub fn connect(&self) -> BoxFuture<'_, Result<Connection>> {
         match &self.target {
-            Target::Server(server) => server.connect(&self.access).await,
-            Target::Cluster(cluster) => cluster.connect(&self.access).await,
+            Target::Server(server) => server.connect(&self.access).boxed(),
+            Target::Cluster(cluster) => cluster.connect(&self.access).boxed(),
             Target::Sentinels(sentinels) => {
-                connect_to_primary(sentinels, &self.access).await.map(|(_, connection)| connection)
+                connect_to_primary(sentinels, &self.access).map_ok(|(_, connection)| connection).boxed()
             }
         }
     }

@@ -7,6 +7,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
+use futures_util::future::{BoxFuture, FutureExt as _};
 use redis::{Cmd, Pipeline, Value};
 use tokio::sync::Mutex;
 
@@ -22,6 +23,8 @@ const CONNECTIONS: usize = 2;
 const RECONNECT_DELAY: Duration = Duration::from_millis(100);
 
 /// A fixed number of shared connections, which are used in turn. Clones share the pool.
+///
+/// Its methods return boxed futures. The compiler would otherwise analyse them again for each of a hundred callers.
 #[derive(Clone)]
 pub struct ConnectionPool(Arc<Shared>);
 
@@ -82,18 +85,18 @@ impl ConnectionPool {
     }
 
     /// Runs a script.
-    pub async fn run(&self, call: &ScriptCall) -> Result<Value> {
-        self.with_connection(async |connection| call.run(connection).await).await
+    pub fn run<'a>(&'a self, call: &'a ScriptCall) -> BoxFuture<'a, Result<Value>> {
+        self.with_connection(async move |connection| call.run(connection).await).boxed()
     }
 
     /// Sends a command and returns its reply.
-    pub async fn send(&self, command: &Cmd) -> Result<Value> {
-        self.with_connection(async |connection| connection.send(command).await.map_err(store_error)).await
+    pub fn send<'a>(&'a self, command: &'a Cmd) -> BoxFuture<'a, Result<Value>> {
+        self.with_connection(async move |connection| connection.send(command).await.map_err(store_error)).boxed()
     }
 
     /// Sends several commands in one write and returns their replies. See [`Connection::send_all`].
-    pub async fn send_all(&self, commands: &Pipeline) -> Result<Vec<Value>> {
-        self.with_connection(async |connection| connection.send_all(commands).await.map_err(store_error)).await
+    pub fn send_all<'a>(&'a self, commands: &'a Pipeline) -> BoxFuture<'a, Result<Vec<Value>>> {
+        self.with_connection(async move |connection| connection.send_all(commands).await.map_err(store_error)).boxed()
     }
 
     /// Runs an operation on one of the connections. Its errors name the server.
@@ -123,8 +126,7 @@ impl ConnectionPool {
         if let Some(current) = slot.current()? {
             return Ok(current);
         }
-        // Boxed, because the future of every operation would otherwise be some kilobytes larger.
-        let opened = Box::pin(self.0.connector.connect()).await;
+        let opened = self.0.connector.connect().await;
         let mut state = slot.state();
         match opened {
             Ok(connection) => {

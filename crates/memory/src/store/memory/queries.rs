@@ -14,7 +14,7 @@ use crate::decide::route::Routing;
 use crate::store::history::{EventState, History, PastEvent};
 use crate::store::lease::Pool;
 use crate::store::overview::{Overview, SUSPECT_LANES_MAX};
-use crate::store::queries::QueryStore;
+use crate::store::QueryStore;
 use crate::store::queue_place::{LocatedEvent, QueuePlace};
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
