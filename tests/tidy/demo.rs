@@ -19,7 +19,7 @@ const EXCLUDED: [&str; 10] = [
     "redis",
     "regex-automata",
     "reqwest",
-    "utoipa-swagger-ui",
+    "utoipa-swagger-ui-vendored",
 ];
 
 /// The packages that `package` depends on, according to the text of a `Cargo.lock`.
