@@ -187,6 +187,28 @@ fn reading_the_time_is_found() {
     assert!(reads_the_time(&File::new("src/a.rs", right)).is_empty());
 }
 
+// lapin is compiled without its own TLS, so its functions that connect do not encrypt, even for `amqps`.
+
+fn connects_without_tls(file: &File) -> Vec<String> {
+    const WITHOUT_TLS: [&str; 3] = ["Connection::connect", "ConnectionBuilder", "DefaultConnectionBuilder"];
+    let uses_lapin = file.code().any(|(_, line)| has_word(line, "lapin"));
+    lines(file, "use consume::amqp::connect", |line| {
+        uses_lapin && (WITHOUT_TLS.iter().any(|name| has_word(line, name)) || line.contains("Connection::connect_"))
+    })
+}
+
+#[test]
+fn connections_to_rabbitmq_use_our_tls() {
+    check(is_source, connects_without_tls);
+}
+
+#[test]
+fn a_connection_without_our_tls_is_found() {
+    let violations = |call: &str| connects_without_tls(&File::new("src/a.rs", &format!("use lapin::*;\n{call}"))).len();
+    assert_eq!(["Connection::connect(url)", "Connection::connect_uri(uri)"].map(violations), [1, 1]);
+    assert_eq!(violations("Connection::connector(uri)"), 0);
+}
+
 // Log lines contain words, not Rust's debug form.
 
 fn logs_debug_form(file: &File) -> Vec<String> {

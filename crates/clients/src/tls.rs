@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use rustls::pki_types::pem::PemObject;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use rustls::sign::CertifiedKey;
-use rustls::{Error, InconsistentKeys, RootCertStore};
+use rustls::{ClientConfig, Error, InconsistentKeys, RootCertStore};
 
 /// Maximum length of a line of base64 in PEM.
 const PEM_COLUMNS: usize = 64;
@@ -39,9 +39,16 @@ impl ServerTls {
         *self == Self::default()
     }
 
-    /// The additional root certificates as PEM without comments, which some clients do not support.
-    pub fn clean_extra_roots(&self) -> Option<String> {
-        self.extra_roots.as_deref().map(|roots| pem(certificates(roots)))
+    /// The settings for rustls. They trust the system's root certificates and the additional ones.
+    pub(crate) fn client_config(&self) -> Result<ClientConfig, Error> {
+        let mut roots = RootCertStore::empty();
+        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
+        roots.add_parsable_certificates(certificates(self.extra_roots.as_deref().unwrap_or_default()));
+        let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
+        let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
+        let Some(identity) = &self.identity else { return Ok(builder.with_no_client_auth()) };
+        let key = PrivateKeyDer::from_pem_slice(&identity.key).expect("the key was checked");
+        builder.with_client_auth_cert(certificates(&identity.certificate).collect(), key)
     }
 
     /// The system's and the additional root certificates as PEM, for clients that cannot combine them. `None` if
@@ -168,7 +175,6 @@ mod tests {
         assert!(CertificateDer::pem_slice_iter(all.as_bytes()).count() <= system + 1);
         let root = CertificateDer::from_pem_slice(&certificate).unwrap();
         assert!(CertificateDer::pem_slice_iter(all.as_bytes()).any(|other| other.unwrap() == root));
-        assert_eq!(CertificateDer::from_pem_slice(tls.clean_extra_roots().unwrap().as_bytes()).unwrap(), root);
         assert_eq!(ServerTls::default().all_roots(), None);
     }
 

@@ -9,7 +9,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use bytes::Bytes;
 use futures_util::StreamExt;
 use http::header::{CONTENT_TYPE, HOST};
@@ -17,13 +17,14 @@ use http::{HeaderValue, Method, Request, StatusCode, Uri};
 use http_body_util::{BodyExt, Full};
 use hyper::client::conn::http1::{SendRequest, handshake};
 use hyper_util::rt::TokioIo;
+use lapin::Channel;
 use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
-use lapin::{Channel, Connection, ConnectionProperties};
 use tokio::net::TcpStream;
 use tokio::sync::mpsc;
 
+use recadero::consume::amqp::{self, AmqpUrl};
 use recadero::webhook::header_names::WEBHOOK_ID;
 
 /// The default number of concurrent requests.
@@ -61,8 +62,8 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 }
 
 async fn forward(options: Options) -> anyhow::Result<()> {
-    let properties = ConnectionProperties::default().with_connection_name("recadero forwarder".into());
-    let connection = Connection::connect(&options.amqp_url, properties).await.context("cannot connect to RabbitMQ")?;
+    let url: AmqpUrl = options.amqp_url.parse().map_err(|problem| anyhow!("--amqp-url {problem}"))?;
+    let connection = amqp::connect(&url, "forwarder").await.context("cannot connect to RabbitMQ")?;
     let channel = connection.create_channel().await?;
     channel.basic_qos(PREFETCH, BasicQosOptions::default()).await?;
     let (delivered, tags) = mpsc::unbounded_channel();

@@ -7,14 +7,14 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
-use lapin::{Channel, Confirmation, Connection, ConnectionProperties, PublisherConfirm};
+use lapin::{Channel, Confirmation, Connection, PublisherConfirm};
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use super::plan::Plan;
 use super::tally::Schedule;
 use recadero::clock::Clock;
-use recadero::consume::amqp::to_amqp;
+use recadero::consume::amqp::{self, AmqpUrl, to_amqp};
 use recadero::publisher::OutgoingMessage;
 
 /// The maximum number of unconfirmed events. At the limit, the publisher waits.
@@ -32,9 +32,8 @@ pub struct Publisher {
 
 impl Publisher {
     /// Connects to RabbitMQ.
-    pub async fn connect(url: &str, exchange: &str, plan: Plan) -> anyhow::Result<Self> {
-        let properties = ConnectionProperties::default().with_connection_name("recadero bench".into());
-        let connection = Connection::connect(url, properties).await.context("cannot connect to RabbitMQ")?;
+    pub async fn connect(url: &AmqpUrl, exchange: &str, plan: Plan) -> anyhow::Result<Self> {
+        let connection = amqp::connect(url, "bench").await.context("cannot connect to RabbitMQ")?;
         let channel = connection.create_channel().await?;
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
         let (unconfirmed, confirms) = mpsc::channel(UNCONFIRMED_MAX);

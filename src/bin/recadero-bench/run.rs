@@ -20,6 +20,7 @@ use super::tally::{Schedule, Tally};
 use super::usage::{Memory, Process, Redis};
 use recadero::clock::Clock;
 use recadero::config::{ConfigError, ServeOptions};
+use recadero::consume::amqp::AmqpUrl;
 
 /// The time without any delivery after which the missing ones count as lost.
 const IDLE_MAX: Duration = Duration::from_secs(30);
@@ -65,7 +66,7 @@ impl Run {
             console,
             readers: None,
         };
-        let measure = measurement.measure(&environment, amqp_url.reveal(), redis_url.reveal());
+        let measure = measurement.measure(&environment, &amqp_url, redis_url.reveal());
         let report = stop.run_until_cancelled(measure).await;
         // The processes must exit first, or they would write new keys.
         let killed = match measurement.processes.take() {
@@ -95,7 +96,12 @@ struct Measurement<'a> {
 }
 
 impl Measurement<'_> {
-    async fn measure(&mut self, environment: &Environment, amqp_url: &str, redis_url: &str) -> anyhow::Result<Report> {
+    async fn measure(
+        &mut self,
+        environment: &Environment,
+        amqp_url: &AmqpUrl,
+        redis_url: &str,
+    ) -> anyhow::Result<Report> {
         // With a rate, one event per group is delivered before the measurement, to fill caches and open connections.
         let warm_up = if self.run.load.rate == 0 { 0 } else { self.run.plan.active_groups() };
         let events = warm_up + self.run.load.events;
@@ -162,7 +168,12 @@ impl Measurement<'_> {
         })
     }
 
-    fn start(&mut self, environment: &Environment, receivers: SocketAddr, amqp_url: &str) -> anyhow::Result<Processes> {
+    fn start(
+        &mut self,
+        environment: &Environment,
+        receivers: SocketAddr,
+        amqp_url: &AmqpUrl,
+    ) -> anyhow::Result<Processes> {
         let load = &self.run.load;
         match self.subject {
             Subject::Service => {
@@ -174,7 +185,7 @@ impl Measurement<'_> {
             Subject::Forwarder => {
                 let endpoints = load.active.unwrap_or(load.endpoints);
                 let concurrency = self.run.forwarder_concurrency;
-                Processes::start_forwarder(amqp_url, &environment.queue(), receivers, endpoints, concurrency)
+                Processes::start_forwarder(amqp_url.reveal(), &environment.queue(), receivers, endpoints, concurrency)
             }
         }
     }

@@ -1,6 +1,7 @@
 //! RabbitMQ as the broker, through lapin.
 //!
 //! - `url`: address, credentials and TLS settings
+//! - `transport`: opens a connection, over TCP or TLS
 //! - `link`: a connection that is opened on demand and reopened after a loss
 //! - `subscription`: one consumer on its own channel
 //! - `publisher`: publishing with confirms
@@ -25,6 +26,7 @@ mod publisher;
 mod rejects;
 mod subscription;
 pub mod topology;
+mod transport;
 mod url;
 
 use std::sync::Arc;
@@ -43,6 +45,7 @@ pub use self::publisher::AmqpPublisher;
 pub use self::rejects::AmqpRejectedMessages;
 use self::subscription::AmqpSubscription;
 use self::topology::{Report, Topology};
+pub use self::transport::connect;
 pub use self::url::AmqpUrl;
 use super::{Broker, QueueDepth, Subscription};
 use crate::publisher::{BrokerError, OutgoingMessage, Publisher};

@@ -1,10 +1,10 @@
 //! A connection to RabbitMQ that is opened on first use and reopened after a loss.
 
-use lapin::{Channel, Connection, ConnectionProperties, runtime};
+use lapin::{Channel, Connection};
 use tokio::sync::Mutex;
 
-use super::AmqpUrl;
 use super::error::with_timeout;
+use super::{AmqpUrl, transport};
 use crate::consume::amqp::topology::{self, Topology};
 use crate::publisher::BrokerError;
 
@@ -42,12 +42,7 @@ impl Link {
     }
 
     pub(super) async fn connect(&self) -> Result<Connection, BrokerError> {
-        let name = self.url.connection_name(self.purpose);
-        let properties = ConnectionProperties::default().with_connection_name(name.into());
-        let connecting = async {
-            let (uri, tls) = (self.url.uri.clone(), self.url.tls_config());
-            Ok(Connection::connect_uri_with_config(uri, properties, tls, runtime::default_runtime()?).await?)
-        };
+        let connecting = async { Ok(transport::connect(&self.url, self.purpose).await?) };
         with_timeout(connecting).await.map_err(|error| self.add_address(error))
     }
 

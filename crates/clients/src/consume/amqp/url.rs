@@ -3,7 +3,6 @@
 use std::fmt;
 use std::str::FromStr;
 
-use lapin::tcp::{OwnedIdentity, OwnedTLSConfig};
 use lapin::uri::{AMQPScheme, AMQPUri};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 
@@ -18,7 +17,7 @@ pub(crate) const ENCODE: &str = "encode `@`, `/`, `#` and `%` in the password (%
 pub struct AmqpUrl {
     pub(super) uri: AMQPUri,
     text: String,
-    tls: ServerTls,
+    pub(super) tls: ServerTls,
     client_name: Option<String>,
 }
 
@@ -67,15 +66,6 @@ impl AmqpUrl {
     /// The name of a connection with this purpose.
     pub(super) fn connection_name(&self, purpose: &str) -> String {
         format!("{} {purpose}", self.client_name.as_deref().unwrap_or("recadero"))
-    }
-
-    /// The TLS settings in lapin's form.
-    pub(super) fn tls_config(&self) -> OwnedTLSConfig {
-        let identity = self.tls.identity.as_ref().map(|identity| OwnedIdentity::PKCS8 {
-            pem: identity.certificate().to_vec(),
-            key: identity.key().to_vec(),
-        });
-        OwnedTLSConfig { identity, cert_chain: self.tls.clean_extra_roots() }
     }
 
     /// Advice for connection errors that do not say what to do.

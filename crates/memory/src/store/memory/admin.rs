@@ -7,8 +7,8 @@ use super::state::{CurrentEvent, EndpointState, Lane, is_wanted};
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use crate::decide::notice::{DisableReason, DropReason, EnableReason};
 use crate::decide::quota::ErrorWindow;
-use crate::store::Result;
 use crate::store::AdminStore;
+use crate::store::Result;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{
     Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
