@@ -15,7 +15,7 @@ use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Redirect, Response};
 use axum::routing::get;
 use flate2::bufread::DeflateDecoder;
-use rawzip::ZipArchive;
+use rawzip::{CompressionMethod, ZipArchive};
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
 use crate::api::Api;
@@ -36,8 +36,7 @@ const FILES: [(&str, &str); 7] = [
     ("swagger-ui-standalone-preset.js", SCRIPT),
 ];
 
-static CONTENTS: LazyLock<[Vec<u8>; FILES.len()]> =
-    LazyLock::new(|| FILES.map(|(name, _)| unpack(name).expect("the archive in the binary has this file")));
+static CONTENTS: LazyLock<[Option<Vec<u8>>; FILES.len()]> = LazyLock::new(|| FILES.map(|(name, _)| unpack(name)));
 
 /// Serves the page `/docs`.
 pub(crate) fn routes() -> Router<Arc<Api>> {
@@ -49,9 +48,9 @@ pub(crate) fn routes() -> Router<Arc<Api>> {
 }
 
 fn file(name: &str) -> Response {
-    match FILES.iter().position(|(known, _)| *known == name) {
-        Some(index) => ([(CONTENT_TYPE, FILES[index].1)], &CONTENTS[index][..]).into_response(),
-        None => StatusCode::NOT_FOUND.into_response(),
+    match FILES.iter().zip(&*CONTENTS).find(|((known, _), _)| *known == name) {
+        Some(((_, media_type), Some(content))) => ([(CONTENT_TYPE, *media_type)], content.as_slice()).into_response(),
+        _ => StatusCode::NOT_FOUND.into_response(),
     }
 }
 
@@ -77,8 +76,12 @@ fn unpack(name: &str) -> Option<Vec<u8>> {
         // All paths begin with a folder that has the name of the release.
         let path = entry.file_path().try_normalize().ok()?;
         if path.as_ref().split('/').skip(1).eq(["dist", name]) {
-            let (entry, mut content) = (archive.get_entry(entry.wayfinder()).ok()?, Vec::new());
-            entry.verifying_reader(DeflateDecoder::new(entry.data())).read_to_end(&mut content).ok()?;
+            let file = archive.get_entry(entry.wayfinder()).ok()?;
+            if entry.compression_method() == CompressionMethod::STORE {
+                return Some(file.data().to_vec());
+            }
+            let mut content = Vec::new();
+            file.verifying_reader(DeflateDecoder::new(file.data())).read_to_end(&mut content).ok()?;
             return Some(content);
         }
     }
