@@ -42,8 +42,7 @@ impl ServerTls {
     /// The settings for rustls. They trust the system's root certificates and the additional ones.
     pub(crate) fn client_config(&self) -> Result<ClientConfig, Error> {
         let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        roots.add_parsable_certificates(certificates(self.extra_roots.as_deref().unwrap_or_default()));
+        roots.add_parsable_certificates(self.roots());
         let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));
         let builder = builder.with_safe_default_protocol_versions()?.with_root_certificates(roots);
         let Some(identity) = &self.identity else { return Ok(builder.with_no_client_auth()) };
@@ -54,11 +53,16 @@ impl ServerTls {
     /// The system's and the additional root certificates as PEM, for clients that cannot combine them. `None` if
     /// there are no additional ones.
     pub fn all_roots(&self) -> Option<String> {
-        let extra_roots = certificates(self.extra_roots.as_deref()?);
+        self.extra_roots.is_some().then(|| pem(self.roots()))
+    }
+
+    /// The system's root certificates, followed by the additional ones.
+    fn roots(&self) -> impl Iterator<Item = CertificateDer<'static>> {
+        let extra_roots = certificates(self.extra_roots.as_deref().unwrap_or_default());
         // Some clients reject the whole list if it contains an invalid certificate.
         let mut usable = RootCertStore::empty();
         let native = rustls_native_certs::load_native_certs().certs.into_iter();
-        Some(pem(native.filter(|root| usable.add(root.clone()).is_ok()).chain(extra_roots)))
+        native.filter(move |root| usable.add(root.clone()).is_ok()).chain(extra_roots)
     }
 }
 
@@ -175,6 +179,7 @@ mod tests {
         assert!(CertificateDer::pem_slice_iter(all.as_bytes()).count() <= system + 1);
         let root = CertificateDer::from_pem_slice(&certificate).unwrap();
         assert!(CertificateDer::pem_slice_iter(all.as_bytes()).any(|other| other.unwrap() == root));
+        assert_eq!(tls.roots().last().unwrap(), root);
         assert_eq!(ServerTls::default().all_roots(), None);
     }
 
