@@ -1,7 +1,7 @@
-//! The commands ([`cli`]) and options ([`config`]) of Recadero, and what only they connect: the clients of name servers,
-//! SMTP and OpenTelemetry.
+//! The commands ([`cli`]) and options ([`config`]) of Recadero, and the clients of DNS, SMTP and OpenTelemetry.
 //!
-//! The profile `release` does not optimise this package. Code that processes every event belongs elsewhere.
+//! The profile `release` does not optimise this package. Code that processes every event by default belongs in
+//! `recadero-clients`.
 
 mod asyncapi;
 pub mod cli;

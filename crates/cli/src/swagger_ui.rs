@@ -2,8 +2,8 @@
 //!
 //! The binary contains the archive of a release of Swagger UI. The first request unpacks the files of the page.
 //!
-//! Rejected: utoipa-swagger-ui, which unpacks the same archive while it is compiled. That needs 37 more crates, and a
-//! twentieth of the time of a build.
+//! Rejected: utoipa-swagger-ui, which unpacks the same archive at compile time. It adds 37 compilation units and about
+//! 5 % to the build time.
 
 use std::io::Read as _;
 use std::sync::{Arc, LazyLock};

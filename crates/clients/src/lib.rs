@@ -1,5 +1,5 @@
-//! What every event passes through in production: the clients of RabbitMQ ([`consume`]) and Redis ([`store`]), and the
-//! metrics ([`observe`]).
+//! The clients of RabbitMQ ([`consume`]) and Redis ([`store`]), and the metrics ([`observe`]). In production, they
+//! process every event.
 
 pub mod consume;
 pub mod observe;

@@ -1,5 +1,5 @@
-//! The rules and the interfaces of Recadero. This crate talks to no server: the store, the broker and the
-//! HTTP client are traits.
+//! The rules and the interfaces of Recadero. This crate talks to no server: the store, the broker and the HTTP client
+//! are traits.
 //!
 //! `ARCHITECTURE.md` has the map of all crates.
 

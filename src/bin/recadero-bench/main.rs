@@ -44,7 +44,7 @@ use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
 
-/// That of `recadero`, to make the comparison with the forwarder fair.
+/// The same allocator as in `recadero`, for a fair comparison with the forwarder.
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 

@@ -306,7 +306,7 @@ impl HttpSender {
 impl Sender for HttpSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         if let Some(tokens) = request.tokens.clone() {
-            // Boxed, because the future of every other attempt would be twice as large.
+            // Boxed, to keep the future small for attempts without a token.
             return Box::pin(self.send_with_token(request, &tokens)).await;
         }
         let started_at = self.clock.monotonic();

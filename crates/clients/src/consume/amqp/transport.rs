@@ -1,6 +1,6 @@
 //! Opens connections to RabbitMQ, over TCP or TLS.
 //!
-//! Rejected: lapin's own TLS. It needs 39 more crates, only to read PKCS #12 files, which Recadero does not accept.
+//! Rejected: lapin's own TLS. It needs dozens of crates, only to read PKCS #12 files, which Recadero does not accept.
 //! Without it, lapin's `Connection::connect` does not encrypt even for `amqps`, so `tests/tidy` forbids it.
 
 use std::io::{self, Read, Write};
@@ -31,7 +31,7 @@ pub async fn connect(url: &AmqpUrl, purpose: &str) -> lapin::Result<Connection> 
     let properties = ConnectionProperties::default().with_connection_name(url.connection_name(purpose).into());
     let runtime = Runtime::new(RuntimeParts::new(Tokio::current(), TransportReactor(Tokio::current())));
     let (uri, url) = (url.uri.clone(), url.clone());
-    // lapin calls this on the connection's own thread. To it, every transport is a plain one.
+    // lapin calls this on the connection's own thread. It treats the stream as plain TCP, even if it is encrypted.
     let open = async move |_, _| Ok(AsyncTcpStream::Plain(open_transport(&url).await?));
     Connection::connector(uri, runtime, open, properties).await
 }
@@ -53,7 +53,7 @@ async fn connect_tcp(address: impl ToSocketAddrs) -> io::Result<TcpStream> {
     Ok(tcp)
 }
 
-/// Tokio's reactor with another type of stream, which is the only way to give lapin one.
+/// Tokio's reactor with our stream type. lapin takes the stream type from the reactor.
 #[derive(Clone, Debug)]
 struct TransportReactor(Tokio);
 

@@ -137,14 +137,14 @@ impl AdminStore for RedisStore {
     }
 }
 
-/// What remains to be done after a workspace was stored.
+/// The work that remains after a workspace was stored.
 struct StoredWorkspace {
     /// The endpoints that have to adopt its new settings.
     to_apply: Vec<Route>,
     regains_webhooks: bool,
 }
 
-/// What a deletion has removed from a workspace's routing.
+/// The result of deleting an endpoint or a workspace.
 struct Deletion {
     routes: Vec<Route>,
     /// The number of dropped events. `None` if there was nothing to delete.

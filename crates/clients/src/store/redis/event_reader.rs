@@ -17,8 +17,8 @@ use crate::store::Result;
 use crate::store::lease::ReadAhead;
 use crate::store::queued_event::QueuedEvent;
 
-/// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn,
-/// because turns are short while many lanes wait, and what was read ahead is discarded at their end.
+/// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn.
+/// Turns are short while many lanes wait, and unused events are discarded when a turn ends.
 const EVENTS_MIN: usize = 4;
 const EVENTS_MAX: usize = 16;
 const BYTES_MAX: usize = 32 * 1024;

@@ -41,8 +41,8 @@ impl Default for Writers {
 }
 
 impl Writers {
-    /// Changes a workspace's routing when it is its turn. `try_change` is repeated while it returns `None`, which means that
-    /// the routing has changed since it was read.
+    /// Waits for the workspace's lock, and changes its routing. `try_change` is repeated while it returns `None`, which
+    /// means that the routing has changed since it was read.
     pub async fn change<T, F>(&self, workspace: &WorkspaceId, try_change: impl Fn() -> F) -> Result<T>
     where
         F: Future<Output = Result<Option<T>>>,

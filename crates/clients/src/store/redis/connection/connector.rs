@@ -67,7 +67,7 @@ impl Connector {
         }
     }
 
-    /// Opens a connection. The future is boxed, because it is large and would be part of that of every operation.
+    /// Opens a connection. The future is boxed, because it is large and every operation would contain it.
     pub fn connect(&self) -> BoxFuture<'_, Result<Connection>> {
         match &self.target {
             Target::Server(server) => server.connect(&self.access).boxed(),

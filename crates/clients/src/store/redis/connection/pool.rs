@@ -24,7 +24,7 @@ const RECONNECT_DELAY: Duration = Duration::from_millis(100);
 
 /// A fixed number of shared connections, which are used in turn. Clones share the pool.
 ///
-/// Its methods return boxed futures. The compiler would otherwise analyse them again for each of a hundred callers.
+/// `run`, `send` and `send_all` return boxed futures, to keep the futures of their many callers small.
 #[derive(Clone)]
 pub struct ConnectionPool(Arc<Shared>);
 
