@@ -25,6 +25,7 @@ promises! {
     a_repeated_claim_takes_no_second_turn,
     an_append_leases_no_lane_of_an_endpoint_with_a_rate,
     a_change_of_the_rate_applies_at_once,
+    a_lane_keeps_its_turn_while_the_workspace_is_paused,
     the_rate_of_the_workspace_applies_to_endpoints_without_their_own,
     after_enabling_the_number_of_attempts_doubles_every_second,
     after_enabling_the_attempts_in_progress_are_limited_as_well,
@@ -155,6 +156,17 @@ async fn a_change_of_the_rate_applies_at_once(open: &Open) {
     assert_eq!(claimed_wait(fixture.claim(&nth(2)).await), 100 * MS);
     set_rate(&fixture, "ep_a", None).await;
     fixture.lease(&nth(2)).await;
+}
+
+async fn a_lane_keeps_its_turn_while_the_workspace_is_paused(open: &Open) {
+    let fixture = enabled_fixture(open, 2, 1, None).await;
+    fixture.lease(&nth(0)).await;
+    assert_eq!(claimed_wait(fixture.claim(&nth(1)).await), SECOND);
+    fixture.set_plan("w", "none").await;
+    fixture.set_plan("w", "advanced").await;
+    assert_eq!(fixture.due(Pool::Healthy).await, []);
+    fixture.advance(SECOND);
+    assert_eq!(fixture.due(Pool::Healthy).await, [nth(1)]);
 }
 
 async fn the_rate_of_the_workspace_applies_to_endpoints_without_their_own(open: &Open) {

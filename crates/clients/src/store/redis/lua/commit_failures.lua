@@ -92,7 +92,7 @@ local function record_recovery(lane, has_failed)
   if not has_failed then
     enable(endpoint, 'recovered')
     audit_automatic(endpoint, 'recovery', 'endpoint_enabled')
-    release_lanes(endpoint)
+    release_lanes(endpoint, true)
     return 0
   end
   lane.is_tried = 1

@@ -30,6 +30,6 @@ if dropped == limit then
   return {'more', dropped, last_seq, ready_lanes}
 end
 enable(endpoint, 'manual')
-release_lanes(endpoint)
+release_lanes(endpoint, true)
 save()
 return {'done', dropped, last_seq, ready_lanes}
