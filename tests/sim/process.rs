@@ -18,9 +18,13 @@ use recadero::clock::{Clock, TimeSource};
 use recadero::store::{Result, StoreError};
 use tokio::sync::Notify;
 use tokio::task::JoinHandle;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::trace::{START_UNIX_MS, Trace, TraceEvent};
+
+/// How long a process may take to stop.
+pub const SHUTDOWN_GRACE: Duration = Duration::from_secs(20);
 
 /// What really happened to an operation whose reply is lost.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -184,11 +188,13 @@ impl Process {
 
     /// Waits until the process has crashed, or `service` has stopped as it was asked to.
     pub async fn wait_for_exit(&self, service: JoinHandle<()>) {
+        let asked_at = Instant::now();
         tokio::select! {
             biased;
             () = self.crashed.cancelled() => {}
             _ = service => {
-                self.trace.record(TraceEvent::ProcessStopped { process: self.name.clone() });
+                let timed_out = asked_at.elapsed() >= SHUTDOWN_GRACE;
+                self.trace.record(TraceEvent::ProcessStopped { process: self.name.clone(), timed_out });
                 self.state().dead = true;
                 self.state_changed.notify_waiters();
             }

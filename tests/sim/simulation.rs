@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::broker::SimBroker;
 use crate::op_log::{ALL, LoggedOp, OpLog};
-use crate::process::{CorrectClock, Environment, Process};
+use crate::process::{CorrectClock, Environment, Process, SHUTDOWN_GRACE};
 use crate::receivers::Receivers;
 use crate::scenario::{Action, Role, Scenario};
 use crate::store::SimStore;
@@ -173,7 +173,7 @@ impl Simulation {
             event_bytes_max: 262_144,
             inflight_max: 16,
             slow_max: 64,
-            grace: Duration::from_secs(20),
+            grace: SHUTDOWN_GRACE,
             seed: process.service_seed(u8::try_from(slot).unwrap()),
         };
         tokio::spawn(app::run(options, components, process.stop.clone()))

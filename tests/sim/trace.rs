@@ -186,6 +186,8 @@ pub enum TraceEvent {
     /// A process ended because it was asked to.
     ProcessStopped {
         process: String,
+        /// Whether it used up its grace period.
+        timed_out: bool,
     },
     ProcessCrashed {
         process: String,

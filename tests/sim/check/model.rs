@@ -11,6 +11,9 @@ use crate::trace::{Entry, TraceEvent};
 /// The duration of a lease: the time limit of an attempt and ten seconds.
 const LEASE_MS: u64 = TIMEOUT_MS + 10_000;
 
+/// The longest pause before a failed commit is repeated, 500 ms, and time for the delays of simulated calls.
+const COMMIT_REPEATED_WITHIN_MS: u64 = 750;
+
 pub struct Model {
     pub settings: Settings,
     pub violations: Vec<Violation>,
@@ -59,6 +62,13 @@ impl Model {
             now_ms: 0,
             entry_count: 0,
         }
+    }
+
+    /// Whether a commit of a process may have failed, and not have been repeated yet.
+    fn may_wait_for_store(&self, process: &str) -> bool {
+        let outage_ms = self.outages.last().map(|outage| outage.end.map_or(self.now_ms, |(_, end_ms)| end_ms));
+        let failed_ms = outage_ms.max(self.processes[process].reply_lost_ms);
+        failed_ms.is_some_and(|failed_ms| self.now_ms <= failed_ms + COMMIT_REPEATED_WITHIN_MS)
     }
 
     pub fn violation(&mut self, invariant: Invariant, text: String) {
@@ -183,10 +193,10 @@ impl Model {
             TraceEvent::ProcessStarted { process } => {
                 self.processes.insert(process.clone(), ProcessFaults::default());
             }
-            TraceEvent::ProcessStopped { process } => {
+            TraceEvent::ProcessStopped { process, timed_out } => {
                 self.on_schedule = false;
-                // Its grace period has ended, or it had no outcome to record. The first case is a crash.
-                if self.outages.last().is_some_and(|outage| outage.end.is_none()) {
+                // If the grace period ends before the process could record its outcomes, that is a crash.
+                if *timed_out && self.may_wait_for_store(process) {
                     self.process(process).crashed = Some(at);
                 }
             }
@@ -202,7 +212,10 @@ impl Model {
             TraceEvent::ProcessResumed { process } => {
                 self.process(process).pauses.last_mut().expect("it was paused").end = Some((at, entry.at_ms));
             }
-            TraceEvent::ReplyLost { .. } => (self.on_schedule, self.may_repeat) = (false, true),
+            TraceEvent::ReplyLost { process, .. } => {
+                (self.on_schedule, self.may_repeat) = (false, true);
+                self.process(process).reply_lost_ms = Some(entry.at_ms);
+            }
             TraceEvent::StoreOutage { active: true } => {
                 (self.on_schedule, self.may_repeat) = (false, true);
                 self.outages.push(Pause { start: at, start_ms: entry.at_ms, end: None });

@@ -138,6 +138,8 @@ pub struct EndedAttempt {
 #[derive(Default)]
 pub struct ProcessFaults {
     pub crashed: Option<usize>,
+    /// When it last got no reply from the store.
+    pub reply_lost_ms: Option<u64>,
     pub pauses: Vec<Pause>,
 }
 
