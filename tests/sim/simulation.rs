@@ -167,7 +167,8 @@ impl Simulation {
             partitions: self.partitions,
             policy: self.policy.clone(),
             event_types: Arc::new(EventTypes::new([])),
-            prefetch: 8,
+            // Acknowledgements wait for each other only with the larger one.
+            prefetch: if self.seed % 5 == 1 { 64 } else { 8 },
             // A quarter of the scenarios append events in parts of one lane.
             whole_lanes_max: if self.seed % 4 == 3 { 1 } else { WHOLE_LANES_MAX },
             event_bytes_max: 262_144,

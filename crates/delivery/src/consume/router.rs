@@ -160,6 +160,7 @@ impl Router {
                 self.intake_health.update_broker(self.options.queue, None);
                 let context = Context {
                     queue: self.options.queue,
+                    prefetch: self.options.prefetch,
                     broker: Arc::clone(&self.broker),
                     rejecter,
                     intake_health: Arc::clone(&self.intake_health),
@@ -174,11 +175,16 @@ impl Router {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
         let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max), None);
         loop {
+            let ack_due_at = session.ack_due_at();
             let incoming = tokio::select! {
                 biased;
                 () = stop.cancelled() => {
                     let settled = async { session.await_rejected().await?; session.ack([]).await };
                     return settled.await.map_or_else(SessionEnd::Broker, |()| SessionEnd::Stopped);
+                }
+                () = tokio::time::sleep_until(ack_due_at.unwrap_or_else(Instant::now)), if ack_due_at.is_some() => {
+                    let Err(error) = session.ack([]).await else { continue };
+                    return error.into();
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
                 incoming = session.next(buffer.room()) => incoming,
@@ -217,8 +223,8 @@ impl Router {
         Ok(session.ack([]).await?)
     }
 
-    /// Processes one batch. Afterwards each of its events is back in the buffer, or it is acknowledged and either stored
-    /// or in `recadero.rejected`.
+    /// Processes one batch. Afterwards each of its events is back in the buffer, or it is settled: either stored or in
+    /// `recadero.rejected`.
     async fn process_batch(
         &mut self,
         session: &mut Session<'_>,
@@ -234,7 +240,7 @@ impl Router {
             buffer.put_back(batch.take_unfinished());
             session.await_rejected().await?;
             session.reject_refused(batch.refused()).await?;
-            session.ack(batch.tags()).await?;
+            session.ack_soon(batch.tags()).await?;
             batch.report(self.options.queue, &self.telemetry);
             batch.clear_quarantine(&mut self.quarantine);
             if !batch.advance() {
@@ -270,8 +276,8 @@ impl Router {
             };
             let Err(error) = stored else { break };
             self.intake_health.update_store(self.options.queue, Some(&error));
-            // Acknowledge published rejected messages now. Otherwise they would be redelivered if the subscription ends
-            // before the store recovers.
+            // Acknowledge settled messages now. Otherwise they would be redelivered if the subscription ends before the
+            // store recovers.
             session.ack([]).await?;
             let mut delay = std::pin::pin!(tokio::time::sleep(backoff.next_delay()));
             loop {
@@ -373,6 +379,8 @@ impl Router {
     }
 }
 
+#[cfg(test)]
+mod acks;
 #[cfg(test)]
 mod alarms;
 #[cfg(test)]

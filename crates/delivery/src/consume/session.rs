@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use super::intake_health::IntakeHealth;
 use super::rejecter::{BACKOFF_MIN, Progress, Rejected, Rejecter};
@@ -21,9 +21,17 @@ use crate::testing::{Bug, is_active};
 /// dead-letters the event.
 const REFUSED_WAIT_MAX: Duration = Duration::from_secs(10);
 
+/// How long after an acknowledgement the next one waits for more events. Each wakes the client's thread, and makes a
+/// quorum queue write to its log.
+pub(super) const ACK_INTERVAL: Duration = Duration::from_millis(10);
+
+/// An acknowledgement does not wait if one in this many messages of the prefetch is in use.
+const PREFETCH_SHARE: usize = 8;
+
 /// What a session needs besides its subscription.
 pub(super) struct Context<'a> {
     pub(super) queue: usize,
+    pub(super) prefetch: u16,
     pub(super) broker: Arc<dyn Broker>,
     pub(super) rejecter: &'a mut Rejecter,
     pub(super) intake_health: Arc<IntakeHealth>,
@@ -35,6 +43,10 @@ pub(super) struct Session<'a> {
     unacked: Unacked,
     /// Rejected messages that are published. They are acknowledged together with the next events.
     published: Vec<Rejected>,
+    /// When [`ACK_INTERVAL`] has passed since the last acknowledgement.
+    next_ack_at: Instant,
+    /// Whether stored events wait for that time.
+    is_ack_delayed: bool,
     context: Context<'a>,
 }
 
@@ -48,7 +60,8 @@ pub(super) enum Incoming {
 impl<'a> Session<'a> {
     pub(super) fn new(subscription: Box<dyn Subscription>, context: Context<'a>) -> Self {
         context.intake_health.positions.subscribe(context.queue);
-        Self { subscription, unacked: Unacked::default(), published: Vec::new(), context }
+        let (unacked, published) = (Unacked::default(), Vec::new());
+        Self { subscription, unacked, published, next_ack_at: Instant::now(), is_ack_delayed: false, context }
     }
 
     /// Waits for at most `limit` messages, or until the state of rejected messages changes. Cancel safe.
@@ -66,8 +79,28 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Acknowledges these messages and the rejected ones that are published.
+    /// Acknowledges stored events. Shortly after another acknowledgement, they wait until [`Session::ack_due_at`] and
+    /// share the next one.
+    ///
+    /// Rejected messages never wait. If a refused event were redelivered, it could be stored behind later ones.
+    pub(super) async fn ack_soon(&mut self, tags: impl IntoIterator<Item = Tag>) -> Result<(), BrokerError> {
+        let has_room = self.unacked.len() < usize::from(self.context.prefetch) / PREFETCH_SHARE;
+        if has_room && self.published.is_empty() && Instant::now() < self.next_ack_at {
+            self.unacked.settle(tags);
+            self.is_ack_delayed = true;
+            return Ok(());
+        }
+        self.ack(tags).await
+    }
+
+    /// When [`Session::ack`] has to be called for events that wait. `None` if there are none.
+    pub(super) fn ack_due_at(&self) -> Option<Instant> {
+        self.is_ack_delayed.then_some(self.next_ack_at)
+    }
+
+    /// Acknowledges these messages, the stored events that wait, and the rejected messages that are published.
     pub(super) async fn ack(&mut self, tags: impl IntoIterator<Item = Tag>) -> Result<(), BrokerError> {
+        (self.next_ack_at, self.is_ack_delayed) = (Instant::now() + ACK_INTERVAL, false);
         self.unacked.settle(tags);
         let held = self.unacked.len();
         let acks = self.unacked.take_acks();
