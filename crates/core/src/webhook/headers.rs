@@ -2,7 +2,7 @@
 //!
 //! All values are written to one buffer and split off from it, so twelve headers need only two allocations.
 
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 use std::time::Duration;
 
 use bytes::{BufMut as _, BytesMut};
@@ -23,8 +23,8 @@ const JSON: HeaderValue = HeaderValue::from_static("application/json");
 const ANYTHING: HeaderValue = HeaderValue::from_static("*/*");
 const TRUE: HeaderValue = HeaderValue::from_static("true");
 
-/// Buffer space for the short values: the timestamp and the traceparent.
-const SHORT_VALUES_BYTES: usize = 96;
+/// Buffer space for the short values: the timestamp, the two numbers and the traceparent.
+const SHORT_VALUES_BYTES: usize = 128;
 
 /// The data of an attempt from which its headers are built.
 #[derive(Clone, Copy, Debug)]
@@ -71,8 +71,7 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
     }
     text.put_slice(event.as_str().as_bytes());
     headers.insert(WEBHOOK_ID, split_value(&mut text));
-    write!(text, "{}", at.as_secs()).expect("writing to a buffer does not fail");
-    let timestamp = split_value(&mut text);
+    let timestamp = display_value(&mut text, at.as_secs());
     let seconds = timestamp.to_str().expect("digits are ASCII");
     for signature in secrets.iter().filter_map(|secret| secret.sign_standard(event.as_str(), seconds, body)) {
         let separator: &[u8] = if text.is_empty() { b"v1," } else { b" v1," };
@@ -89,13 +88,12 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
     headers.insert(WEBHOOK_TIMESTAMP, timestamp);
     text.put_slice(event_type.as_str().as_bytes());
     headers.insert(X_WEBHOOK_EVENT, split_value(&mut text));
-    headers.insert(X_WEBHOOK_ATTEMPT, HeaderValue::from(attempt));
+    headers.insert(X_WEBHOOK_ATTEMPT, display_value(&mut text, attempt));
     if seq > 0 {
-        headers.insert(X_WEBHOOK_SEQUENCE, HeaderValue::from(seq));
+        headers.insert(X_WEBHOOK_SEQUENCE, display_value(&mut text, seq));
     }
     if let Some(span) = traceparent {
-        write!(text, "{span}").expect("writing to a buffer does not fail");
-        headers.insert(TRACEPARENT, split_value(&mut text));
+        headers.insert(TRACEPARENT, display_value(&mut text, span));
     }
     if resend {
         headers.insert(X_WEBHOOK_RESEND, TRUE);
@@ -104,6 +102,12 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
         headers.insert(name.clone(), value.clone());
     }
     headers
+}
+
+/// Writes a value to the buffer and splits it off.
+fn display_value(text: &mut BytesMut, value: impl Display) -> HeaderValue {
+    write!(text, "{value}").expect("writing to a buffer does not fail");
+    split_value(text)
 }
 
 /// Splits off the text written since the last call, as a header value.

@@ -7,6 +7,7 @@
 
 use std::error::Error;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::{Context, Poll};
 use std::time::Duration;
 
@@ -27,10 +28,12 @@ use super::status_line::ResponseInspector;
 use crate::clock::millis;
 
 /// Connects to endpoints, with TLS if the URL begins with `https`.
+///
+/// Cheap to clone, because hyper-util clones it for each request, also if the pool has a connection.
 #[derive(Clone)]
 pub struct Connector {
-    http1: HttpsConnector<Route>,
-    http2: HttpsConnector<Route>,
+    http1: Arc<HttpsConnector<Route>>,
+    http2: Arc<HttpsConnector<Route>>,
     timeout: Duration,
 }
 
@@ -40,7 +43,7 @@ impl Connector {
         let offering = |protocol: &[u8]| {
             let mut tls = tls.clone();
             tls.alpn_protocols = vec![protocol.to_vec()];
-            HttpsConnector::from((route.clone(), tls))
+            Arc::new(HttpsConnector::from((route.clone(), tls)))
         };
         Self { http1: offering(b"http/1.1"), http2: offering(b"h2"), timeout }
     }
@@ -51,21 +54,17 @@ impl Service<Uri> for Connector {
     type Error = SendError;
     type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
 
-    fn poll_ready(&mut self, context: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        self.http1.poll_ready(context)
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        Poll::Ready(Ok(()))
     }
 
     fn call(&mut self, endpoint: Uri) -> Self::Future {
         let context = AttemptContext::current();
         let has_tls = endpoint.scheme_str() != Some("http");
-        let connecting = self.http1.call(endpoint.clone());
-        let (mut http2, timeout, opened_for) = (self.http2.clone(), self.timeout, context.clone());
+        let (Self { http1, http2, timeout }, opened_for) = (self.clone(), context.clone());
         let connecting = async move {
-            let stream = match connecting.await {
-                Err(error) if rejects_http1(&*error) => {
-                    std::future::poll_fn(|context| http2.poll_ready(context)).await?;
-                    http2.call(endpoint).await?
-                }
+            let stream = match connect(&http1, endpoint.clone()).await {
+                Err(error) if rejects_http1(&*error) => connect(&http2, endpoint).await?,
                 result => result?,
             };
             let state = ConnectionState::of(&stream.connected());
@@ -87,6 +86,15 @@ impl Service<Uri> for Connector {
             connected.unwrap_or_else(|_| Err(ConnectTimeout(timeout).into()))
         })
     }
+}
+
+async fn connect(
+    connector: &HttpsConnector<Route>,
+    endpoint: Uri,
+) -> Result<MaybeHttpsStream<LimitedTcpStream>, SendError> {
+    let mut connector = connector.clone();
+    std::future::poll_fn(|context| connector.poll_ready(context)).await?;
+    connector.call(endpoint).await
 }
 
 fn rejects_http1(error: &(dyn Error + 'static)) -> bool {

@@ -99,10 +99,12 @@ impl ConnectionState {
         extras.remove().unwrap_or_default()
     }
 
-    /// Attaches this state to the client's description of the connection, and reads the protocol from it.
-    pub fn attach(&self, connected: Connected) -> Connected {
+    /// Reads the protocol from the client's description of the connection. Returns a description with only the protocol
+    /// and this state, because the client copies it for each request.
+    pub fn attach(&self, connected: &Connected) -> Connected {
         self.0.http2.store(connected.is_negotiated_h2(), Ordering::Relaxed);
-        connected.extra(self.clone())
+        let description = Connected::new().extra(self.clone());
+        if connected.is_negotiated_h2() { description.negotiated_h2() } else { description }
     }
 
     /// Whether the connection uses HTTP/2.

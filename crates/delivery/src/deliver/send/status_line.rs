@@ -76,7 +76,7 @@ impl Inspector for ResponseInspector {
     }
 
     fn attach(&self, connected: Connected) -> Connected {
-        self.state.attach(connected)
+        self.state.attach(&connected)
     }
 }
 
