@@ -114,11 +114,10 @@ impl Batch {
         self.items.len() + self.deferred.len()
     }
 
-    /// Continues with the deferred events once all others are acknowledged. Returns whether there are any.
-    pub(super) fn advance(&mut self) -> bool {
-        self.items = std::mem::take(&mut self.deferred);
+    /// Continues with the deferred events once all others are settled. Returns those others.
+    pub(super) fn advance(&mut self) -> Vec<Item> {
         self.isolation_rounds = 0;
-        !self.items.is_empty()
+        std::mem::replace(&mut self.items, std::mem::take(&mut self.deferred))
     }
 
     /// The messages to acknowledge once the batch is stored: all except the refused ones.
@@ -161,36 +160,6 @@ impl Batch {
         refused.map(|(item, rejection)| Rejected { message: item.message.clone(), rejection }).collect()
     }
 
-    /// Emits the telemetry of the acknowledged messages. A message may be redelivered several times because a router,
-    /// the store or RabbitMQ failed. Since this is called at the acknowledgement, it counts once, and with the result
-    /// of the first append as far as that is known.
-    pub(super) fn report(&self, queue: usize, telemetry: &Telemetry) {
-        for PreparedEvent { event, span, result, filtered, .. } in self.items.iter().map(|item| &item.prepared) {
-            let (event_type, workspace, event_id) = (&event.event_type, &event.workspace, &event.id);
-            let traceparent = event.traceparent.as_deref();
-            telemetry.emit(&TelemetryEvent::Received { event });
-            let lanes = result.get().map_or(0, |result| result.lanes);
-            telemetry.traces().end_append(*span, event.into(), queue, lanes);
-            let filtered = filtered.load(Ordering::Relaxed);
-            if filtered > 0 && result.get().is_some_and(|result| result.outcome != AppendOutcome::Duplicate) {
-                telemetry.emit(&TelemetryEvent::Filtered { event_type, endpoints: filtered });
-            }
-            match result.get() {
-                None => {}
-                Some(AppendResult { outcome: AppendOutcome::Duplicate, is_repeat: false, .. }) => {
-                    telemetry.emit(&TelemetryEvent::Duplicate { workspace, event_id, traceparent });
-                }
-                Some(AppendResult { lanes: 0, .. }) => {
-                    telemetry.emit(&TelemetryEvent::Unmatched { workspace, event_id, traceparent });
-                }
-                Some(AppendResult { lanes, .. }) => {
-                    let lanes = *lanes;
-                    telemetry.emit(&TelemetryEvent::Routed { event_type, workspace, event_id, lanes, traceparent });
-                }
-            }
-        }
-    }
-
     /// The events to append, with their positions in the batch.
     fn pending(&self) -> impl Iterator<Item = (usize, &PreparedEvent)> {
         self.items.iter().enumerate().filter_map(|(index, item)| Some((index, item.pending()?)))
@@ -211,6 +180,35 @@ impl Item {
             self.copies = (routing.version() > 0).then(count);
         }
         self.copies
+    }
+
+    /// Emits the telemetry of an acknowledged message. A message may be redelivered several times because a router, the
+    /// store or RabbitMQ failed. Since this is called at the acknowledgement, it counts once, and with the result of the
+    /// first append as far as that is known.
+    pub(super) fn report(&self, queue: usize, telemetry: &Telemetry) {
+        let PreparedEvent { event, span, result, filtered, .. } = &self.prepared;
+        let (event_type, workspace, event_id) = (&event.event_type, &event.workspace, &event.id);
+        let traceparent = event.traceparent.as_deref();
+        telemetry.emit(&TelemetryEvent::Received { event });
+        let lanes = result.get().map_or(0, |result| result.lanes);
+        telemetry.traces().end_append(*span, event.into(), queue, lanes);
+        let filtered = filtered.load(Ordering::Relaxed);
+        if filtered > 0 && result.get().is_some_and(|result| result.outcome != AppendOutcome::Duplicate) {
+            telemetry.emit(&TelemetryEvent::Filtered { event_type, endpoints: filtered });
+        }
+        match result.get() {
+            None => {}
+            Some(AppendResult { outcome: AppendOutcome::Duplicate, is_repeat: false, .. }) => {
+                telemetry.emit(&TelemetryEvent::Duplicate { workspace, event_id, traceparent });
+            }
+            Some(AppendResult { lanes: 0, .. }) => {
+                telemetry.emit(&TelemetryEvent::Unmatched { workspace, event_id, traceparent });
+            }
+            Some(AppendResult { lanes, .. }) => {
+                let lanes = *lanes;
+                telemetry.emit(&TelemetryEvent::Routed { event_type, workspace, event_id, lanes, traceparent });
+            }
+        }
     }
 
     fn pending(&self) -> Option<&PreparedEvent> {

@@ -175,16 +175,11 @@ impl Router {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
         let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max), None);
         loop {
-            let ack_due_at = session.ack_due_at();
             let incoming = tokio::select! {
                 biased;
                 () = stop.cancelled() => {
                     let settled = async { session.await_rejected().await?; session.ack([]).await };
                     return settled.await.map_or_else(SessionEnd::Broker, |()| SessionEnd::Stopped);
-                }
-                () = tokio::time::sleep_until(ack_due_at.unwrap_or_else(Instant::now)), if ack_due_at.is_some() => {
-                    let Err(error) = session.ack([]).await else { continue };
-                    return error.into();
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
                 incoming = session.next(buffer.room()) => incoming,
@@ -209,6 +204,7 @@ impl Router {
                     Ok(())
                 }
                 Ok(Incoming::Rejected(progress)) => self.settle_rejected(session, progress).await,
+                Ok(Incoming::AckDue) => session.ack([]).await.map_err(SessionEnd::Broker),
                 Err(error) => Err(SessionEnd::Broker(error)),
             };
             match settled {
@@ -241,9 +237,9 @@ impl Router {
             session.await_rejected().await?;
             session.reject_refused(batch.refused()).await?;
             session.ack_soon(batch.tags()).await?;
-            batch.report(self.options.queue, &self.telemetry);
             batch.clear_quarantine(&mut self.quarantine);
-            if !batch.advance() {
+            session.report_when_acked(batch.advance());
+            if batch.len() == 0 {
                 return Ok(());
             }
         }
@@ -266,8 +262,10 @@ impl Router {
                     tokio::select! {
                         biased;
                         // Receive no messages here. They stay in the broker's client until the append is done.
-                        incoming = session.next(0) => if let Incoming::Rejected(progress) = incoming? {
-                            session.settle_rejected(progress).await?;
+                        incoming = session.next(0) => match incoming? {
+                            Incoming::Rejected(progress) => session.settle_rejected(progress).await?,
+                            Incoming::AckDue => session.ack([]).await?,
+                            Incoming::Messages(_) => {}
                         },
                         stored = &mut storing => break stored,
                         () = &mut deadline => break Err(StoreError::Unavailable("no response".to_owned())),
@@ -293,6 +291,7 @@ impl Router {
                     incoming = session.next(buffer.room()) => match incoming? {
                         Incoming::Messages(messages) => session.reject(buffer.extend(messages, &self.decoder())),
                         Incoming::Rejected(progress) => self.settle_rejected(session, progress).await?,
+                        Incoming::AckDue => session.ack([]).await?,
                     },
                 }
             }

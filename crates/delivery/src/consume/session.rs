@@ -6,8 +6,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, sleep_until, timeout};
 
+use super::batch::Item;
 use super::intake_health::IntakeHealth;
 use super::rejecter::{BACKOFF_MIN, Progress, Rejected, Rejecter};
 use super::unacked::Unacked;
@@ -47,6 +48,8 @@ pub(super) struct Session<'a> {
     next_ack_at: Instant,
     /// Whether stored events wait for that time.
     is_ack_delayed: bool,
+    /// These events. They are reported when they are acknowledged.
+    unreported: Vec<Item>,
     context: Context<'a>,
 }
 
@@ -55,21 +58,32 @@ pub(super) enum Incoming {
     Messages(Vec<Message>),
     /// To be passed to [`Session::settle_rejected`].
     Rejected(Progress),
+    /// Stored events have waited long enough for [`Session::ack`].
+    AckDue,
 }
 
 impl<'a> Session<'a> {
     pub(super) fn new(subscription: Box<dyn Subscription>, context: Context<'a>) -> Self {
         context.intake_health.positions.subscribe(context.queue);
-        let (unacked, published) = (Unacked::default(), Vec::new());
-        Self { subscription, unacked, published, next_ack_at: Instant::now(), is_ack_delayed: false, context }
+        Self {
+            subscription,
+            unacked: Unacked::default(),
+            published: Vec::new(),
+            next_ack_at: Instant::now(),
+            is_ack_delayed: false,
+            unreported: Vec::new(),
+            context,
+        }
     }
 
-    /// Waits for at most `limit` messages, or until the state of rejected messages changes. Cancel safe.
+    /// Waits for at most `limit` messages, until the state of rejected messages changes, or until an acknowledgement is
+    /// due. Cancel safe.
     pub(super) async fn next(&mut self, limit: usize) -> Result<Incoming, BrokerError> {
         let limit = if self.context.rejecter.is_full() { 0 } else { limit };
         tokio::select! {
             biased;
             progress = self.context.rejecter.next() => Ok(Incoming::Rejected(progress)),
+            () = sleep_until(self.next_ack_at), if self.is_ack_delayed => Ok(Incoming::AckDue),
             messages = next_messages(&mut *self.subscription, limit) => {
                 let messages = messages?;
                 self.unacked.extend(messages.iter().map(|message| message.tag));
@@ -79,7 +93,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Acknowledges stored events. Shortly after another acknowledgement, they wait until [`Session::ack_due_at`] and
+    /// Acknowledges stored events. Shortly after another acknowledgement, they wait until [`Incoming::AckDue`] and
     /// share the next one.
     ///
     /// Rejected messages never wait. If a refused event were redelivered, it could be stored behind later ones.
@@ -93,9 +107,21 @@ impl<'a> Session<'a> {
         self.ack(tags).await
     }
 
-    /// When [`Session::ack`] has to be called for events that wait. `None` if there are none.
-    pub(super) fn ack_due_at(&self) -> Option<Instant> {
-        self.is_ack_delayed.then_some(self.next_ack_at)
+    /// Reports the events that were passed to [`Session::ack_soon`], now or when they are acknowledged.
+    pub(super) fn report_when_acked(&mut self, events: Vec<Item>) {
+        self.unreported.extend(events);
+        if !self.is_ack_delayed {
+            self.report_events();
+        }
+    }
+
+    fn report_events(&mut self) {
+        self.unreported.drain(..).for_each(|event| event.report(self.context.queue, &self.context.telemetry));
+    }
+
+    /// Acknowledges the stored events that wait, before a step that can take long.
+    async fn ack_delayed(&mut self) -> Result<(), BrokerError> {
+        if self.is_ack_delayed { self.ack([]).await } else { Ok(()) }
     }
 
     /// Acknowledges these messages, the stored events that wait, and the rejected messages that are published.
@@ -114,6 +140,7 @@ impl<'a> Session<'a> {
         self.context.intake_health.positions.leave(self.context.queue, acked);
         let published = std::mem::take(&mut self.published);
         self.record_rejected(&published);
+        self.report_events();
         Ok(())
     }
 
@@ -132,6 +159,7 @@ impl<'a> Session<'a> {
         if refused.is_empty() {
             return Ok(());
         }
+        self.ack_delayed().await?;
         let messages: Vec<OutgoingMessage> =
             refused.iter().map(|refused| refused.message.to_rejected(&refused.rejection)).collect();
         let broker = Arc::clone(&self.context.broker);
@@ -192,6 +220,7 @@ impl<'a> Session<'a> {
     /// and the events around them.
     pub(super) async fn await_rejected(&mut self) -> Result<(), BrokerError> {
         while self.context.rejecter.is_on_time() {
+            self.ack_delayed().await?;
             let progress = self.context.rejecter.next().await;
             self.settle_rejected(progress).await?;
         }

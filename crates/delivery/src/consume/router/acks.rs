@@ -5,10 +5,9 @@ use std::time::Duration;
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::fakes::Op;
+use super::fakes::{Failure, Op};
 use super::fixture::RouterFixture;
 use crate::consume::session::ACK_INTERVAL;
-use crate::store::StoreError;
 
 const MS: Duration = Duration::from_millis(1);
 
@@ -68,13 +67,24 @@ async fn a_rejected_message_is_acknowledged_without_waiting() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_store_that_fails_does_not_delay_the_acknowledgement_of_stored_events() {
+async fn a_slow_store_does_not_delay_the_acknowledgement_of_stored_events() {
     let fixture = RouterFixture::new().await;
     publish_and_check(&fixture, 512, 5, async || {
-        fixture.faults.check(|_| Some(StoreError::Unavailable("connection refused".to_owned())));
+        *fixture.faults.append_duration.lock().unwrap() = 100 * ACK_INTERVAL;
         fixture.publish("acme", "acme-5").await;
         sleep(ACK_INTERVAL).await;
         assert_eq!(fixture.broker.depth(), (0, 1));
     })
     .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn events_whose_acknowledgement_fails_are_counted_and_delivered_once() {
+    let fixture = RouterFixture::new().await;
+    *fixture.faults.plan.lock().unwrap() = vec![(Op::Ack, 2, Failure::Before)];
+    let is_empty = || fixture.broker.depth() == (0, 0);
+    publish_and_check(&fixture, 512, 5, async || fixture.until("the queue is empty", is_empty).await).await;
+    assert_eq!(fixture.faults.count(Op::Subscribe), 2);
+    assert_eq!(["Received", "Routed", "Duplicate"].map(|signal| fixture.recorder.count(signal)), [5, 5, 0]);
+    assert_eq!(fixture.delivered("acme").await, ["acme-0", "acme-1", "acme-2", "acme-3", "acme-4"]);
 }
