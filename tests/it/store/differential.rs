@@ -30,7 +30,7 @@ const SEED: u64 = 15;
 
 /// At least one of these seeds must detect a wrong store. They are odd, because odd seeds use the quota scope
 /// `workspace`.
-const MUTATION_SEEDS: [u64; 4] = [SEED, 1, 7, 17];
+const MUTATION_SEEDS: [u64; 7] = [SEED, 1, 7, 17, 9, 23, 35];
 
 /// All contents of the stores are compared each time after this many operations.
 const COMPARE_EVERY: u64 = 50;

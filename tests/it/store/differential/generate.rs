@@ -60,6 +60,8 @@ pub struct Generator {
     /// An endpoint whose number of lanes changes repeatedly, and how many changes remain.
     changing_lanes: Option<(WorkspaceId, EndpointId, usize)>,
     last_number: u64,
+    /// Whether owners often retry failed events at once. Only some seeds do, because it shortens the waits of lanes.
+    retries_early: bool,
 }
 
 impl Generator {
@@ -83,6 +85,7 @@ impl Generator {
             planned: Vec::new(),
             changing_lanes: None,
             last_number: 0,
+            retries_early: seed % 5 == 4,
         }
     }
 
@@ -351,6 +354,9 @@ impl Generator {
                     let change = self.put_endpoint(lease.lane.workspace.clone(), lease.lane.endpoint.clone(), now_ms);
                     self.planned.push(change);
                 }
+                if self.retries_early && matches!(commit.outcome, Outcome::Failed(_)) && self.chance(3) {
+                    self.plan_early_retry(&lease);
+                }
                 commits.insert(endpoint(&commit.lane), commit);
             }
         }
@@ -360,6 +366,13 @@ impl Generator {
         let commits: Vec<Commit> = commits.into_values().collect();
         remember(&mut self.commits, commits.iter().map(|commit| (now_ms, commit.clone())));
         Op::Commit(commits)
+    }
+
+    /// Plans that the event of a lease is retried at once, and that its lane is then claimed.
+    fn plan_early_retry(&mut self, lease: &Lease) {
+        let claim = ClaimRequest::new(lease.lane.clone(), Token(self.random.random()), None);
+        self.planned.push(Op::Claim(vec![claim]));
+        self.planned.push(Op::Unblock(lease.lane.clone(), lease.event.id.clone(), Unblock::Retry));
     }
 
     fn commit_of(&mut self, lease: &Lease) -> Commit {
