@@ -133,9 +133,9 @@ impl Health {
         }
     }
 
-    /// Whether a failure counts in the error quota. `seen_failures` is [`Self::counted_failures`] when the lane was leased.
-    pub fn counts(&self, seen_failures: u32) -> bool {
-        seen_failures == self.counted_failures || is_active(Bug::OverlapsCount)
+    /// Whether a failure counts in the error quota. `failures_at_lease` is [`Self::counted_failures`] when the lane was leased.
+    pub fn counts(&self, failures_at_lease: u32) -> bool {
+        failures_at_lease == self.counted_failures || is_active(Bug::OverlapsCount)
     }
 }
 

@@ -25,6 +25,9 @@ pub const AUDIT_ENTRIES_MAX: usize = 10_000;
 /// push out the entries about changes.
 pub const AUDIT_READS_MAX: usize = 5_000;
 
+/// The number of an entry is its time in milliseconds times this, or the next free one.
+pub const AUDIT_NUMBERS_PER_MS: u64 = 1_000;
+
 /// Records and returns entries of the audit log.
 #[async_trait]
 pub trait AuditStore: Send + Sync {
@@ -48,6 +51,6 @@ pub struct AuditRow {
 impl AuditRow {
     /// When the entry was recorded, in Unix milliseconds.
     pub fn at_ms(&self) -> u64 {
-        self.number / 1_000
+        self.number / AUDIT_NUMBERS_PER_MS
     }
 }

@@ -46,8 +46,8 @@ const BUGS: &[(&str, &str)] = &[
     ("lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
     ("count_attempt(lane, request.duration_bucket, false, false)", ""),
     (
-        "call('HINCRBY', partition, 'waiting_events', decimal(-count))",
-        "call('HINCRBY', partition, 'waiting_events', 0)",
+        "call('HINCRBY', partition, WAITING_EVENTS_FIELD, decimal(-count))",
+        "call('HINCRBY', partition, WAITING_EVENTS_FIELD, 0)",
     ),
     // failures and the error quota
     ("if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
@@ -64,12 +64,12 @@ const BUGS: &[(&str, &str)] = &[
     ("return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy", "return partition.due_healthy"),
     ("while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
     ("or is_waiting and was_enabled", ""),
-    ("endpoint.is_enabled = ARGV[16] == '1' and 0 or 1", "endpoint.is_enabled = 1"),
+    ("endpoint.is_enabled = is_unverified and 0 or 1", "endpoint.is_enabled = 1"),
     // client certificates
     ("if not certificate or certificate == fields[2] then", "if not certificate then"),
     ("if expiry.warn_at_ms > now then return 0 end", ""),
     // health and pace
-    ("local is_first = lane.seen_failures == endpoint.counted_failures", "local is_first = true"),
+    ("local is_first = lane.failures_at_lease == endpoint.counted_failures", "local is_first = true"),
     ("    if is_after_prober(lane) then", "    if false then"),
     ("(position - 1) * 1000 / LANES_PER_SECOND", "0"),
     ("if retry_after_ms > 0 then", "if false then"),
@@ -88,7 +88,7 @@ const BUGS: &[(&str, &str)] = &[
     ("or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
     ("count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
-    ("call('HEXISTS', endpoint.workspace.key, 'notices_' .. channel) == 1)", "true)"),
+    ("call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1)", "true)"),
     // dropped events and kept payloads
     ("while dropped_list(endpoint).events > policy.dropped_events do", "while dropped_list(endpoint).events > 1 do"),
     ("first[lane].seq < first[oldest].seq", "first[lane].seq > first[oldest].seq"),
@@ -116,7 +116,7 @@ const BUGS: &[(&str, &str)] = &[
     ("if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
     ("if age >= policy.log_payloads then return nil end", ""),
     ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
-    ("call('HINCRBY', partition, 'held_' .. old_status, -count)", ""),
+    ("call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
 ];
 
 /// The number of times that the scripts contain a text.

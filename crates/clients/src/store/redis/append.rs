@@ -291,7 +291,7 @@ impl Appender for RedisAppender {
 /// Reads the routing of a workspace. An empty text stands for one that was never set.
 pub(super) fn read_routing(json: &str) -> Result<Routing> {
     match json {
-        "" => Ok(Routing { version: 1, ..Routing::default() }),
+        "" => Ok(Routing { version: constants::FIRST_ROUTING_VERSION, ..Routing::default() }),
         json => serde_json::from_str(json).map_err(|_| corrupt("a routing")),
     }
 }

@@ -1,8 +1,8 @@
 //! Records the outcomes of attempts, and reads the next events of their lanes.
 //!
-//! A group of deliveries goes to the script `deliver`, which is short and covers the usual case. Commits that it leaves
-//! out, and groups with another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller repeats
-//! the whole group. What was committed before then has the same result again.
+//! A group of deliveries goes to the script `commit_deliveries`, which is short and covers the usual case. Commits that
+//! it leaves out, and groups with another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller
+//! repeats the whole group. What was committed before then has the same result again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -47,14 +47,14 @@ impl RedisStore {
             return Ok(commits.iter().map(|_| None).collect());
         }
         let commits: Vec<&Commit> = commits.iter().collect();
-        let mut call = self.deliver_call(&commits);
+        let mut call = self.deliveries_call(&commits);
         self.add_rows(&mut call, &commits);
         let (results, _) = self.run_commits(&call, &commits).await?;
         results.into_iter().map(|reply| CommittedLane::decode_if_any(&bytes(reply)?)).collect()
     }
 
-    /// A call of the script `deliver`, without the rows.
-    fn deliver_call(&self, commits: &[&Commit]) -> ScriptCall {
+    /// A call of the script `commit_deliveries`, without the rows.
+    fn deliveries_call(&self, commits: &[&Commit]) -> ScriptCall {
         let lane_key_count = 3 * commits.len();
         let (mut keys, mut shared_keys, mut records) = (Vec::with_capacity(lane_key_count), Vec::new(), Vec::new());
         let mut share = |key: String| {
@@ -89,7 +89,7 @@ impl RedisStore {
         }
         keys.extend(shared_keys);
         let arguments = vec![self.now(), self.policy_argument.clone(), records.into()];
-        ScriptCall { script: &scripts::DELIVER, keys, arguments }
+        ScriptCall { script: &scripts::COMMIT_DELIVERIES, keys, arguments }
     }
 
     /// Runs a script for commits in this order. Returns its results, and the store's time.
@@ -299,7 +299,7 @@ fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
         FailureScope::Event => ScopeCode::Event,
         FailureScope::Endpoint => ScopeCode::Endpoint,
         FailureScope::Gone => ScopeCode::Gone,
-        FailureScope::TokenServer => ScopeCode::Tokens,
+        FailureScope::TokenServer => ScopeCode::TokenServer,
     };
     let duration_ms = commit.row.duration_ms;
     let bucket = DURATION_BUCKETS_MS.iter().take_while(|bound_ms| duration_ms > **bound_ms).count();

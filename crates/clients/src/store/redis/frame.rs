@@ -5,7 +5,7 @@
 use bytes::Bytes;
 
 use super::keys::{KEY_BYTES, Keys};
-use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
+use super::schema::constants::{Count, ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
 use super::scripts::Script;
 use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 
@@ -139,13 +139,14 @@ struct Encoder {
 impl Encoder {
     /// Adds a count of 0 and returns its position.
     fn begin_count(&mut self) -> usize {
-        self.frame.extend_from_slice(&[0, 0]);
-        self.frame.len() - 2
+        let position = self.frame.len();
+        self.frame.extend_from_slice(&number(0).to_be_bytes());
+        position
     }
 
     fn increment(&mut self, position: usize) {
-        let count = u16::from_be_bytes([self.frame[position], self.frame[position + 1]]);
-        self.frame[position..position + 2].copy_from_slice(&(count + 1).to_be_bytes());
+        let count = self.frame[position..].first_chunk_mut().expect("a count begins here");
+        *count = (Count::from_be_bytes(*count) + 1).to_be_bytes();
     }
 
     fn add_keys(&mut self, prefix: &str, kind: &str, names: &[&str], id: &[&str]) {
@@ -164,8 +165,8 @@ impl Encoder {
 }
 
 /// A number or count for a script. A frame has at most some thousand things.
-pub(super) fn number(count: usize) -> u16 {
-    u16::try_from(count).expect("a call has fewer than 65,536 things")
+pub(super) fn number(count: usize) -> Count {
+    Count::try_from(count).expect("a call has fewer than 65,536 things")
 }
 
 #[cfg(test)]

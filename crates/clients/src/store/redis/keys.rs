@@ -98,7 +98,7 @@ impl Keys {
         format!("{}{QUEUE_KIND}:{lane}", self.partition_prefix(partition))
     }
 
-    /// The keys that the script `deliver` needs of a lane. `id` is `<generation>.<index>`.
+    /// The keys that the script `commit_deliveries` needs of a lane. `id` is `<generation>.<index>`.
     pub fn of_delivery(&self, partition: Partition, lane: &LaneId, id: &str) -> [String; 3] {
         let prefix = self.partition_prefix(partition);
         let (workspace, endpoint) = (lane.workspace.as_str(), lane.endpoint.as_str());

@@ -14,6 +14,7 @@ use super::admin::flag;
 use super::connection::{Connection, ScriptCall, server_checks};
 use super::generations::{Generations, parse_list, retry_on_change};
 use super::reply::{array, array_of, corrupt, number, optional_string, string};
+use super::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use super::schema::texts::DeletedEndpointText;
 use super::{RedisStore, scripts};
 use crate::decide::endpoint_status::EndpointStatus;
@@ -316,11 +317,11 @@ impl RedisStore {
         let mut fields = array(fields)?.into_iter();
         while let (Some(field), Some(value)) = (fields.next(), fields.next()) {
             let field = string(field)?;
-            match field.as_str() {
-                "waiting_events" => stats.backlog_events += number(value)?,
-                "held_disabled" => add(&mut stats.held_events, EndpointStatus::Disabled, number(value)?),
-                "held_paused" => add(&mut stats.held_events, EndpointStatus::Paused, number(value)?),
-                "suppressed_notices" => stats.suppressed_notices += number(value)?,
+            match (field.as_str(), field.strip_prefix(INACTIVE_BACKLOG_PREFIX)) {
+                (_, Some("disabled")) => add(&mut stats.held_events, EndpointStatus::Disabled, number(value)?),
+                (_, Some("paused")) => add(&mut stats.held_events, EndpointStatus::Paused, number(value)?),
+                (WAITING_EVENTS_FIELD, _) => stats.backlog_events += number(value)?,
+                (SUPPRESSED_NOTICES_FIELD, _) => stats.suppressed_notices += number(value)?,
                 _ => {
                     let Some((status, plan)) = field.split_once(':') else { continue };
                     let plan = Some(plan).filter(|plan| !plan.is_empty());

@@ -7,6 +7,7 @@ use super::connection::ScriptCall;
 use super::encryption::Owner;
 use super::json::to_json;
 use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use super::schema::constants::NOTICE_URL_PREFIX;
 use super::schema::texts::{EndpointNoticeText, NoticeText};
 use super::{RedisStore, audit, scripts};
 use crate::clock::millis;
@@ -52,7 +53,7 @@ impl OutboxStore for RedisStore {
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls> {
         let mut command = redis::cmd("HMGET");
         command.arg(self.keys.workspace(self.partition(workspace), workspace));
-        command.arg(Channel::WITH_URL.map(|channel| format!("notices_{channel}")).as_slice());
+        command.arg(Channel::WITH_URL.map(|channel| format!("{NOTICE_URL_PREFIX}{channel}")).as_slice());
         let records = array(self.timed(StoreOperation::NoticeUrls, self.connections.send(&command)).await?)?;
         let mut urls = NoticeUrls::new();
         for (channel, record) in Channel::WITH_URL.into_iter().zip(records) {

@@ -198,6 +198,16 @@ macro_rules! record {
     };
 }
 
+/// The Lua constant for a variant of an enum: `SCOPE_TOKEN_SERVER` for `TokenServer` of `scope`.
+pub(super) fn constant_name(prefix: &str, variant: &str) -> String {
+    let mut name = prefix.to_uppercase();
+    for letter in variant.chars() {
+        name.extend(letter.is_uppercase().then_some('_'));
+        name.push(letter.to_ascii_uppercase());
+    }
+    name
+}
+
 /// Declares an enum whose values are constants in Lua, such as `STEP_NEXT`.
 macro_rules! lua_enum {
     ($(#[$doc:meta])* $visibility:vis enum $type:ident as $name:literal { $($variant:ident = $value:literal),+ }) => {
@@ -218,7 +228,7 @@ macro_rules! lua_enum {
 
             /// The constants.
             pub fn lua() -> String {
-                let constant = |name: &str| format!("{}_{}", $name, name).to_uppercase();
+                let constant = |name: &str| $crate::store::redis::record::constant_name($name, name);
                 let (names, values) = ([$(constant(stringify!($variant))),+], [$(stringify!($value)),+]);
                 format!("local {} = {}\n", names.join(", "), values.join(", "))
             }
@@ -244,7 +254,7 @@ mod tests {
     }
 
     lua_enum! {
-        enum Color as "color" { Red = 1, Green = 2 }
+        enum Color as "color" { Red = 1, DarkGreen = 2 }
     }
 
     #[test]
@@ -271,7 +281,7 @@ mod tests {
              bytes, number) return struct.pack('>BI4sc8I8', flag, count, text, bytes, number) end\n"
         );
         assert_eq!(Color::NAME, "color");
-        assert_eq!(Color::lua(), "local COLOR_RED, COLOR_GREEN = 1, 2\n");
-        assert_eq!((Color::from_code(2), Color::from_code(3)), (Some(Color::Green), None));
+        assert_eq!(Color::lua(), "local COLOR_RED, COLOR_DARK_GREEN = 1, 2\n");
+        assert_eq!((Color::from_code(2), Color::from_code(3)), (Some(Color::DarkGreen), None));
     }
 }

@@ -12,7 +12,9 @@ use super::encryption::{Owner, retire_keys};
 use super::event::StoredEvent;
 use super::query_replies::split_dropped;
 use super::reply::{array, array_of, bytes, string};
+use super::schema::LANE_KEYS;
 use super::schema::constants::ENDPOINT_KIND;
+use super::schema::constants::NOTICE_URL_PREFIX;
 use super::{RedisStore, scripts, stored_config};
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::decide::notice::Channel;
@@ -100,7 +102,7 @@ impl RedisStore {
             let generations = self.generations(target.workspace, target.endpoint).await?;
             for generation in generations.current.iter().chain(&generations.ended) {
                 for lane in 0..generation.lanes {
-                    for name in ["queue", "kept"] {
+                    for name in LANE_KEYS.iter().map(|(name, ..)| name) {
                         let queue = format!("{}.{}.{lane}", target.key(self, name), generation.number);
                         count += self.reencrypt_events(target, queue).await?;
                     }
@@ -141,7 +143,7 @@ impl RedisStore {
         let mut count = 0;
         for channel in Channel::WITH_URL {
             let renew = |url: &[u8]| self.encryption.renew(Owner::NoticeUrl(workspace, channel), url);
-            let (key, field) = (self.keys.workspace(partition, workspace), format!("notices_{channel}"));
+            let (key, field) = (self.keys.workspace(partition, workspace), format!("{NOTICE_URL_PREFIX}{channel}"));
             // The URL may change before it is replaced, so read it again.
             for _ in 0..PASSES_MAX {
                 match self.reencrypt_field(key.clone(), &field, renew).await? {

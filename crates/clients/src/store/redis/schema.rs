@@ -12,10 +12,10 @@
 //! Not declared here:
 //!
 //! - Keys that scripts do not request by name, such as `meta` and ephemeral keys. `keys` has them.
-//! - The names of hash fields, and the names of keys in plain commands. They are written where they are used.
+//! - Most names of hash fields, and the names of keys in plain commands. They are written where they are used.
 //! - Values that are JSON or encrypted. Their Rust types and `encryption` define them.
-//! - Texts that Rust never reads or writes: members of the outbox, partial events, resent copies and held counts. The
-//!   file in `lua/include` that writes one describes it.
+//! - Texts that only one file in `lua/include` reads and writes: partial events, and the counted backlog of an inactive
+//!   endpoint.
 
 mod calls;
 pub(super) mod constants;
@@ -62,7 +62,7 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("disabled", "sorted set", "disabled endpoints, by time in ms"),
     ("backlogs", "sorted set", "endpoints with events in their lanes, by number, as of the last maintenance"),
     ("oldest", "sorted set", "the same endpoints, by the time of their oldest event, in ms"),
-    ("releasing", "set", "endpoints whose held lanes have to be made ready"),
+    ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
     ("durability", "counter", "written before the store waits for a disk or replica"),
@@ -102,7 +102,7 @@ pub(super) const ENDPOINT_KEYS: &[(&str, &str, &str)] = &[
 
 /// The keys of a lane.
 pub(super) const LANE_KEYS: &[(&str, &str, &str)] = &[
-    ("queue", "list", "kept payloads and waiting events; see lua/include/queue.lua"),
+    (constants::QUEUE_KIND, "list", "kept payloads and waiting events; see lua/include/queue.lua"),
     ("kept", "list", "older kept payloads"),
 ];
 
@@ -232,7 +232,7 @@ record! {
         /// The endpoint's enable epoch at the time of the lease.
         enable_epoch: u64,
         /// The endpoint's `counted_failures` at the time of the lease.
-        seen_failures: u32,
+        failures_at_lease: u32,
         last_commit: LastCommitRecord,
         /// The attempts in the hour of the last one.
         hour: HourRecord,
@@ -276,7 +276,7 @@ lua_enum! {
 
 lua_enum! {
     /// What a failed attempt says about the endpoint.
-    pub(super) enum ScopeCode as "scope" { Event = 0, Endpoint = 1, Gone = 2, Tokens = 3 }
+    pub(super) enum ScopeCode as "scope" { Event = 0, Endpoint = 1, Gone = 2, TokenServer = 3 }
 }
 
 lua_enum! {

@@ -1,4 +1,4 @@
-//! The Lua scripts. Each is atomic. An operation of the store has one script; only commits have three.
+//! The Lua scripts. Each is atomic, and is named after its operation or a step of it. A commit has three variants.
 //!
 //! A script is a file in `lua`, with directives:
 //!
@@ -9,6 +9,10 @@
 //! - `--@keys <kind> <name> …` says which keys of each partition, workspace, endpoint or lane the script gets.
 //! - `--@flags <flag>` passes a flag to Redis. `allow-oom` is for scripts that free memory, and for small writes that
 //!   they depend on. Others that write are refused when Redis is full, before they have written anything.
+//!
+//! The header of a script lists its own arguments. Those in front of them are the same for all scripts, and are described
+//! where they are read: `ARGV[1]` in `include/time.lua`, `ARGV[2]` in `include/policy.lua` and `ARGV[3]` in
+//! `include/frame.lua`.
 //!
 //! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time.
 //!
@@ -57,10 +61,10 @@ scripts! {
     AUDIT_LOG = "audit_log",
     CLAIM = "claim",
     COMMIT = "commit",
+    COMMIT_DELIVERIES = "commit_deliveries",
     COMMIT_FAILURES = "commit_failures",
     COUNT_UNKNOWN_IDS = "count_unknown_ids",
     DELETE = "delete",
-    DELIVER = "deliver",
     DISABLE = "disable",
     DROPPED = "dropped",
     DROPPED_SPAN = "dropped_span",

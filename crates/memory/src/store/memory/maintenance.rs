@@ -94,7 +94,7 @@ fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operati
     }
     let payloads = if retention.deletes_payloads { 0 } else { policy.limits.log_payloads };
     delete_ended_lanes(endpoint, now_ms, policy, payloads);
-    endpoint.count_held();
+    endpoint.count_inactive_backlog();
 }
 
 /// Warns the owner once if the endpoint's client certificate expires soon. Returns whether it did.

@@ -16,8 +16,10 @@
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_UNMATCHED APPEND_OUTDATED
 --@records append appended_event pre_lease
 --@include queue backlog seen partial_events
+--@constants COUNT_FORMAT FIRST_ROUTING_VERSION
 local append, at = read_append(ARGV[4])
-local next_argument = 5 + append.events
+local FIRST_DIGEST = 5
+local next_argument = FIRST_DIGEST + append.events
 local lease_end_ms = now + policy.lease_ms
 local pre_leases, permits_left = {}, append.permits
 local routings, stored_parts, lane_numbers = {}, {}, {}
@@ -25,7 +27,7 @@ local routings, stored_parts, lane_numbers = {}, {}, {}
 for i = 1, #workspaces do
   local workspace = workspaces[i]
   local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events')
-  workspace.routing_version = tonumber(fields[1] or 1)
+  workspace.routing_version = tonumber(fields[1] or FIRST_ROUTING_VERSION)
   workspace.is_entitled, workspace.has_partial_events = includes_webhooks(fields[2]), fields[3] or nil
 end
 
@@ -42,7 +44,7 @@ local function pre_lease(lane, event_index)
   if permits_left == 0 or lane.pool == SUSPECT or lane.waiting_events > 1 then return false end
   if endpoint.is_restricted == 1 or not may_send(endpoint) then return false end
   lane.attempt, lane.is_tried = make_attempt(append.token, endpoint.last_seq, 1, 1), 0
-  lane.enable_epoch, lane.seen_failures = endpoint.enable_epoch, endpoint.counted_failures
+  lane.enable_epoch, lane.failures_at_lease = endpoint.enable_epoch, endpoint.counted_failures
   set_state(lane, LEASED, lease_end_ms)
   permits_left = permits_left - 1
   pre_leases[#pre_leases + 1] =
@@ -88,7 +90,7 @@ local function append_event(event, event_index, targets)
   if event.lanes > 0 then next_argument = next_argument + 2 end
   if workspace.is_outdated then return APPEND_OUTDATED end
   if workspace.routing_version ~= event.routing_version then return ignore(workspace) end
-  local digest = ARGV[5 + event_index]
+  local digest = ARGV[FIRST_DIGEST + event_index]
   local stored_until, body_id = read_partial_event(workspace, digest)
   if stored_until ~= event.part_after and not seen[digest] then
     if stored_until ~= '' then stored_parts[#stored_parts + 1] = {event_index, stored_until} end
@@ -123,23 +125,23 @@ local function append_to_partition(partition, first, last)
     local event, targets, number = nil, {}, nil
     event, at = read_appended_event(ARGV[4], at)
     for _ = 1, event.lanes do
-      number, at = struct.unpack('>I2', ARGV[4], at)
+      number, at = struct.unpack(COUNT_FORMAT, ARGV[4], at)
       if exists(lanes[number].endpoint) then targets[#targets + 1] = lanes[number] end
     end
-    local outcome = append_event(event, argument - 5, targets)
+    local outcome = append_event(event, argument - FIRST_DIGEST, targets)
     outcomes[#outcomes + 1] = outcome
     if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then remembered[#remembered + 1] = ARGV[argument] end
   end
   if #remembered > 0 then call('SADD', current_set, unpack(remembered)) end
 end
 
-local first_digest = 5
-while first_digest < 5 + append.events do
+local first = FIRST_DIGEST
+while first < FIRST_DIGEST + append.events do
   local count, workspace
-  count, at = struct.unpack('>I2', ARGV[4], at)
+  count, at = struct.unpack(COUNT_FORMAT, ARGV[4], at)
   workspace = workspaces[read_appended_event(ARGV[4], at).workspace]
-  append_to_partition(workspace.partition, first_digest, first_digest + count - 1)
-  first_digest = first_digest + count
+  append_to_partition(workspace.partition, first, first + count - 1)
+  first = first + count
 end
 save()
 

@@ -8,7 +8,8 @@
 -- Returns {entry, number, entry, number, …}, those next to the position first.
 --
 --@include time
-local position, oldest = ARGV[3], (now - ARGV[5] + 1) * 1000
+--@constants AUDIT_NUMBERS_PER_MS
+local position, oldest = ARGV[3], (now - ARGV[5] + 1) * AUDIT_NUMBERS_PER_MS
 if ARGV[2] == 'before' then
   local lowest = string.format('%.0f', math.max(tonumber(position) + 1, oldest))
   return redis.call('ZRANGEBYSCORE', KEYS[1], lowest, '+inf', 'WITHSCORES', 'LIMIT', 0, ARGV[4])

@@ -1,8 +1,9 @@
 -- Leases lanes.
 --
 -- ARGV[4]  per lane the record `claim_request`
--- Returns per lane `held`, `unavailable`, `waiting <ms>`, or {lease, metadata, body, shared body, configuration}. `lease` is
---         the record `lease`. The shared body is empty if the event has its own, the configuration if the caller has it.
+-- Returns per lane `held`, `unavailable`, `waiting <ms until it is due>`, or {lease, metadata, body, shared body,
+--         configuration}. `lease` is the record `lease`. The shared body is empty if the event has its own, the
+--         configuration if the caller has it.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies
@@ -46,7 +47,7 @@ local function claim(lane, request)
   if not is_complete(lane) then recount(lane) end
   local event = call('LRANGE', lane.queue, 2 * lane.kept_events, 2 * lane.kept_events + 1)
   if #event < 2 then
-    skip_missing_head(lane)
+    repair_missing_head(lane)
     return 'unavailable'
   end
   lease_head(lane, request.token, seq_of(event[1]))

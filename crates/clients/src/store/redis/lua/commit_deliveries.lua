@@ -9,7 +9,7 @@
 -- Returns the same as `commit`. A result is empty if the case is not the usual one. Then nothing was written.
 --
 --@flags allow-oom
---@constants PARTITION_KIND QUEUE_PREFIX METADATA_SEQ
+--@constants PARTITION_KIND QUEUE_PREFIX METADATA_SEQ WAITING_EVENTS_FIELD
 --@include time policy states attempts_log statistics
 --@records endpoint lane attempt delivery commit_result lease step
 local lease_end_ms = now + policy.lease_ms
@@ -24,7 +24,7 @@ local function is_entitled(workspace)
   return entitled[workspace]
 end
 
-local function deliver(request, row, endpoint_key, log, queue)
+local function commit_delivery(request, row, endpoint_key, log, queue)
   local partition, due_healthy, lane_id = KEYS[request.partition_at], KEYS[request.partition_at + 1], request.lane_id
   local records = call('HMGET', endpoint_key, 'record', lane_id)
   local endpoint, lane = read_endpoint(records[1]), read_lane(records[2])
@@ -59,7 +59,7 @@ local function deliver(request, row, endpoint_key, log, queue)
       lane.due_ms = lease_end_ms
     end
     lane.attempt, lane.enable_epoch = make_attempt(delivered.token, seq, 1, 1), endpoint.enable_epoch
-    lane.seen_failures = endpoint.counted_failures
+    lane.failures_at_lease = endpoint.counted_failures
     result = NEXT
     lease = make_lease(lane.attempt, lane.enable_epoch, HEALTHY, endpoint.config_version, kept_events, waiting_events)
   end
@@ -78,9 +78,9 @@ local results, long_logs, at = {}, {}, 1
 for i = 1, LANES do
   local request, is_ok, result, has_old_rows
   request, at = read_delivery(ARGV[3], at)
-  is_ok, result, has_old_rows = pcall(deliver, request, ARGV[3 + i], KEYS[3 * i - 2], KEYS[3 * i - 1], KEYS[3 * i])
+  is_ok, result, has_old_rows = pcall(commit_delivery, request, ARGV[3 + i], unpack(KEYS, 3 * i - 2, 3 * i))
   results[i] = is_ok and result or ''
   if is_ok and has_old_rows then long_logs[#long_logs + 1] = i end
 end
-for partition, count in pairs(deliveries) do call('HINCRBY', partition, 'waiting_events', decimal(-count)) end
+for partition, count in pairs(deliveries) do call('HINCRBY', partition, WAITING_EVENTS_FIELD, decimal(-count)) end
 return {results, long_logs, now_text}

@@ -113,8 +113,10 @@ local function record_failure(lane, request)
   local attempt = read_attempt(lane.attempt)
   lane.attempt, lane.is_tried = make_attempt(attempt.token, attempt.seq, attempt.retry_cycle, attempt.number + 1), 1
   -- Attempts that overlap with one that has counted fail for the same reason.
-  local is_first = lane.seen_failures == endpoint.counted_failures
-  if is_first and request.scope == SCOPE_TOKENS and has_recent_failure(endpoint, ended_ms) then is_first = false end
+  local is_first = lane.failures_at_lease == endpoint.counted_failures
+  if is_first and request.scope == SCOPE_TOKEN_SERVER and has_recent_failure(endpoint, ended_ms) then
+    is_first = false
+  end
   if counts and request.scope == SCOPE_GONE then
     disable(endpoint, 'gone')
     audit_automatic(endpoint, 'gone', 'endpoint_disabled')
@@ -123,7 +125,7 @@ local function record_failure(lane, request)
     disable(endpoint, 'quota')
     audit_automatic(endpoint, 'quota', 'endpoint_disabled')
     is_disabled = 1
-  elseif counts and (request.scope == SCOPE_ENDPOINT or request.scope == SCOPE_TOKENS) then
+  elseif counts and (request.scope == SCOPE_ENDPOINT or request.scope == SCOPE_TOKEN_SERVER) then
     start_probing(lane, ended_ms, request.retry_after_ms)
   end
   if request.is_last_attempt == 1 then

@@ -13,9 +13,11 @@
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events
 --@records deleted_endpoint generation_list
---@constants URL_CHANNELS
+--@constants URL_CHANNELS NOTICE_URL_PREFIX FIRST_ROUTING_VERSION
+local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
 local workspace, deletes_workspace = workspaces[1], ARGV[7] == '1'
-if (call('HGET', workspace.key, 'routing_version') or '1') ~= ARGV[4] then return {'changed', 0} end
+local stored_version = call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION
+if stored_version ~= read_version then return {'changed', 0} end
 if deletes_workspace then
   if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return {'missing', 0} end
 elseif not exists(endpoints[1]) then
@@ -26,9 +28,9 @@ end
 local function delete_endpoint(endpoint)
   local partition, path = workspace.partition, endpoint_path(endpoint)
   local waiting = sum_backlog(read_all_lanes(endpoint))
-  forget_failures(endpoint)
+  clear_failures(endpoint)
   count_endpoint(workspace, endpoint.is_enabled, -1)
-  count_held(endpoint, false, 0)
+  count_inactive_backlog(endpoint, false, 0)
   count_waiting(endpoint, -waiting)
   local fields = call('HMGET', endpoint.key, 'ended_generations', 'generations')
   local generations = (fields[1] or '') .. read_generation_list(fields[2]).generations
@@ -45,15 +47,15 @@ local dropped = 0
 for i = 1, #endpoints do
   if exists(endpoints[i]) then dropped = dropped + delete_endpoint(endpoints[i]) end
 end
-call('HSET', workspace.key, 'routing_version', ARGV[5], 'routing', ARGV[6])
+call('HSET', workspace.key, 'routing_version', routing_version, 'routing', routing)
 if deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
   raise_token_generation(workspace.key)
-  forget_partial_events(workspace)
+  delete_partial_events(workspace)
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))
-  for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, 'notices_' .. channel) end
+  for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, NOTICE_URL_PREFIX .. channel) end
 end
 save()
 return {'done', dropped}

@@ -1,6 +1,7 @@
--- Returns a lane whose attempt was not started.
+-- Gives back a lane whose attempt was not started.
 --
--- ARGV[4]  the token
+-- ARGV[4]  the fencing token of its lease
+-- Returns 0.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect

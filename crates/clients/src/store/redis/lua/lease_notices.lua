@@ -8,12 +8,13 @@
 --
 --@flags allow-oom
 --@include time
+--@records outbox_member
 local outbox, notices = KEYS[1], KEYS[2]
 local due, leased = redis.call('ZRANGEBYSCORE', outbox, '-inf', now, 'LIMIT', 0, ARGV[2]), {}
 for i = 1, #due do
-  local id, channel = string.match(due[i], '^%d+ (%S+) (%S+)$')
+  local member = read_outbox_member(due[i])
   redis.call('ZADD', outbox, now + tonumber(ARGV[3]), due[i])
-  local leases = redis.call('HINCRBY', notices, id .. ' ' .. channel, 1)
-  leased[i] = {id, channel, leases - 1, redis.call('HGET', notices, id)}
+  local leases = redis.call('HINCRBY', notices, member.id .. ' ' .. member.channel, 1)
+  leased[i] = {member.id, member.channel, leases - 1, redis.call('HGET', notices, member.id)}
 end
 return leased

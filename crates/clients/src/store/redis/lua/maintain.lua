@@ -6,7 +6,7 @@
 -- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
 --         Each endpoint is {events dropped, when its oldest event was received in Unix ms or 0, 1 if it may send, bytes that
 --         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires}.
---         An endpoint whose lane generations have changed is left to the next round.
+--         An endpoint whose lane generations have changed is left to the next pass.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
@@ -174,7 +174,7 @@ local function maintain(endpoint, version)
   delete_ended_lanes(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
-  count_held(endpoint, status, events)
+  count_inactive_backlog(endpoint, status, events)
   rank(endpoint, events)
   local evictable = is_inactive(endpoint) and bytes + dropped_list(endpoint).bytes or 0
   local paced = is_paced(endpoint, events) and 1 or 0

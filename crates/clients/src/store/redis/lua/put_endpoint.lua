@@ -22,24 +22,29 @@
 --@keys endpoint key
 --@keys lane queue
 --@include subscription release rate endpoint_state
-local endpoint, config, config_version = endpoints[1], ARGV[7], tonumber(ARGV[8])
-local generation, lane_count = tonumber(ARGV[10]), tonumber(ARGV[11])
+--@constants FIRST_ROUTING_VERSION
+local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
+local config, config_version = ARGV[7], tonumber(ARGV[8])
+local generations_version, generation, lane_count = ARGV[9], tonumber(ARGV[10]), tonumber(ARGV[11])
+local endpoints_max, generations_max = tonumber(ARGV[12]), tonumber(ARGV[13])
+local rate, can_recover, is_unverified, certificate = ARGV[14], tonumber(ARGV[15]), ARGV[16] == '1', ARGV[17]
+local endpoint = endpoints[1]
 local workspace = endpoint.workspace
 
 if config_version == 1 then
   local is_purging = call('HEXISTS', workspace.partition.purging, endpoint_path(endpoint)) == 1
   if exists(endpoint) or is_purging then return 'conflict' end
-  if call('HLEN', workspace.configs) >= tonumber(ARGV[12]) then return 'limit' end
+  if call('HLEN', workspace.configs) >= endpoints_max then return 'limit' end
 else
   if not exists(endpoint) then return 'missing' end
   if endpoint.config_version + 1 ~= config_version then return 'conflict' end
 end
-if (call('HGET', workspace.key, 'routing_version') or '1') ~= ARGV[4] then return 'changed' end
+if (call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION) ~= read_version then return 'changed' end
 local generations = generations_of(endpoint)
 local newest = generations[#generations]
-if exists(endpoint) and generations.version ~= ARGV[9] then return 'changed' end
+if exists(endpoint) and generations.version ~= generations_version then return 'changed' end
 local is_new_generation = not newest or newest.number ~= generation
-if is_new_generation and #generations >= tonumber(ARGV[13]) then return 'draining' end
+if is_new_generation and #generations >= generations_max then return 'draining' end
 local changes_lanes = is_new_generation or newest.lanes ~= lane_count
 -- The number of lanes of a generation is fixed once it has had an event.
 if changes_lanes and not is_new_generation and endpoint.last_seq >= newest.first_seq then return 'changed' end
@@ -70,14 +75,14 @@ if exists(endpoint) then
     end
   end
 else
-  endpoint.is_enabled = ARGV[16] == '1' and 0 or 1
+  endpoint.is_enabled = is_unverified and 0 or 1
   count_endpoint(workspace, endpoint.is_enabled, 1)
   if endpoint.is_enabled == 0 then set_disabled(endpoint, 'unverified') end
 end
 endpoint.config_version, endpoint.changed = config_version, true
-local health, can_recover = health_of(endpoint), tonumber(ARGV[15])
-health.has_own_rate = ARGV[14] ~= '' and 1 or 0
-set_rate(endpoint, health.has_own_rate == 1 and ARGV[14] or call('HGET', workspace.key, 'rate'))
+local health = health_of(endpoint)
+health.has_own_rate = rate ~= '' and 1 or 0
+set_rate(endpoint, health.has_own_rate == 1 and rate or call('HGET', workspace.key, 'rate'))
 if health.can_recover ~= can_recover then
   health.can_recover = can_recover
   if endpoint.is_enabled == 0 then
@@ -86,9 +91,13 @@ if health.can_recover ~= can_recover then
   end
 end
 save_health(endpoint)
-if ARGV[17] == '' then call('HDEL', endpoint.key, 'certificate') else call('HSET', endpoint.key, 'certificate', ARGV[17]) end
+if certificate == '' then
+  call('HDEL', endpoint.key, 'certificate')
+else
+  call('HSET', endpoint.key, 'certificate', certificate)
+end
 call('HSET', workspace.configs, endpoint_id(endpoint), config)
-call('HSET', workspace.key, 'routing_version', ARGV[5], 'routing', ARGV[6])
+call('HSET', workspace.key, 'routing_version', routing_version, 'routing', routing)
 call('ZADD', workspace.partition.workspaces, 0, workspace_id(workspace))
 save_and_release()
 return 'done'

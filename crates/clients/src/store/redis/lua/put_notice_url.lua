@@ -8,7 +8,8 @@
 --@keys workspace key
 --@keys endpoint key
 --@include frame
-local workspace, field = workspaces[1], 'notices_' .. ARGV[4]
+--@constants NOTICE_URL_PREFIX
+local workspace, field = workspaces[1], NOTICE_URL_PREFIX .. ARGV[4]
 if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return 0 end
 if ARGV[5] == '' then call('HDEL', workspace.key, field) else call('HSET', workspace.key, field, ARGV[5]) end
 return 1

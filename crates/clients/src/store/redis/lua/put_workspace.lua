@@ -15,9 +15,12 @@
 --@keys workspace key configs
 --@keys endpoint key
 --@include frame
-local workspace, plan, rate = workspaces[1], ARGV[8], ARGV[10]
+--@constants FIRST_ROUTING_VERSION
+local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
+local record, plan, is_resumed, rate, retention = ARGV[7], ARGV[8], ARGV[9] == '1', ARGV[10], ARGV[11]
+local workspace = workspaces[1]
 local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'enabled', 'disabled', 'rate')
-if (fields[1] or '1') ~= ARGV[4] then return 'changed' end
+if (fields[1] or FIRST_ROUTING_VERSION) ~= read_version then return 'changed' end
 local previous_plan = fields[2] or ''
 if previous_plan ~= plan then
   for i, status in ipairs({'enabled', 'disabled'}) do
@@ -26,10 +29,10 @@ if previous_plan ~= plan then
     call('HINCRBY', workspace.partition.key, status .. ':' .. plan, count)
   end
 end
-call('HSET', workspace.key, 'record', ARGV[7], 'plan', plan, 'routing_version', ARGV[5], 'routing', ARGV[6],
-  'rate', rate, 'retention', ARGV[11])
+call('HSET', workspace.key, 'record', record, 'plan', plan, 'routing_version', routing_version, 'routing', routing,
+  'rate', rate, 'retention', retention)
 call('ZADD', workspace.partition.workspaces, 0, workspace_id(workspace))
-if ARGV[9] ~= '1' and rate == (fields[5] or '') then return 'done' end
+if not is_resumed and rate == (fields[5] or '') then return 'done' end
 local ids = call('HKEYS', workspace.configs)
 for i = 1, #ids do call('SADD', workspace.partition.releasing, workspace_id(workspace) .. '/' .. ids[i]) end
 return 'apply'

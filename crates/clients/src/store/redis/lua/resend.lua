@@ -38,10 +38,9 @@ local function push(metadata, body)
   event.resent = 1
   push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
   local copies = {}
-  for i, copy in ipairs(waiting_copies(endpoint, event.id)) do
-    copies[i] = string.format('%.0f %s,', copy.seq, copy.lane.id)
-  end
-  call('HSET', endpoint.resent, event.id, table.concat(copies) .. endpoint.last_seq .. ' ' .. lane.id .. ',')
+  for i, copy in ipairs(waiting_copies(endpoint, event.id)) do copies[i] = make_resent_copy(copy.seq, copy.lane.id) end
+  copies[#copies + 1] = make_resent_copy(endpoint.last_seq, lane.id)
+  call('HSET', endpoint.resent, event.id, table.concat(copies, ',') .. ',')
   if lane.state == IDLE then
     if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end
@@ -58,7 +57,7 @@ local function resend_kept(id)
 end
 
 local function resend_dropped(id)
-  local metadata, body = take_dropped(endpoint, id)
+  local metadata, body = remove_from_dropped(endpoint, id)
   if metadata then push(metadata, body) end
   return metadata ~= nil
 end

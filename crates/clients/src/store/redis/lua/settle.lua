@@ -10,14 +10,13 @@
 --
 --@flags allow-oom
 --@include time
---@records notice endpoint_notice
+--@records notice endpoint_notice outbox_member
 --@constants CHANNELS
 local outbox, notices, id, channel, pause_ms = KEYS[1], KEYS[2], ARGV[2], ARGV[3], tonumber(ARGV[4])
 local text = redis.call('HGET', notices, id)
 if not text then return 0 end
 local notice = read_notice(text)
-local member_prefix = notice.number .. ' ' .. id
-local member, leases = member_prefix .. ' ' .. channel, id .. ' ' .. channel
+local member, leases = make_outbox_member(notice.number, id, channel), id .. ' ' .. channel
 local score = redis.call('ZSCORE', outbox, member)
 -- A notice that waits for the previous one cannot have been sent.
 if not score or score == 'inf' then return 0 end
@@ -41,7 +40,7 @@ elseif notice.kind ~= 'audit' then
   if redis.call('HGET', notices, last) == member then redis.call('HDEL', notices, last) end
 end
 for _, other in ipairs(CHANNELS) do
-  if redis.call('ZSCORE', outbox, member_prefix .. ' ' .. other) then return 1 end
+  if redis.call('ZSCORE', outbox, make_outbox_member(notice.number, id, other)) then return 1 end
 end
 redis.call('HDEL', notices, id)
 return 1

@@ -46,6 +46,7 @@ record! {
         token: [u8; 8],
         /// The version of the configuration that the caller has, or 0.
         config_version: u64,
+        /// The lane is taken from another token only if its lease had ended by this time, in Unix ms.
         takeover_until_ms: u64,
     }
 }
@@ -75,22 +76,27 @@ record! {
         /// How long the receiver asks to wait, or 0.
         retry_after_ms: u64,
         is_last_attempt: u8,
+        /// The time from the end of a failed attempt until the next one.
         retry_delay_ms: u64,
+        /// How long before the call the attempt ended.
         ended_ago_ms: u64,
         duration_bucket: u8,
         body_bytes: u32,
+        /// 1 if the worker wants a lease for the next event.
         wants_next: u8,
         config_version: u64,
     }
 }
 
 record! {
-    /// A delivery, for the script `deliver`.
+    /// A delivery, for the script `commit_deliveries`.
     pub struct DeliveryArguments as "delivery" {
         attempt: AttemptRecord,
+        /// How long before the call the attempt ended.
         ended_ago_ms: u64,
         duration_bucket: u8,
         body_bytes: u32,
+        /// 1 if the worker wants a lease for the next event.
         wants_next: u8,
         /// The positions of the partition's and the workspace's hash among the keys, from 1.
         partition_at: u16,

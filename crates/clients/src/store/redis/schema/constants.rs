@@ -10,7 +10,7 @@ use crate::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use crate::decide::notice::Channel;
 use crate::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use crate::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
-use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_READS_MAX};
+use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use crate::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
 use crate::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use crate::store::redis::record::{Field, field_size, size};
@@ -22,6 +22,20 @@ pub const PARTITION_KIND: &str = "partition";
 pub const WORKSPACE_KIND: &str = "workspace";
 pub const ENDPOINT_KIND: &str = "endpoint";
 pub const QUEUE_KIND: &str = "queue";
+
+/// Fields of a partition's hash, for the gauges.
+pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
+pub const SUPPRESSED_NOTICES_FIELD: &str = "suppressed_notices";
+/// With the status `disabled` or `paused` behind it, the field that counts the waiting events of such endpoints.
+pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
+/// With the name of a channel behind it, the field of a workspace's hash that has the URL for its notices.
+pub const NOTICE_URL_PREFIX: &str = "notices_";
+
+/// The version of a routing that was never changed.
+pub const FIRST_ROUTING_VERSION: u64 = 1;
+
+/// The type of counts and positions in the arguments of a call.
+pub type Count = u16;
 
 /// The values of a lane's `pool`.
 pub const HEALTHY: u8 = 0;
@@ -49,6 +63,7 @@ fn rules() -> Vec<(&'static str, String)> {
     vec![
         ("AUDIT_AGE_MS", millis(AUDIT_AGE_MAX).to_string()),
         ("AUDIT_ENTRIES_MAX", AUDIT_ENTRIES_MAX.to_string()),
+        ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
@@ -87,6 +102,8 @@ fn stored_values() -> Vec<(&'static str, String)> {
         // The record `hour` is a sequence of numbers of one type: the hour and its counters.
         ("HOUR_FIELD_BYTES", field_size::<HourRecord>("hour").to_string()),
         ("HOUR_FIELD_FORMAT", lua_string(&format!(">{}", u32::FORMAT))),
+        ("COUNT_FORMAT", lua_string(&format!(">{}", Count::FORMAT))),
+        ("FIRST_ROUTING_VERSION", lua_string(&FIRST_ROUTING_VERSION.to_string())),
         ("COUNTERS", COUNTERS.to_string()),
         ("FAILED_COUNTER", FAILED_COUNTER.to_string()),
         ("DROPPED_COUNTER", DROPPED_COUNTER.to_string()),
@@ -95,7 +112,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
     ]
 }
 
-/// The names of keys, channels and outcomes.
+/// The names of keys, fields, channels and outcomes.
 fn names() -> Vec<(&'static str, String)> {
     let list = |channels: &[Channel]| {
         let names: Vec<_> = channels.iter().map(|channel| lua_string(channel.as_str())).collect();
@@ -108,6 +125,10 @@ fn names() -> Vec<(&'static str, String)> {
         ("WORKSPACE_PREFIX", lua_string(&format!("{WORKSPACE_KIND}:"))),
         ("ENDPOINT_PREFIX", lua_string(&format!("{ENDPOINT_KIND}:"))),
         ("QUEUE_PREFIX", lua_string(&format!("{QUEUE_KIND}:"))),
+        ("WAITING_EVENTS_FIELD", lua_string(WAITING_EVENTS_FIELD)),
+        ("SUPPRESSED_NOTICES_FIELD", lua_string(SUPPRESSED_NOTICES_FIELD)),
+        ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
+        ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
         ("CHANNELS", list(&Channel::ALL)),
         ("PEOPLE_CHANNELS", list(&for_people)),
         ("URL_CHANNELS", list(&Channel::WITH_URL)),

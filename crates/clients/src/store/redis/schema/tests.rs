@@ -72,7 +72,7 @@ fn stored_format_of_a_lane() {
         kept_events: 9,
         is_tried: 10,
         enable_epoch: 11,
-        seen_failures: 12,
+        failures_at_lease: 12,
         last_commit: LastCommitRecord {
             attempt: AttemptRecord { token: [0xbb; 8], seq: 13, retry_cycle: 14, number: 15 },
             result: CommitReply { step: 16, is_disabled: 17, is_dropped: 18, is_recovered: 19, retry_at_ms: 20 },
@@ -108,6 +108,8 @@ fn stored_format_of_text_records() {
         (DropText { seq: 1, dropped_ms: 2, reason: "r", event_type: "t", id: "i" }.text(), "1 2 r t i"),
         (FailureText { endpoint: "e", lane: "l", seq: 1, retry_cycle: 2, attempt: 3 }.text(), "e l 1 2 3"),
         (NoticeText { number: "01", kind: "k", at_ms: 2, workspace: "w", details: "d" }.text(), "01\nk\n2\nw\nd"),
+        (OutboxMemberText { number: "01", id: "i", channel: "c" }.text(), "01 i c"),
+        (ResentCopyText { seq: 1, lane_id: "2.3" }.text(), "1 2.3"),
         (EndpointNoticeText { endpoint: "e", event: "i", reason: "r", count: "" }.text(), "e\ni\nr\n"),
         (GenerationListText { version: "1", generations: "g" }.text(), "1 g"),
         (GenerationText { number: 1, lanes: 2, first_seq: 3, busy: 4 }.text(), "1:2:3:4"),

@@ -110,6 +110,25 @@ text_record! {
 }
 
 text_record! {
+    /// A member of the sorted set `outbox`: a notice for one channel.
+    struct OutboxMemberText<'a> as "outbox_member" separated by ' ' {
+        /// As in the record `notice`.
+        number: &'a str,
+        id: &'a str,
+        channel: &'a str,
+    }
+}
+
+text_record! {
+    /// An event that was resent. A value of the hash `resent` has those of one id, and a comma follows each.
+    struct ResentCopyText<'a> as "resent_copy" separated by ' ' {
+        seq: u64,
+        /// `<generation>.<index>`
+        lane_id: &'a str,
+    }
+}
+
+text_record! {
     /// The details of a notice about an endpoint. `event` and `count` may be empty.
     struct EndpointNoticeText<'a> as "endpoint_notice" separated by '\n' {
         endpoint: &'a str,
@@ -204,6 +223,8 @@ pub(super) const FORMATS: &[TextFormat] = &[
     NumberedRowText::FORMAT,
     FailureText::FORMAT,
     NoticeText::FORMAT,
+    OutboxMemberText::FORMAT,
+    ResentCopyText::FORMAT,
     EndpointNoticeText::FORMAT,
     GenerationListText::FORMAT,
     EndedGenerationText::FORMAT,

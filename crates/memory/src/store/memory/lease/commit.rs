@@ -225,7 +225,7 @@ fn record_failure(
         };
         quota.failures.has_recent(&endpoint.id, ended_ms, interval_ms)
     };
-    let counts = endpoint.health.counts(lane.seen_failures) && !is_repeated;
+    let counts = endpoint.health.counts(lane.failures_at_lease) && !is_repeated;
     if counts && count_failure(endpoint, shared_quota, ended_ms, operation) {
         return true;
     }

@@ -7,7 +7,7 @@ use crate::clock::millis;
 use crate::decide::audit::{AuditAction, AuditEntry};
 use crate::decide::ids::WorkspaceId;
 use crate::decide::notice::Notice;
-use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_READS_MAX, AuditRow};
+use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX, AuditRow};
 
 /// The entries of a workspace, newest first.
 #[derive(Default)]
@@ -21,7 +21,7 @@ impl AuditLog {
         if self.rows.iter().any(|row| row.entry == entry) {
             return false;
         }
-        let number = (now_ms * 1_000).max(self.rows.front().map_or(0, |newest| newest.number + 1));
+        let number = (now_ms * AUDIT_NUMBERS_PER_MS).max(self.rows.front().map_or(0, |newest| newest.number + 1));
         let is_read = is_read(&entry);
         self.rows.push_front(AuditRow { number, entry });
         if is_read {

@@ -273,7 +273,7 @@ impl EndpointState {
     }
 
     /// Updates [`EndpointState::held`].
-    pub fn count_held(&mut self) {
+    pub fn count_inactive_backlog(&mut self) {
         let status = self.snapshot(0).status();
         let is_held = status != EndpointStatus::Enabled && self.backlog_events > 0;
         self.held = is_held.then_some((status, self.backlog_events));

@@ -40,7 +40,7 @@ pub struct Lane {
     /// The endpoint's enable epoch at the time of the last lease.
     pub enable_epoch: u64,
     /// How many failures of the endpoint had counted at that time.
-    pub seen_failures: u32,
+    pub failures_at_lease: u32,
     pub last_commit: Option<LastCommit>,
     /// The last events that were delivered or skipped.
     pub kept_payloads: NumberedEvents,
@@ -91,7 +91,7 @@ impl Lane {
             queue: NumberedEvents::new(),
             lease: None,
             enable_epoch: 0,
-            seen_failures: 0,
+            failures_at_lease: 0,
             last_commit: None,
             kept_payloads: NumberedEvents::new(),
         }
@@ -177,7 +177,7 @@ impl Lane {
         enable_epoch: u64,
         health: &Health,
     ) -> Lease {
-        (self.has_token, self.seen_failures) = (false, health.counted_failures);
+        (self.has_token, self.failures_at_lease) = (false, health.counted_failures);
         let is_new_epoch = self.enable_epoch != enable_epoch;
         let current = match self.current.take() {
             Some(current) if is_new_epoch => CurrentEvent {

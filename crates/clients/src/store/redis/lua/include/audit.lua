@@ -1,6 +1,6 @@
 -- The audit log of a workspace: a sorted set of entries as JSON, by their number.
 --@include outbox
---@constants AUDIT_ENTRIES_MAX AUDIT_READS_MAX AUDIT_AGE_MS
+--@constants AUDIT_ENTRIES_MAX AUDIT_READS_MAX AUDIT_AGE_MS AUDIT_NUMBERS_PER_MS
 
 -- Counts an entry about a payload that was read, and deletes the oldest such entries beyond the limit.
 local function limit_reads(workspace, number)
@@ -19,15 +19,16 @@ end
 local function record_audit(workspace, id, entry, is_read)
   local log, partition = workspace.audit, workspace.partition
   local newest = call('ZREVRANGE', log, 0, 0, 'WITHSCORES')[2]
-  local number = string.format('%.0f', math.max(now * 1000, (newest or 0) + 1))
+  local number = string.format('%.0f', math.max(now * AUDIT_NUMBERS_PER_MS, (newest or 0) + 1))
   if call('ZADD', log, 'NX', number, entry) == 0 then return end
-  call('ZREMRANGEBYSCORE', log, '-inf', string.format('(%.0f', (now - AUDIT_AGE_MS + 1) * 1000))
+  call('ZREMRANGEBYSCORE', log, '-inf', string.format('(%.0f', (now - AUDIT_AGE_MS + 1) * AUDIT_NUMBERS_PER_MS))
   if is_read then limit_reads(workspace, number) end
   call('ZREMRANGEBYRANK', log, 0, -AUDIT_ENTRIES_MAX - 1)
   call('PEXPIRE', log, AUDIT_AGE_MS)
   if is_suppressed(partition, 1) then return end
-  local member = store_notice('audit-' .. id, 'audit', workspace, entry)
-  call('ZADD', partition.outbox, now_text, member .. ' ' .. AMQP_CHANNEL)
+  local notice_id = 'audit-' .. id
+  local notice_number = store_notice(notice_id, 'audit', workspace, entry)
+  call('ZADD', partition.outbox, now_text, make_outbox_member(notice_number, notice_id, AMQP_CHANNEL))
 end
 
 -- Records that an endpoint was just disabled or enabled automatically.

@@ -1,7 +1,7 @@
 -- Records the outcomes of attempts, and continues their lanes.
 --
--- `record_failure(lane, request)` and `record_recovery(lane, request)` must be defined before. They are nil in the script for
--- groups without a failure.
+-- `record_failure(lane, request)` and `record_recovery(lane, has_failed)` must be defined before. They are nil in the script
+-- for groups without a failure.
 --@include lease statistics attempts_log release
 --@records commit_request commit_result step outcome
 
@@ -97,7 +97,7 @@ local function repeat_result(lane, token)
   end
   local head = is_complete(lane) and waiting_metadata(lane, 0)
   if not head then
-    skip_missing_head(lane)
+    repair_missing_head(lane)
     result.step = STEP_LOST
     return pack_commit_result(result)
   end
@@ -120,7 +120,7 @@ local function commit(lane, request, row)
     return string.sub(lane.last_commit, 1, #lane.attempt) == request.attempt and repeat_result(lane, token) or LOST
   end
   if not is_complete(lane) then
-    skip_missing_head(lane)
+    repair_missing_head(lane)
     return LOST
   end
 

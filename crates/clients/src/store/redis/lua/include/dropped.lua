@@ -8,7 +8,7 @@
 --@records drop
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
-local function take_dropped(endpoint, id)
+local function remove_from_dropped(endpoint, id)
   local entry = call('HGET', endpoint.dropped, id)
   if not entry then return nil end
   local metadata = metadata_of_dropped(entry)
@@ -23,7 +23,7 @@ end
 
 -- Deletes an event of the dropped list.
 local function delete_dropped(endpoint, id)
-  local metadata = take_dropped(endpoint, id)
+  local metadata = remove_from_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
@@ -61,7 +61,7 @@ local function drop_event(lane, is_head, reason, keep)
   count_waiting(endpoint, -1)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
-  if is_head then forget_head(lane) end
+  if is_head then clear_head(lane) end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
   if keep and not is_erased(event) then

@@ -1,5 +1,6 @@
 -- The number of endpoints, and of the events that wait for those that get none, by status. For the gauges.
 --@include frame
+--@constants INACTIVE_BACKLOG_PREFIX
 
 -- Counts the endpoints of a workspace, and those of its partition by plan. The plan is empty if it was never set.
 local function count_endpoint(workspace, is_enabled, change)
@@ -10,18 +11,18 @@ end
 
 -- Counts the events that wait for an endpoint with the status `disabled` or `paused`. Without a status, they no longer
 -- count. The endpoint's field `held` has what is counted, such as `disabled 12`.
-local function count_held(endpoint, status, events)
+local function count_inactive_backlog(endpoint, status, events)
   local counted = call('HGET', endpoint.key, 'held')
-  local held = status and events > 0 and status .. ' ' .. events or false
-  if counted == held then return end
+  local backlog = status and events > 0 and status .. ' ' .. events or false
+  if counted == backlog then return end
   local partition = endpoint.workspace.partition.key
   if counted then
     local old_status, count = string.match(counted, '^(%a+) (%d+)$')
-    call('HINCRBY', partition, 'held_' .. old_status, -count)
+    call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)
   end
-  if held then
-    call('HINCRBY', partition, 'held_' .. status, events)
-    call('HSET', endpoint.key, 'held', held)
+  if backlog then
+    call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. status, events)
+    call('HSET', endpoint.key, 'held', backlog)
   else
     call('HDEL', endpoint.key, 'held')
   end

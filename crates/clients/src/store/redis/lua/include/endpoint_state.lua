@@ -9,7 +9,7 @@
 local function quota_owner(endpoint) return policy.quota_by_endpoint == 1 and endpoint or endpoint.workspace end
 
 -- Removes an endpoint's failures from the window.
-local function forget_failures(endpoint)
+local function clear_failures(endpoint)
   local window, id = quota_owner(endpoint).failures, endpoint_id(endpoint)
   local failures = call('ZRANGE', window, 0, -1)
   for i = 1, #failures do
@@ -42,7 +42,7 @@ local function set_disabled(endpoint, reason)
 end
 
 local function disable(endpoint, reason)
-  forget_failures(endpoint)
+  clear_failures(endpoint)
   start_epoch(endpoint, 0)
   health_of(endpoint).failed_recoveries = 0
   end_start(endpoint.health)
@@ -63,7 +63,7 @@ local function enable(endpoint, reason)
     health.start_pace, health.taken_until_us = 1, 0
   end
   save_health(endpoint)
-  count_held(endpoint, false, 0)
+  count_inactive_backlog(endpoint, false, 0)
   call('HDEL', endpoint.key, 'disabled_reason', 'disabled_ms')
   call('ZREM', endpoint.workspace.partition.disabled, endpoint_path(endpoint))
   local id = 'enabled-' .. endpoint_id(endpoint) .. '-' .. endpoint.enable_epoch

@@ -8,7 +8,7 @@
 -- What is not stored reads as zeros. The script's own arguments begin at ARGV[4].
 --@include time policy chunks
 --@records endpoint lane
---@constants PARTITION_KIND WORKSPACE_PREFIX ENDPOINT_PREFIX
+--@constants PARTITION_KIND WORKSPACE_PREFIX ENDPOINT_PREFIX COUNT_FORMAT WAITING_EVENTS_FIELD
 local partitions, workspaces, endpoints, lanes = {}, {}, {}, {}
 
 -- Every key begins with the same number of characters before its kind and name.
@@ -37,7 +37,7 @@ end
 local function load_frame()
   local frame, key, at, count = ARGV[3], 1, 1, nil
   local function next_count()
-    count, at = struct.unpack('>I2', frame, at)
+    count, at = struct.unpack(COUNT_FORMAT, frame, at)
     return count
   end
   for _ = 1, next_count() do
@@ -103,7 +103,7 @@ end
 local function save()
   for i = 1, #endpoints do save_endpoint(endpoints[i]) end
   for partition, change in pairs(waiting_change) do
-    if change ~= 0 then call('HINCRBY', partition.key, 'waiting_events', decimal(change)) end
+    if change ~= 0 then call('HINCRBY', partition.key, WAITING_EVENTS_FIELD, decimal(change)) end
   end
   waiting_change = {}
 end

@@ -18,7 +18,7 @@ local function lease_head(lane, token, seq, continues)
     end
   end
   lane.attempt, lane.enable_epoch = make_attempt(token, seq, retry_cycle, number), endpoint.enable_epoch
-  lane.seen_failures, lane.changed = endpoint.counted_failures, true
+  lane.failures_at_lease, lane.changed = endpoint.counted_failures, true
   if not continues or lane.due_ms < lease_end_ms - policy.lease_renewal_ms then set_state(lane, LEASED, lease_end_ms) end
 end
 

@@ -1,6 +1,6 @@
 -- The outbox: notices that have to be sent.
 --
--- The hash `notices` has the record `notice` under its id. The sorted set `outbox` has a member `<number> <id> <channel>` for
+-- The hash `notices` has the record `notice` under its id. The sorted set `outbox` has the record `outbox_member` for
 -- each channel, by the time at which it is due. `<id> <channel>` in `notices` counts how often that was leased.
 --
 -- Changes of an endpoint's state are published one after the other. The next one waits at `+inf`, and is named by
@@ -8,15 +8,16 @@
 --
 -- The fields `notices_<channel>` of a workspace's hash have the URLs that get its notices.
 --@include frame
---@records notice endpoint_notice
+--@records notice endpoint_notice outbox_member
 --@constants CHANNELS PEOPLE_CHANNELS AMQP_CHANNEL MAIL_CHANNEL OUTBOX_ENTRIES_SUPPRESS DROP_NOTICE_PERIOD_MS
+--@constants NOTICE_URL_PREFIX SUPPRESSED_NOTICES_FIELD
 
--- Stores a notice, with the next number unless it has one. Returns `<number> <id>`, the beginning of its members.
+-- Stores a notice, with the next number unless it has one. Returns its number.
 local function store_notice(id, kind, workspace, details, number)
   local partition = workspace.partition
   number = number or string.format('%016.0f', call('HINCRBY', partition.key, 'notices', 1))
   call('HSET', partition.notices, id, make_notice(number, kind, now, workspace_id(workspace), details))
-  return number .. ' ' .. id
+  return number
 end
 
 -- Puts a notice about an endpoint's state behind the previous one, if that is still to be published.
@@ -41,22 +42,22 @@ local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   local partition = endpoint.workspace.partition
   local recorded = call('HGET', partition.notices, id)
   local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count)
-  local member = store_notice(id, kind, endpoint.workspace, details, read_notice(recorded).number)
+  local number = store_notice(id, kind, endpoint.workspace, details, read_notice(recorded).number)
   if recorded then
     for _, channel in ipairs(CHANNELS) do call('HDEL', partition.notices, id .. ' ' .. channel) end
   end
   if kind == 'event.dropped' then
-    call('ZADD', partition.outbox, due_ms, member .. ' ' .. AMQP_CHANNEL)
+    call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, AMQP_CHANNEL))
   else
-    queue_state_change(endpoint, member .. ' ' .. AMQP_CHANNEL, due_ms)
+    queue_state_change(endpoint, make_outbox_member(number, id, AMQP_CHANNEL), due_ms)
   end
   local is_for_people = kind == 'endpoint.disabled' or kind == 'endpoint.warning' or reason == 'recovered'
   for _, channel in ipairs(PEOPLE_CHANNELS) do
     if is_for_people and (channel == MAIL_CHANNEL
-      or call('HEXISTS', endpoint.workspace.key, 'notices_' .. channel) == 1) then
-      call('ZADD', partition.outbox, due_ms, member .. ' ' .. channel)
+      or call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1) then
+      call('ZADD', partition.outbox, due_ms, make_outbox_member(number, id, channel))
     elseif recorded then
-      call('ZREM', partition.outbox, member .. ' ' .. channel)
+      call('ZREM', partition.outbox, make_outbox_member(number, id, channel))
     end
   end
 end
@@ -64,7 +65,7 @@ end
 -- Returns whether the outbox is too full for a notice about drops or a warning. Such notices are only counted then.
 local function is_suppressed(partition, count)
   if call('ZCARD', partition.outbox) < OUTBOX_ENTRIES_SUPPRESS then return false end
-  call('HINCRBY', partition.key, 'suppressed_notices', count)
+  call('HINCRBY', partition.key, SUPPRESSED_NOTICES_FIELD, count)
   return true
 end
 

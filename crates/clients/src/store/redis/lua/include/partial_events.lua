@@ -22,7 +22,7 @@ local function save_partial_event(workspace, digest, endpoint, body_id)
   end
 end
 
-local function forget_partial_events(workspace)
+local function delete_partial_events(workspace)
   for _, field in ipairs(call('HKEYS', workspace.key)) do
     if string.find(field, '^partial') then call('HDEL', workspace.key, field) end
   end

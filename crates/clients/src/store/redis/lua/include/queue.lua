@@ -74,7 +74,7 @@ local function recount(lane)
 end
 
 -- The head has left the lane, and with it the lease.
-local function forget_head(lane)
+local function clear_head(lane)
   lane.attempt, lane.is_tried, lane.changed = NO_ATTEMPT, 0, true
 end
 
@@ -84,8 +84,8 @@ local function is_complete(lane)
 end
 
 -- Continues a lane whose head is missing with the event behind it.
-local function skip_missing_head(lane)
+local function repair_missing_head(lane)
   recount(lane)
-  forget_head(lane)
+  clear_head(lane)
   if lane.waiting_events > 0 then set_state(lane, READY, now) else set_state(lane, IDLE) end
 end

@@ -1,7 +1,8 @@
 -- Finds waiting events by their numbers, which increase within a lane, and resent ones by their ids.
 --
--- The hash `resent` has `<number> <lane>,…` for the id of each resent event, also for those that no longer wait.
+-- The hash `resent` has records `resent_copy` for the id of each resent event, also for those that no longer wait.
 --@include queue
+--@records resent_copy
 
 -- Returns the position of a lane's first waiting event with this number or a higher one, and its number.
 local function first_from(lane, seq)
@@ -22,12 +23,12 @@ end
 -- Returns the resent events with this id that still wait, each with `seq`, `lane` and `position`.
 local function waiting_copies(endpoint, id)
   local waiting = {}
-  for text, lane_id in string.gmatch(call('HGET', endpoint.resent, id) or '', '(%d+) ([^,]+),') do
-    local seq = tonumber(text)
+  for text in string.gmatch(call('HGET', endpoint.resent, id) or '', '[^,]+') do
+    local copy = read_resent_copy(text)
     for _, lane in ipairs(endpoint.lanes) do
       local position, found
-      if lane.id == lane_id then position, found = first_from(lane, seq) end
-      if found == seq then waiting[#waiting + 1] = {seq = seq, lane = lane, position = position} end
+      if lane.id == copy.lane_id then position, found = first_from(lane, copy.seq) end
+      if found == copy.seq then waiting[#waiting + 1] = {seq = found, lane = lane, position = position} end
     end
   end
   return waiting
