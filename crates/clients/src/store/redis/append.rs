@@ -31,8 +31,7 @@ use crate::store::append::{
 use crate::store::dropped_events::DroppedEvents;
 use crate::store::{Result, StoreError};
 
-/// The maximum number of events in one call. The script passes all their ids to one command, which Lua allows for up to
-/// about 8,000.
+/// The maximum number of events in one call.
 const EVENTS_PER_CALL: usize = 256;
 /// The maximum number of copies that one call writes, unless a single event has more lanes.
 const COPIES_PER_CALL: u64 = 1024;

@@ -114,10 +114,12 @@ end
 -- those of duplicates: a batch may be repeated for longer than the dedupe window until it is durable.
 local function append_to_partition(partition, first, last)
   local sets, current_set = seen_sets(partition)
-  for i = 1, #sets do
-    local found = call('SMISMEMBER', sets[i], unpack(ARGV, first, last))
-    for n = 1, #found do
-      if found[n] == 1 then seen[ARGV[first + n - 1]] = true end
+  for from, to in chunks(first, last) do
+    for i = 1, #sets do
+      local found = call('SMISMEMBER', sets[i], unpack(ARGV, from, to))
+      for n = 1, #found do
+        if found[n] == 1 then seen[ARGV[from + n - 1]] = true end
+      end
     end
   end
   local remembered = {}
@@ -132,7 +134,7 @@ local function append_to_partition(partition, first, last)
     outcomes[#outcomes + 1] = outcome
     if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then remembered[#remembered + 1] = ARGV[argument] end
   end
-  if #remembered > 0 then call('SADD', current_set, unpack(remembered)) end
+  for from, to in chunks(1, #remembered) do call('SADD', current_set, unpack(remembered, from, to)) end
 end
 
 local first = FIRST_DIGEST

@@ -78,7 +78,8 @@ local results, long_logs, at = {}, {}, 1
 for i = 1, LANES do
   local request, is_ok, result, has_old_rows
   request, at = read_delivery(ARGV[3], at)
-  is_ok, result, has_old_rows = pcall(commit_delivery, request, ARGV[3 + i], unpack(KEYS, 3 * i - 2, 3 * i))
+  local endpoint_key, log, queue = KEYS[3 * i - 2], KEYS[3 * i - 1], KEYS[3 * i]
+  is_ok, result, has_old_rows = pcall(commit_delivery, request, ARGV[3 + i], endpoint_key, log, queue)
   results[i] = is_ok and result or ''
   if is_ok and has_old_rows then long_logs[#long_logs + 1] = i end
 end
