@@ -63,7 +63,7 @@ const BUGS: &[(&str, &str)] = &[
     ("return endpoint.is_enabled == 1 and is_entitled(endpoint.workspace)", "return endpoint.is_enabled == 1"),
     ("return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy", "return partition.due_healthy"),
     ("while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
-    ("or is_waiting and was_enabled", ""),
+    ("or is_waiting and is_newly_enabled", ""),
     ("endpoint.is_enabled = is_unverified and 0 or 1", "endpoint.is_enabled = 1"),
     // client certificates
     ("if not certificate or certificate == fields[2] then", "if not certificate then"),

@@ -12,9 +12,7 @@ use super::encryption::{Owner, retire_keys};
 use super::event::StoredEvent;
 use super::query_replies::split_dropped;
 use super::reply::{array, array_of, bytes, string};
-use super::schema::LANE_KEYS;
-use super::schema::constants::ENDPOINT_KIND;
-use super::schema::constants::NOTICE_URL_PREFIX;
+use super::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
 use super::{RedisStore, scripts, stored_config};
 use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use crate::decide::notice::Channel;
@@ -102,7 +100,7 @@ impl RedisStore {
             let generations = self.generations(target.workspace, target.endpoint).await?;
             for generation in generations.current.iter().chain(&generations.ended) {
                 for lane in 0..generation.lanes {
-                    for name in LANE_KEYS.iter().map(|(name, ..)| name) {
+                    for name in [QUEUE_KIND, "kept"] {
                         let queue = format!("{}.{}.{lane}", target.key(self, name), generation.number);
                         count += self.reencrypt_events(target, queue).await?;
                     }

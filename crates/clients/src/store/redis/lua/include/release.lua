@@ -4,11 +4,11 @@
 -- Makes an endpoint's held lanes ready. If it has just been enabled, lanes that wait become ready too, and start a new
 -- retry cycle. Only lanes of the oldest generation are released, and of these only the prober while the endpoint is
 -- failing. If the endpoint still may not send, the next claim holds the lane again.
-local function release_lanes(endpoint, was_enabled)
+local function release_lanes(endpoint, is_newly_enabled)
   load_all_lanes(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     local is_waiting = (lane.state == WAITING or lane.state == WAITING_WITH_TOKEN) and lane.due_ms > now
-    local is_released = lane.state == HELD and not waits_for_prober(lane) or is_waiting and was_enabled
+    local is_released = lane.state == HELD and not waits_for_prober(lane) or is_waiting and is_newly_enabled
     if is_oldest(lane) and is_released then make_ready(lane) end
   end
 end
