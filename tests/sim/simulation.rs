@@ -167,7 +167,7 @@ impl Simulation {
             partitions: self.partitions,
             policy: self.policy.clone(),
             event_types: Arc::new(EventTypes::new([])),
-            // Acknowledgements wait for each other only with the larger one.
+            // Only the larger prefetch lets the router delay acknowledgements.
             prefetch: if self.seed % 5 == 1 { 64 } else { 8 },
             // A quarter of the scenarios append events in parts of one lane.
             whole_lanes_max: if self.seed % 4 == 3 { 1 } else { WHOLE_LANES_MAX },

@@ -64,7 +64,7 @@ impl Model {
         }
     }
 
-    /// Whether a commit of a process may have failed, and not have been repeated yet.
+    /// Whether the process may still be waiting to repeat a failed commit.
     fn may_wait_for_store(&self, process: &str) -> bool {
         let outage_ms = self.outages.last().map(|outage| outage.end.map_or(self.now_ms, |(_, end_ms)| end_ms));
         let failed_ms = outage_ms.max(self.processes[process].reply_lost_ms);

@@ -133,7 +133,8 @@ impl Health {
         }
     }
 
-    /// Whether a failure counts in the error quota. `failures_at_lease` is [`Self::counted_failures`] when the lane was leased.
+    /// Whether a failure counts in the error quota. `failures_at_lease` is [`Self::counted_failures`] when the lane was
+    /// leased.
     pub fn counts(&self, failures_at_lease: u32) -> bool {
         failures_at_lease == self.counted_failures || is_active(Bug::OverlapsCount)
     }

@@ -25,7 +25,7 @@ pub const AUDIT_ENTRIES_MAX: usize = 10_000;
 /// push out the entries about changes.
 pub const AUDIT_READS_MAX: usize = 5_000;
 
-/// The number of an entry is its time in milliseconds times this, or the next free one.
+/// An entry is numbered with its time in milliseconds, multiplied by this. If that number is taken, it gets the next one.
 pub const AUDIT_NUMBERS_PER_MS: u64 = 1_000;
 
 /// Records and returns entries of the audit log.

@@ -114,7 +114,7 @@ impl Batch {
         self.items.len() + self.deferred.len()
     }
 
-    /// Continues with the deferred events once all others are settled. Returns those others.
+    /// Removes and returns the settled events. The batch continues with the deferred ones.
     pub(super) fn advance(&mut self) -> Vec<Item> {
         self.isolation_rounds = 0;
         std::mem::replace(&mut self.items, std::mem::take(&mut self.deferred))

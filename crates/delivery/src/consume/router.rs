@@ -5,6 +5,8 @@
 //! it already has. A router therefore has nothing to save and nothing to undo. Messages that can never be delivered are
 //! published to `recadero.rejected` in parallel, and no event waits for them; see `consume/rejecter.rs`.
 //!
+//! Small batches that follow each other closely share an acknowledgement; see `consume/session.rs`.
+//!
 //! There are two kinds of errors:
 //!
 //! - *Store errors.* The batch starts again at its first event after a pause, with a new appender. The prefetch keeps

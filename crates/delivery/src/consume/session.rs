@@ -22,11 +22,11 @@ use crate::testing::{Bug, is_active};
 /// dead-letters the event.
 const REFUSED_WAIT_MAX: Duration = Duration::from_secs(10);
 
-/// How long after an acknowledgement the next one waits for more events. Each wakes the client's thread, and makes a
-/// quorum queue write to its log.
+/// The minimum time between two acknowledgements of small batches. Each acknowledgement wakes the AMQP client's thread,
+/// and makes a quorum queue write to its log.
 pub(super) const ACK_INTERVAL: Duration = Duration::from_millis(10);
 
-/// An acknowledgement does not wait if one in this many messages of the prefetch is in use.
+/// An acknowledgement is delayed only while fewer than `prefetch / PREFETCH_SHARE` messages are unacknowledged.
 const PREFETCH_SHARE: usize = 8;
 
 /// What a session needs besides its subscription.
@@ -48,7 +48,7 @@ pub(super) struct Session<'a> {
     next_ack_at: Instant,
     /// Whether stored events wait for that time.
     is_ack_delayed: bool,
-    /// These events. They are reported when they are acknowledged.
+    /// Events whose acknowledgement is delayed. Their telemetry is emitted when it is sent.
     unreported: Vec<Item>,
     context: Context<'a>,
 }

@@ -10,9 +10,8 @@
 //! - `--@flags <flag>` passes a flag to Redis. `allow-oom` is for scripts that free memory, and for small writes that
 //!   they depend on. Others that write are refused when Redis is full, before they have written anything.
 //!
-//! The header of a script lists its own arguments. Those in front of them are the same for all scripts, and are described
-//! where they are read: `ARGV[1]` in `include/time.lua`, `ARGV[2]` in `include/policy.lua` and `ARGV[3]` in
-//! `include/frame.lua`.
+//! The header of a script lists its own arguments. Arguments before them belong to the files that it includes:
+//! `ARGV[1]` to `time.lua`, `ARGV[2]` to `policy.lua` and `ARGV[3]` to `frame.lua`.
 //!
 //! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time.
 //!

@@ -26,9 +26,9 @@ pub const QUEUE_KIND: &str = "queue";
 /// Fields of a partition's hash, for the gauges.
 pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
 pub const SUPPRESSED_NOTICES_FIELD: &str = "suppressed_notices";
-/// With the status `disabled` or `paused` behind it, the field that counts the waiting events of such endpoints.
+/// The fields that count the backlog of inactive endpoints begin with this. The status follows: `disabled` or `paused`.
 pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
-/// With the name of a channel behind it, the field of a workspace's hash that has the URL for its notices.
+/// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
 pub const NOTICE_URL_PREFIX: &str = "notices_";
 
 /// The version of a routing that was never changed.

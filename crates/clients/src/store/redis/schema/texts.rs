@@ -120,7 +120,7 @@ text_record! {
 }
 
 text_record! {
-    /// An event that was resent. A value of the hash `resent` has those of one id, and a comma follows each.
+    /// An event that was resent. A value of the hash `resent` lists the copies of one id, each followed by a comma.
     struct ResentCopyText<'a> as "resent_copy" separated by ' ' {
         seq: u64,
         /// `<generation>.<index>`
