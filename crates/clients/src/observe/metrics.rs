@@ -9,6 +9,7 @@ mod buckets;
 mod by_event_type;
 mod factory;
 mod process;
+mod servers;
 
 use prometheus::{
     Encoder, Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
@@ -19,6 +20,7 @@ use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUC
 use self::by_event_type::ByEventType;
 use self::factory::{Factory, options};
 use self::process::ProcessMetrics;
+use self::servers::ServerMetrics;
 use super::operation::StoreOperation;
 use super::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
 use crate::decide::attempt::{FailureReason, Outcome, Shortage};
@@ -82,6 +84,7 @@ pub struct Metrics {
     queue_messages: IntGaugeVec,
     queue_lag: GaugeVec,
     requests: HistogramVec,
+    servers: ServerMetrics,
     process: ProcessMetrics,
 }
 
@@ -215,6 +218,7 @@ impl Metrics {
                 &["method", "route", "status"],
                 &REQUEST_BUCKETS,
             ),
+            servers: ServerMetrics::new(&make),
             process: ProcessMetrics::new(&registry),
             registry: registry.clone(),
         };
@@ -359,6 +363,12 @@ impl Sink for Metrics {
                 }
             }
             TelemetryEvent::RejectsHeld { count, .. } => self.rejected_held.set(clamp(*count as u64)),
+            TelemetryEvent::Prioritized { .. }
+            | TelemetryEvent::Expired { .. }
+            | TelemetryEvent::RejectedQueue { .. }
+            | TelemetryEvent::TopologyRestored { .. }
+            | TelemetryEvent::Topology { .. }
+            | TelemetryEvent::Durability { .. } => self.servers.record(event),
             TelemetryEvent::Enabled { .. }
             | TelemetryEvent::Resent { .. }
             | TelemetryEvent::ContactErased { .. }

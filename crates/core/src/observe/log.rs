@@ -88,6 +88,7 @@ pub struct LogSink {
     rejects: LoggedCauses,
     drops: LineLimiter<(EndpointId, DropReason)>,
     schemas: LineLimiter<EventType>,
+    priorities: LineLimiter<EventType>,
 }
 
 /// The causes that were logged since a server was last available.
@@ -223,11 +224,38 @@ impl Sink for LogSink {
                     "event does not match the schema of its type; it is delivered"
                 );
             }
+            TelemetryEvent::Prioritized { event, priority } => {
+                let Some(count) = self.priorities.record(event.event_type.clone(), 1) else { return };
+                warn!(
+                    workspace = %event.workspace,
+                    event_id = %event.id,
+                    trace_id = trace_id(event.traceparent.as_deref()),
+                    event_type = %event.event_type,
+                    priority,
+                    count,
+                    "event has a priority; RabbitMQ 4 may have delivered it out of order"
+                );
+            }
+            TelemetryEvent::Expired { count } => {
+                warn!(count, "events expired in RabbitMQ; they are in recadero.rejected")
+            }
+            TelemetryEvent::TopologyRestored { entity } => {
+                warn!(entity, "topology restored; events published while it was missing may be lost");
+            }
+            TelemetryEvent::Topology { missing: None } => info!("topology complete"),
+            TelemetryEvent::Topology { missing: detail } => warn!(detail, "topology incomplete; events may be lost"),
+            TelemetryEvent::Durability { gap, is_open: true, detail } => {
+                warn!(reason = gap.as_str(), detail, "not waiting for a replica of Redis; a failover can lose events");
+            }
+            TelemetryEvent::Durability { gap, is_open: false, detail } => {
+                info!(reason = gap.as_str(), detail, "waiting for all replicas of Redis again");
+            }
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }
             | TelemetryEvent::SchemaUnchecked { .. }
             | TelemetryEvent::Inflight { .. }
             | TelemetryEvent::Queue { .. }
+            | TelemetryEvent::RejectedQueue { .. }
             | TelemetryEvent::Request { .. }
             | TelemetryEvent::BacklogEvents { .. }
             | TelemetryEvent::Backlog { .. }

@@ -43,6 +43,28 @@ impl IntakeStop {
     }
 }
 
+/// Why `RECADERO_DURABILITY=auto` does not wait for a replica. Labels `recadero_durability_degraded`.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum DurabilityGap {
+    /// A replica that was connected confirms nothing.
+    ReplicaMissing,
+    /// The server has replicas, and refuses `WAIT`.
+    WaitRefused,
+}
+
+impl DurabilityGap {
+    /// All values.
+    pub const ALL: [Self; 2] = [Self::ReplicaMissing, Self::WaitRefused];
+
+    /// The label.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::ReplicaMissing => "replica_missing",
+            Self::WaitRefused => "wait_refused",
+        }
+    }
+}
+
 /// The result of sending a notice once. Labels `recadero_notices_total`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum NoticeOutcome {
@@ -140,6 +162,19 @@ pub enum TelemetryEvent<'a> {
         count: usize,
         /// Why publishing fails; `None` if it works again.
         detail: Option<&'a str>,
+    },
+    /// A received event has the property `priority`, by which RabbitMQ 4 reorders messages.
+    Prioritized { event: &'a Event, priority: u8 },
+    /// RabbitMQ moved messages to `recadero.rejected` because their `expiration` had passed.
+    Expired { count: u64 },
+    /// The number of messages in `recadero.rejected`.
+    RejectedQueue { messages: u64 },
+    /// An exchange, queue or binding was lost, and has been declared again.
+    TopologyRestored { entity: &'a str },
+    /// Part of the topology is missing and is not restored, or the topology is complete again.
+    Topology {
+        /// What is missing, and what to do.
+        missing: Option<&'a str>,
     },
     /// The outcome of an attempt was recorded.
     Attempted {
@@ -240,6 +275,13 @@ pub enum TelemetryEvent<'a> {
     Store {
         connected: bool,
         /// Why it is not connected.
+        detail: Option<&'a str>,
+    },
+    /// Writes to the store go on without a replica, or are confirmed by all replicas again.
+    Durability {
+        gap: DurabilityGap,
+        is_open: bool,
+        /// The server and the cause.
         detail: Option<&'a str>,
     },
     /// The current number of attempts in progress in a pool.
