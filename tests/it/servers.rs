@@ -1,5 +1,6 @@
 //! Connections to RabbitMQ and Redis (contract, section 1): TLS, credentials, names, permissions, and reported errors.
 
+mod managed_redis;
 mod messages;
 mod redis;
 mod tls;

@@ -2,11 +2,14 @@
 
 use std::time::{Duration, Instant};
 
-use super::figures::format_duration;
-use super::installation::{Installation, create_endpoints, metric, until_idle};
+use serde_json::json;
+
+use super::figures::{format_duration, report};
+use super::installation::{Installation, create_endpoint, create_endpoints, metric, set_plan, until_idle};
 use super::proxy::{Mode, Proxy};
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, ms, sized};
+use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
@@ -17,12 +20,12 @@ const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 /// The maximum replication lag on a busy machine.
 const LAG_MAX: Duration = Duration::from_secs(3);
 
-async fn start_replica(primary: u16) -> Redis {
+pub(super) async fn start_replica(primary: u16) -> Redis {
     Redis::start(Options { replica_of: Some(primary), ..Options::default() }).await
 }
 
 /// Waits until the replica is in sync, according to the primary's reply to `WAIT`.
-async fn until_in_sync(primary: &Redis) {
+pub(super) async fn until_in_sync(primary: &Redis) {
     let mut connection = primary.connection().await;
     let in_sync = async || {
         redis::cmd("SET").arg("probe").arg(1).query_async::<()>(&mut connection).await.unwrap();
@@ -75,6 +78,7 @@ async fn a_fail_over_to_a_lagging_replica_loses_what_it_lacked_and_nothing_else(
     let (feed, address) = (Proxy::to(primary.port()).await, Proxy::to(primary.port()).await);
     let replica = start_replica(feed.port()).await;
     let installation = Installation::new(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
+    let installation = installation.with("RECADERO_DURABILITY", "memory");
     let process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
     let routed = async |count: usize| {
@@ -114,4 +118,46 @@ async fn a_fail_over_to_a_lagging_replica_loses_what_it_lacked_and_nothing_else(
     // In addition to the deliveries that only the primary had recorded, each lane may repeat its attempts in progress.
     let lanes: usize = LANES.iter().map(|lanes| usize::from(*lanes)).sum();
     assert!(findings.repeats <= unrecorded + 2 * lanes, "{findings}, {unrecorded} unrecorded");
+}
+
+#[tokio::test]
+async fn caches_do_not_serve_changes_that_a_failover_has_lost() {
+    let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
+    let mut primary = Redis::start(Options::default()).await;
+    let (feed, address) = (Proxy::to(primary.port()).await, Proxy::to(primary.port()).await);
+    let replica = start_replica(feed.port()).await;
+    let installation = Installation::new(&format!("redis://127.0.0.1:{}", address.port()), rabbit.url());
+    let process = installation.with("RECADERO_DURABILITY", "memory").serve().await;
+    let publisher = Publisher::connect(rabbit.url()).await;
+    set_plan(&process, "w").await;
+    let moved = create_endpoint(&process, "w", &receiver.url(), 1).await;
+    let moved = format!("/v1/workspaces/w/endpoints/{moved}");
+    until_in_sync(&primary).await;
+    // Both times, the routing is changed twice and the endpoint once.
+    let change_and_publish = async |name: &str| {
+        create_endpoint(&process, "w", &format!("{}/{name}/new", receiver.url()), 1).await;
+        let change = json!({"url": format!("{}/{name}/moved", receiver.url())});
+        assert_eq!(process.api("PATCH", &moved, Some(&change)).await.0, 200);
+        publisher.event("message.sent", "w", name, b"{}").await;
+        for path in [format!("/{name}/new"), format!("/{name}/moved")] {
+            until(&format!("{path} gets the event"), TIMEOUT, async || receiver.requests_at(&path).len() == 1).await;
+        }
+    };
+
+    feed.set_mode(Mode::BlackHole);
+    change_and_publish("lost").await;
+    until("the event is acknowledged", TIMEOUT, async || metric(&process, "events_routed_total", "").await == 1.0)
+        .await;
+    primary.kill();
+    address.redirect_to(replica.port());
+    replica.cli(&["REPLICAOF", "NO", "ONE"]).await;
+    let mut replies = 0;
+    until("all connections are replaced", TIMEOUT, async || {
+        replies = if process.api("GET", &moved, None).await.0 == 200 { replies + 1 } else { 0 };
+        replies == 5
+    })
+    .await;
+    change_and_publish("kept").await;
+    assert_eq!(receiver.count(), 4);
+    report(&[("changes lost", 2.into()), ("deliveries to their URLs afterwards", 0.into())]);
 }

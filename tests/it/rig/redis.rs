@@ -203,6 +203,11 @@ impl Redis {
         self.query(words).await.unwrap_or_else(|e| panic!("{words:?}: {e}"))
     }
 
+    /// A section of `INFO`.
+    pub async fn info(&self, section: &str) -> String {
+        redis::from_redis_value(self.cli(&["INFO", section]).await).unwrap()
+    }
+
     /// Sends a command that may fail.
     pub async fn query(&self, words: &[&str]) -> redis::RedisResult<redis::Value> {
         redis::Cmd::new().arg(words).query_async(&mut connect(&self.url()).await?).await

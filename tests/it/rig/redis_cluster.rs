@@ -36,6 +36,12 @@ impl RedisCluster {
         Self::launch(2 * PRIMARIES, &[&["--cluster-node-timeout", "1000"], arguments].concat()).await
     }
 
+    /// Starts a cluster in which each primary has this many replicas, and is replaced only on request.
+    /// `replicas[n]` replicates `primaries[n % 3]`.
+    pub async fn start_with_replicas(count: usize) -> Self {
+        Self::launch((1 + count) * PRIMARIES, &["--cluster-node-timeout", "8000"]).await
+    }
+
     /// Starts only the primaries, for tests without a failover.
     pub async fn start_without_replicas(arguments: &[&str]) -> Self {
         Self::launch(PRIMARIES, arguments).await
@@ -68,7 +74,7 @@ impl RedisCluster {
             until("the nodes know each other", STARTUP_TIMEOUT, know_each_other).await;
         }
         let replicas = nodes.split_off(PRIMARIES);
-        for (primary, replica) in nodes.iter().zip(&replicas) {
+        for (primary, replica) in nodes.iter().cycle().zip(&replicas) {
             replica.cli(&["CLUSTER", "REPLICATE", &id(primary).await]).await;
         }
         let cluster = Self { primaries: nodes, replicas, tls, _buses: buses };

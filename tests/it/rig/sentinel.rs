@@ -62,6 +62,18 @@ impl Sentinel {
         port
     }
 
+    /// Starts a failover, as an operator does. Returns `false` if the Sentinel is not ready for one.
+    pub async fn fail_over(&self) -> bool {
+        self.query(&["SENTINEL", "FAILOVER", "main"]).await.is_some()
+    }
+
+    /// The number of replicas that replicate the primary, as far as the Sentinel knows.
+    pub async fn replicating(&self) -> usize {
+        let replicas = self.query(&["SENTINEL", "REPLICAS", "main"]).await.expect("the Sentinel replies");
+        let replicas: Vec<std::collections::BTreeMap<String, String>> = redis::from_redis_value(replicas).unwrap();
+        replicas.iter().filter(|replica| replica["master-link-status"] == "ok" && replica["flags"] == "slave").count()
+    }
+
     async fn query(&self, words: &[&str]) -> Option<redis::Value> {
         let mut connection = connect(&format!("redis://127.0.0.1:{}", self.port.number())).await.ok()?;
         let mut command = redis::Cmd::new();

@@ -259,3 +259,53 @@ async fn a_cluster_with_tls_and_client_certificates_works_with_one_url() {
         assert!(names.iter().any(|name| name.starts_with("recadero-router")), "{names:?}");
     }
 }
+
+#[tokio::test]
+async fn nodes_that_announce_ip_addresses_are_verified_against_the_host_name_of_the_url() {
+    let ca = Ca::new();
+    let (files, client) = (ca.issue("localhost"), ca.issue("client"));
+    let arguments = redis_arguments("TLS-PORT", &ca, &files);
+    let mut arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    arguments.extend(["--tls-cluster", "yes", "--tls-replication", "yes"]);
+    let (mut cluster, rabbit) = tokio::join!(RedisCluster::start_with(&arguments), Rabbit::shared());
+    let mut variables = client_variables("REDIS", &ca, &client).to_vec();
+    variables.push(("RECADERO_AMQP_URL".to_owned(), rabbit.url().to_owned()));
+    variables.push(("RECADERO_REDIS_URL".to_owned(), format!("rediss://localhost:{}", cluster.tls_port())));
+    let process = Process::start(&["serve"], &borrowed(&variables));
+    let plan = serde_json::json!({"plan": "advanced"});
+    let until_all_nodes_work = async || {
+        until_ready(&process).await;
+        for number in 0..12 {
+            let path = format!("/v1/workspaces/w{number}");
+            until("the workspace is stored", TIMEOUT, async || process.api("PUT", &path, Some(&plan)).await.0 == 200)
+                .await;
+        }
+    };
+    until_all_nodes_work().await;
+    // The others are then the only way into the Cluster.
+    cluster.primaries[0].kill();
+    cluster.wait_for_promotion(0).await;
+    until_all_nodes_work().await;
+}
+
+#[tokio::test]
+async fn a_primary_that_sentinels_report_by_ip_address_needs_a_certificate_for_it_or_for_the_url() {
+    let ca = Ca::new();
+    let (client, rabbit) = (ca.issue("client"), Rabbit::shared().await);
+    for name in ["localhost", "elsewhere.test"] {
+        let (files, port) = (ca.issue(name), Port::take());
+        let extra = redis_arguments(&port.number().to_string(), &ca, &files);
+        let _redis = Redis::start(Options { extra, ..Options::default() }).await;
+        let sentinel = Sentinel::start_with(port.number(), "").await;
+        let mut variables = client_variables("REDIS", &ca, &client).to_vec();
+        let mut set = |name: &str, value: &str| variables.push((name.to_owned(), value.to_owned()));
+        set("RECADERO_AMQP_URL", rabbit.url());
+        set("RECADERO_REDIS_URL", &format!("rediss-sentinel://localhost:{}/main", sentinel.port()));
+        set("RECADERO_REDIS_SENTINEL_TLS", "false");
+        let process = Process::start(&["serve"], &borrowed(&variables));
+        match name {
+            "localhost" => until_ready(&process).await,
+            _ => drop(until_reported(&process, "store", &["not valid for name"]).await),
+        }
+    }
+}

@@ -199,7 +199,7 @@ async fn connect_store(
     let options = store_options(&settings.store, &settings.policy);
     let mut backoff = Backoff::new(CONNECT_DELAY, CONNECT_DELAY_MAX);
     loop {
-        let store = RedisStore::open(options.clone(), telemetry.clone());
+        let store = open_store(options.clone(), telemetry.clone());
         match stop.run_until_cancelled(store).await {
             None => return Ok(None),
             // The store's first heartbeat reports the connection.
@@ -213,6 +213,16 @@ async fn connect_store(
             return Ok(None);
         }
     }
+}
+
+/// Opens the store and tries its durability. A missing replica stops only the intake, and only until it is back.
+async fn open_store(options: redis::Options, telemetry: Telemetry) -> Result<RedisStore, StoreError> {
+    let store = RedisStore::open(options, telemetry).await?;
+    match store.try_durability().await {
+        Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),
+        tried => tried?,
+    }
+    Ok(store)
 }
 
 /// The options of the store.

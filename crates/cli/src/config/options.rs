@@ -182,13 +182,12 @@ pub struct Store {
     #[arg(long, env = "RECADERO_PARTITIONS", value_name = "COUNT")]
     #[arg(default_value = "64", value_parser = count::<u16>(1..=1024))]
     pub partitions: u16,
-    /// What an event must have reached before it is acknowledged to RabbitMQ: memory (Redis has answered), disk
-    /// (fsynced) or replica (on one replica)
-    #[arg(long, env = "RECADERO_DURABILITY", value_name = "LEVEL", default_value = "memory")]
+    /// What an event must have reached before it is acknowledged to RabbitMQ: auto (all replicas, if Redis has any),
+    /// memory (Redis has answered), disk (fsynced) or replica (on one replica)
+    #[arg(long, env = "RECADERO_DURABILITY", value_name = "LEVEL", default_value = "auto")]
     #[arg(value_parser = choice(&[
-        ("memory", Durability::Memory),
-        ("disk", Durability::Disk),
-        ("replica", Durability::Replica),
+        ("memory", Durability::Memory), ("disk", Durability::Disk),
+        ("replica", Durability::Replica), ("auto", Durability::Auto),
     ]))]
     pub durability: Durability,
     /// Keys that encrypt secrets in Redis, <id>:<32 bytes in base64> (openssl rand -base64 32), comma-separated: the first

@@ -54,7 +54,7 @@ fn an_invalid_value_is_an_error_of_one_line_that_names_the_option() {
 fn an_error_says_what_is_expected() {
     let too_many = "a,".repeat(257);
     let problems = [
-        ("durability", "disc", r#"invalid value "disc": expected one of memory, disk, replica"#),
+        ("durability", "disc", r#"invalid value "disc": expected one of memory, disk, replica, auto"#),
         ("timeout", "5", r#"invalid value "5": expected a duration from 1ms to 5m"#),
         ("max-event-bytes", "17MiB", r#"invalid value "17MiB": expected a size from 1 B to 16.0 MiB"#),
         ("amqp-queues", "two", r#"invalid value "two": expected a whole number from 1 to 256"#),
@@ -105,7 +105,7 @@ fn the_defaults_are_the_default_policy() {
     let settings = with(&[]).expect("valid");
     assert_eq!(settings.policy, Policy::default());
     assert_eq!(settings.roles, Roles { router: true, deliverer: true, api: true, notifier: true });
-    assert_eq!((settings.store.partitions, settings.store.durability), (64, Durability::Memory));
+    assert_eq!((settings.store.partitions, settings.store.durability), (64, Durability::Auto));
     assert_eq!((settings.egress.guard.allow_http, settings.egress.guard.allow_ports), (false, None));
     assert!(settings.mail.is_none());
 }

@@ -10,7 +10,7 @@
 //! - `lua` has the scripts, one file for each operation, and what they share in `lua/include`. `scripts` lists them and
 //!   explains their directives.
 //! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`.
-//! - `connection` reaches the servers.
+//! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
 
 mod admin;
 mod all_partitions;
@@ -24,6 +24,7 @@ mod ephemeral;
 mod erasure;
 mod event;
 mod event_reader;
+mod failures;
 mod frame;
 mod generations;
 mod inspect;
@@ -40,17 +41,20 @@ mod query_replies;
 mod record;
 mod reencrypt;
 mod replays;
+mod replication;
 mod reply;
 mod schema;
 mod scripts;
 mod stored_config;
 mod text_record;
+mod watch;
 mod writers;
 
 use std::sync::Arc;
 
 use bytes::Bytes;
 use redis::{Cmd, Value};
+use tokio_util::sync::DropGuard;
 
 pub use self::connection::{Access, Address};
 pub use self::durability::Durability;
@@ -62,8 +66,10 @@ pub use self::schema::SCHEMA_VERSION;
 
 use self::connection::{ConnectionPool, ScriptCall};
 use self::durability::DurabilityCheck;
+use self::failures::Failures;
 use self::frame::Frame;
 use self::keys::Keys;
+use self::replication::Replication;
 use self::reply::{array, corrupt, string};
 use self::scripts::Script;
 use self::writers::Writers;
@@ -84,7 +90,14 @@ pub struct RedisStore {
     policy_argument: Bytes,
     partitions: u16,
     encryption: Encryption,
+    /// Whether one call may use the keys of several partitions.
+    spans_partitions: bool,
+    /// How appends are confirmed with the durabilities `disk` and `replica`.
     durability_check: Option<DurabilityCheck>,
+    /// Confirms the changes of users with the durabilities `auto` and `replica`, and appends with `auto`.
+    replication: Option<Arc<Replication>>,
+    _watch: Arc<DropGuard>,
+    failures: Arc<Failures>,
     writers: Writers,
     clock: Clock,
     /// Replaces the server's time in scripts. Only tests set it.
@@ -128,12 +141,60 @@ impl RedisStore {
         array(self.connections.send(command).await?)?.into_iter().map(string).collect()
     }
 
-    /// Reports how long an operation takes.
-    async fn timed<T>(&self, operation: StoreOperation, result: impl Future<Output = T>) -> T {
+    /// Reports how long an operation takes, and whether it keeps failing.
+    async fn timed<T>(&self, operation: StoreOperation, result: impl Future<Output = Result<T>>) -> Result<T> {
         let started_at = self.clock.monotonic();
         let result = result.await;
-        let duration = self.clock.monotonic().saturating_sub(started_at);
-        self.telemetry.emit(&TelemetryEvent::StoreOperation { operation, duration });
+        let now = self.clock.monotonic();
+        self.telemetry.emit(&TelemetryEvent::StoreOperation { operation, duration: now.saturating_sub(started_at) });
+        self.failures.record(operation, result.as_ref().err(), now);
         result
+    }
+
+    /// Runs an operation that changes a partition for a user. It succeeds only when a failover cannot undo it, so `run`
+    /// gets a store whose commands all reach the same primaries.
+    async fn change<T, F>(
+        &self,
+        operation: StoreOperation,
+        partition: Partition,
+        run: impl FnOnce(Self) -> F,
+    ) -> Result<T>
+    where
+        F: Future<Output = Result<T>>,
+    {
+        self.timed(operation, self.replicated([partition], run)).await
+    }
+
+    /// A [change](RedisStore::change) that is one call of a script.
+    async fn run_change(&self, operation: StoreOperation, partition: Partition, call: &ScriptCall) -> Result<Value> {
+        self.change(operation, partition, |store| async move { store.connections.run(call).await }).await
+    }
+
+    /// Like [`RedisStore::change`], for any partitions and without a report.
+    async fn replicated<T, F>(
+        &self,
+        partitions: impl IntoIterator<Item = Partition>,
+        run: impl FnOnce(Self) -> F,
+    ) -> Result<T>
+    where
+        F: Future<Output = Result<T>>,
+    {
+        let Some(replication) = self.replication.as_ref().filter(|replication| replication.is_needed()) else {
+            return run(self.clone()).await;
+        };
+        let keys = self.counter_keys(partitions);
+        let borrowed = self.connections.borrow().await?;
+        let connections = self.connections.pinned_to(&borrowed);
+        let result = run(Self { connections: connections.clone(), ..self.clone() }).await?;
+        let connector = self.connections.connector();
+        connections.with_connection(async |connection| replication.confirm(connector, connection, &keys).await).await?;
+        borrowed.give_back();
+        Ok(result)
+    }
+
+    /// The counters that are written before waiting for writes to these partitions. One is enough for a single server.
+    fn counter_keys(&self, partitions: impl IntoIterator<Item = Partition>) -> Vec<String> {
+        let partitions = partitions.into_iter().take(if self.spans_partitions { 1 } else { usize::MAX });
+        partitions.map(|partition| self.keys.of_partition(partition, "durability")).collect()
     }
 }

@@ -24,6 +24,12 @@ pub struct Routing {
     pub routes: Vec<Route>,
 }
 
+/// The version of a routing after a change: the time in Unix milliseconds, or the current version plus one if that is
+/// higher. If a failover loses a change, the next one therefore does not get the version that routers have cached.
+pub fn next_routing_version(current: u64, now_ms: u64) -> u64 {
+    now_ms.max(current + 1)
+}
+
 /// The routing configuration of an endpoint.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the names say it")]

@@ -277,7 +277,7 @@ pub enum TelemetryEvent<'a> {
         /// Why it is not connected.
         detail: Option<&'a str>,
     },
-    /// Writes to the store go on without a replica, or are confirmed by all replicas again.
+    /// Writes to the store continue without a replica, or are confirmed by all replicas again.
     Durability {
         gap: DurabilityGap,
         is_open: bool,

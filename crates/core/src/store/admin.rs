@@ -33,7 +33,7 @@ pub trait AdminStore: Send + Sync {
     ///
     /// - **Versions.** A new endpoint has `config.version` 1 and an id that was never used. A change has the current
     ///   version plus one. Repeating the current configuration succeeds and changes nothing.
-    /// - **Routing.** The routing version increases by one, whatever has changed.
+    /// - **Routing.** The routing version [increases](crate::decide::route::next_routing_version), whatever has changed.
     /// - **Lanes.** A change of `lanes` starts a new lane generation with the next number. If the newest generation was
     ///   never used and is not the only one, it is replaced and keeps its number. An older generation ends as soon as
     ///   its lanes are empty.

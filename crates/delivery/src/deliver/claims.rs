@@ -47,10 +47,16 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     if queries.is_empty() {
         return PollResult::default();
     }
-    // After an error, the next poll repeats the queries.
-    let Ok(replies) = context.components.store.due(&queries).await else { return PollResult::default() };
-    let overdue_after = millis(OVERDUE_AFTER);
+    let replies = context.components.store.due(&queries).await;
     let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
+    match &replies {
+        Err(error @ StoreError::Refused(_)) => context.members.set_poll_refusal(Some(error)),
+        Ok(_) if covers_store => context.members.set_poll_refusal(None),
+        _ => {}
+    }
+    // After an error, the next poll repeats the queries.
+    let Ok(replies) = replies else { return PollResult::default() };
+    let overdue_after = millis(OVERDUE_AFTER);
     let mut result = PollResult { covers_store, ..PollResult::default() };
     for (DueQuery { partition, pool, limit }, due) in queries.into_iter().zip(replies) {
         let mine = context.members.is_mine(partition);

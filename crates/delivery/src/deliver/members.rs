@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::decide::ids::{Partition, fnv1a};
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-use crate::store::Store;
+use crate::store::{Store, StoreError};
 
 /// How often a deliverer sends a heartbeat. The store considers it dead after three missed ones.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
@@ -25,13 +25,21 @@ pub struct Members {
     is_leaving: AtomicBool,
     partitions: u16,
     ownership: RwLock<Ownership>,
+    /// Why the store refuses this deliverer's polls, if it does.
+    poll_refusal: RwLock<Option<String>>,
 }
 
 impl Members {
     /// `own_name` is this process's name among the deliverers, or `None` if it does not deliver.
     pub fn new(own_name: Option<String>, partitions: u16) -> Arc<Self> {
         let ownership = RwLock::new(Ownership::new(own_name.iter().cloned().collect(), partitions));
-        Arc::new(Self { own_name, is_leaving: AtomicBool::new(false), partitions, ownership })
+        Arc::new(Self {
+            own_name,
+            is_leaving: AtomicBool::new(false),
+            partitions,
+            ownership,
+            poll_refusal: RwLock::default(),
+        })
     }
 
     /// This process's name among the deliverers, if it is one.
@@ -61,6 +69,13 @@ impl Members {
         }
     }
 
+    /// Records that the store refuses polls, or answers them. Without polls, retries and the lanes of a crashed process
+    /// are never found, so the store then counts as unavailable.
+    pub(crate) fn set_poll_refusal(&self, error: Option<&StoreError>) {
+        let detail = error.map(|error| format!("cannot poll for due lanes: {error}"));
+        *self.poll_refusal.write().unwrap_or_else(PoisonError::into_inner) = detail;
+    }
+
     fn update(&self, alive: Vec<String>) {
         let mut ownership = self.ownership.write().unwrap_or_else(PoisonError::into_inner);
         if ownership.alive != alive {
@@ -81,9 +96,10 @@ impl Members {
         loop {
             let name = self.own_name.as_deref().filter(|_| !self.is_leaving.load(Ordering::Relaxed));
             let reply = store.heartbeat(name).await;
-            let detail = reply.as_ref().err().map(ToString::to_string);
+            let poll_refusal = || self.poll_refusal.read().unwrap_or_else(PoisonError::into_inner).clone();
+            let detail = reply.as_ref().err().map(ToString::to_string).or_else(poll_refusal);
             if reported.as_ref() != Some(&detail) {
-                telemetry.emit(&TelemetryEvent::Store { connected: reply.is_ok(), detail: detail.as_deref() });
+                telemetry.emit(&TelemetryEvent::Store { connected: detail.is_none(), detail: detail.as_deref() });
                 reported = Some(detail);
             }
             match reply {

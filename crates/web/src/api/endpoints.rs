@@ -16,6 +16,7 @@ use super::path::{EndpointPath, WorkspacePath};
 use super::{Api, Code, Problem, ProblemReason, audit, problem};
 use crate::api::page::PageParams;
 use crate::decide::ids::{EndpointId, WorkspaceId};
+use crate::store::StoreError;
 use crate::store::records::{Config, Endpoint, PutResult};
 use crate::store::seek::Seek;
 
@@ -204,7 +205,13 @@ impl Api {
             }
             audit::describe_change(&before, &endpoint.config);
             if !is_changed {
-                return Ok(endpoint);
+                // The request may repeat one whose change a failover can still undo. Storing the same configuration
+                // changes nothing, and succeeds only when that cannot happen.
+                match self.store.put_endpoint(workspace, id, &endpoint.config).await {
+                    Ok(PutResult::Conflict | PutResult::Missing) => continue,
+                    Ok(_) | Err(StoreError::Full(_)) => return Ok(endpoint),
+                    Err(error) => return Err(error.into()),
+                }
             }
             if endpoint.config.url != before.url && !before.unverified {
                 self.verify_url(workspace, &endpoint).await?;

@@ -46,7 +46,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("redis-sentinel-tls", &[], &["yes", "true"]),
     ("redis-prefix", &["recadero:eu"], &["a{b}", "a b"]),
     ("partitions", &["1", "1024"], &["0", "1025", "64.0"]),
-    ("durability", &["memory", "disk", "replica"], &["aof"]),
+    ("durability", &["memory", "disk", "replica", "auto"], &["aof"]),
     ("encryption-keys", &["a:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA="], &["a", "a:AAAA"]),
     ("encrypt-payloads", &["false"], &["yes", "true"]),
     ("http-addr", &["127.0.0.1:0", "[::1]:8080"], &["8080", "localhost:8080", "0.0.0.0:99999"]),

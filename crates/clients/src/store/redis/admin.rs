@@ -8,6 +8,8 @@ use std::time::Duration;
 use async_trait::async_trait;
 use redis::Value;
 
+use super::append::read_routing;
+use super::connection::ScriptCall;
 use super::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
 use super::json::to_json;
 use super::reply::{array_of, bytes, number, string};
@@ -16,7 +18,7 @@ use super::{RedisStore, scripts, stored_config};
 use crate::clock::millis;
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use crate::decide::pace::{Pace, Rate};
-use crate::decide::route::Route;
+use crate::decide::route::{Route, Routing, next_routing_version};
 use crate::observe::operation::StoreOperation;
 use crate::store::records::{
     Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, Unblock,
@@ -30,50 +32,54 @@ const DISCARDS_PER_STEP: usize = 1_000;
 #[async_trait]
 impl AdminStore for RedisStore {
     async fn put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<()> {
-        let put = async {
-            let stored = self.writers.change(workspace, || self.try_put_workspace(workspace, record)).await?;
+        let put = |store: Self| async move {
+            let stored = store.writers.change(workspace, || store.try_put_workspace(workspace, record)).await?;
             for route in &stored.to_apply {
-                self.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
+                store.apply_workspace(workspace, &route.endpoint, stored.regains_webhooks).await?;
             }
             Ok(())
         };
-        self.timed(StoreOperation::PutWorkspace, put).await
+        self.change(StoreOperation::PutWorkspace, self.partition(workspace), put).await
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
-        self.timed(StoreOperation::DeleteWorkspace, self.delete(workspace, None)).await
+        let delete = |store: Self| async move { store.delete(workspace, None).await };
+        self.change(StoreOperation::DeleteWorkspace, self.partition(workspace), delete).await
     }
 
     async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<u64> {
         let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
-        let call = super::connection::ScriptCall { script: &scripts::REVOKE_TOKENS, keys, arguments: vec![self.now()] };
-        number(self.timed(StoreOperation::RevokeTokens, self.connections.run(&call)).await?)
+        let call = ScriptCall { script: &scripts::REVOKE_TOKENS, keys, arguments: vec![self.now()] };
+        number(self.run_change(StoreOperation::RevokeTokens, self.partition(workspace), &call).await?)
     }
 
     async fn put_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult> {
-        let put = self.writers.change(workspace, || self.try_put_endpoint(workspace, endpoint, config));
-        self.timed(StoreOperation::PutEndpoint, put).await
+        let put = |store: Self| async move {
+            store.writers.change(workspace, || store.try_put_endpoint(workspace, endpoint, config)).await
+        };
+        self.change(StoreOperation::PutEndpoint, self.partition(workspace), put).await
     }
 
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
-        self.timed(StoreOperation::DeleteEndpoint, self.delete(workspace, Some(endpoint))).await
+        let delete = |store: Self| async move { store.delete(workspace, Some(endpoint)).await };
+        self.change(StoreOperation::DeleteEndpoint, self.partition(workspace), delete).await
     }
 
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        let enable = async {
+        let enable = |store: Self| async move {
             let (mut total_dropped, mut last_event) = (0, String::new());
             let mut conflicts = 0;
             while conflicts < RETRIES_MAX {
-                let generations = self.generations(workspace, endpoint).await?;
+                let generations = store.generations(workspace, endpoint).await?;
                 if !generations.exists() {
                     return Ok(None);
                 }
-                let mut call = self.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
+                let mut call = store.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
                 call.arg(generations.version)
                     .arg(flag(discard))
                     .arg(DISCARDS_PER_STEP.to_string())
                     .arg(last_event.clone());
-                let [result, dropped, last, _ready] = array_of(self.connections.run(&call).await?)?;
+                let [result, dropped, last, _ready] = array_of(store.connections.run(&call).await?)?;
                 total_dropped += number(dropped)?;
                 match string(result)?.as_str() {
                     "missing" => return Ok(None),
@@ -84,12 +90,12 @@ impl AdminStore for RedisStore {
             }
             Err(too_many_changes())
         };
-        self.timed(StoreOperation::Enable, enable).await
+        self.change(StoreOperation::Enable, self.partition(workspace), enable).await
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
-        let exists = self.timed(StoreOperation::Disable, self.connections.run(&call)).await?;
+        let exists = self.run_change(StoreOperation::Disable, self.partition(workspace), &call).await?;
         Ok(number(exists)? == 1)
     }
 
@@ -100,28 +106,9 @@ impl AdminStore for RedisStore {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult> {
-        let resend = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            if !generations.exists() {
-                return Ok(Some(ResendResult { done: vec![false; events.len()], ready: Vec::new() }));
-            }
-            let mut call = self.all_lanes_call(&scripts::RESEND, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(match from {
-                ResendFrom::Dropped => "dropped",
-                ResendFrom::Kept => "kept",
-            });
-            for event in events {
-                call.arg(event.to_string());
-            }
-            let [result, done, ready] = array_of(self.connections.run(&call).await?)?;
-            if string(result)? == "changed" {
-                return Ok(None);
-            }
-            let mut done: Vec<bool> = string(done)?.chars().map(|letter| letter == '1').collect();
-            done.resize(events.len(), false); // The endpoint may have been deleted.
-            Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
-        });
-        self.timed(StoreOperation::Resend, resend).await
+        let resend =
+            |store: Self| async move { retry_on_change(|| store.try_resend(workspace, endpoint, from, events)).await };
+        self.change(StoreOperation::Resend, self.partition(workspace), resend).await
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {
@@ -132,7 +119,7 @@ impl AdminStore for RedisStore {
             Unblock::Retry => "retry",
             Unblock::Skip => "skip",
         });
-        let done = self.timed(StoreOperation::Unblock, self.connections.run(&call)).await?;
+        let done = self.run_change(StoreOperation::Unblock, self.partition(&lane.workspace), &call).await?;
         Ok(number(done)? == 1)
     }
 }
@@ -151,15 +138,15 @@ struct Deletion {
     dropped: Option<u64>,
 }
 
-/// The methods that begin with `try_` return `None` if the routing has changed since they read it.
+/// The methods that begin with `try_` return `None` if the routing or the lanes have changed since they read them.
 impl RedisStore {
     async fn try_put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<Option<StoredWorkspace>> {
-        let mut routing = self.read_routing(workspace).await?;
+        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
         let (plans, plan) = (&self.policy.plans, Some(record.plan.as_str()));
         let regains_webhooks = !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
         if routing.plan.as_deref() != plan {
-            routing.version += 1;
+            routing.version = next_version;
             routing.plan = Some(record.plan.clone());
         }
         let mut frame = self.frame();
@@ -182,11 +169,11 @@ impl RedisStore {
         endpoint: &EndpointId,
         config: &Config,
     ) -> Result<Option<PutResult>> {
-        let mut routing = self.read_routing(workspace).await?;
+        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
         let generations = self.generations(workspace, endpoint).await?;
         let generation = generation_for(&generations, config.lanes);
         let read_version = routing.version;
-        routing.version += 1;
+        routing.version = next_version;
         let route = Route {
             endpoint: endpoint.clone(),
             events: config.events.clone(),
@@ -224,6 +211,44 @@ impl RedisStore {
         }))
     }
 
+    async fn try_resend(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        from: ResendFrom,
+        events: &[EventId],
+    ) -> Result<Option<ResendResult>> {
+        let generations = self.generations(workspace, endpoint).await?;
+        if !generations.exists() {
+            return Ok(Some(ResendResult { done: vec![false; events.len()], ready: Vec::new() }));
+        }
+        let mut call = self.all_lanes_call(&scripts::RESEND, workspace, endpoint, &generations);
+        call.arg(generations.version).arg(match from {
+            ResendFrom::Dropped => "dropped",
+            ResendFrom::Kept => "kept",
+        });
+        for event in events {
+            call.arg(event.to_string());
+        }
+        let [result, done, ready] = array_of(self.connections.run(&call).await?)?;
+        if string(result)? == "changed" {
+            return Ok(None);
+        }
+        let mut done: Vec<bool> = string(done)?.chars().map(|letter| letter == '1').collect();
+        done.resize(events.len(), false); // The endpoint may have been deleted.
+        Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
+    }
+
+    /// The routing of a workspace, and the version that a change gives it.
+    async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<(Routing, u64)> {
+        let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
+        let call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
+        let [routing, now_ms] = array_of(self.connections.run(&call).await?)?;
+        let routing = read_routing(&string(routing)?)?;
+        let next_version = next_routing_version(routing.version, number(now_ms)?);
+        Ok((routing, next_version))
+    }
+
     /// Whether an endpoint has this configuration. Scripts cannot compare it, because encrypted values always differ.
     async fn has_config(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<bool> {
         let mut command = redis::cmd("HGET");
@@ -246,11 +271,11 @@ impl RedisStore {
 
     async fn try_delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<Deletion>> {
         const NOTHING: Deletion = Deletion { routes: Vec::new(), dropped: None };
-        let mut routing = self.read_routing(workspace).await?;
+        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
         let is_deleted = |route: &Route| endpoint.is_none_or(|endpoint| route.endpoint == *endpoint);
         let routes: Vec<Route> = routing.routes.extract_if(.., |route| is_deleted(route)).collect();
-        routing.version += 1;
+        routing.version = next_version;
         if endpoint.is_none() {
             routing.plan = None;
         } else if routes.is_empty() {

@@ -49,7 +49,7 @@ impl AppendStore for RedisStore {
     }
 
     fn call_group(&self, partition: Partition) -> u16 {
-        if self.connections.is_one_server() { 0 } else { partition.0 }
+        if self.spans_partitions { 0 } else { partition.0 }
     }
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
@@ -97,7 +97,11 @@ impl RedisAppender {
 
     async fn connection(&self) -> Result<Connection> {
         let closed = || StoreError::Unavailable("this appender was closed by an earlier error".to_owned());
-        self.connection.lock().await.clone().ok_or_else(closed)
+        let connection = self.connection.lock().await.clone().ok_or_else(closed)?;
+        match connection.is_outdated() {
+            true => Err(StoreError::Unavailable("another server has become the primary".to_owned())),
+            false => Ok(connection),
+        }
     }
 
     /// Closes the appender if the result is an error.
@@ -117,7 +121,7 @@ impl RedisAppender {
         let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until] =
             array_of(self.close_on_error(reply).await?)?;
         let outcomes = bytes(outcomes)?.into_iter().map(outcome).collect::<Result<Vec<_>>>()?;
-        if self.store.durability_check.is_some() {
+        if self.store.durability_check.is_some() || self.store.replication.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
             for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
@@ -274,13 +278,19 @@ impl Appender for RedisAppender {
     }
 
     async fn persist(&self) -> Result<()> {
-        let Some(check) = self.store.durability_check.as_ref() else { return Ok(()) };
+        let unconfirmed = std::mem::take(&mut *self.unconfirmed.lock().await);
+        let replication = self.store.replication.as_ref().filter(|replication| replication.is_needed());
+        if self.store.durability_check.is_none() && replication.is_none() {
+            return Ok(());
+        }
         let persist = async {
-            let unconfirmed = std::mem::take(&mut *self.unconfirmed.lock().await);
-            let keys = unconfirmed.keys().map(|partition| self.store.keys.of_partition(*partition, "durability"));
-            let keys: Vec<String> = keys.collect();
+            let keys = self.store.counter_keys(unconfirmed.keys().copied());
             let connection = self.connection().await?;
-            check.confirm(&connection, &keys).await?;
+            if let Some(check) = self.store.durability_check {
+                check.confirm(&connection, &keys).await?;
+            } else if let Some(replication) = replication {
+                replication.confirm(self.store.connections.connector(), &connection, &keys).await?;
+            }
             if connection.is_one_server() { Ok(()) } else { self.check_known(&connection, &unconfirmed).await }
         };
         self.close_on_error(self.store.timed(StoreOperation::Persist, persist).await).await

@@ -24,7 +24,7 @@ impl AuditStore for RedisStore {
         let mut call = self.call(&scripts::RECORD_AUDIT, &frame.sorted());
         let is_read = entry.action == AuditAction::PayloadRead;
         call.arg(entry.id.clone()).arg(to_json(entry)).arg(u8::from(is_read).to_string());
-        self.timed(StoreOperation::RecordAudit, self.connections.run(&call)).await.map(drop)
+        self.run_change(StoreOperation::RecordAudit, self.partition(&workspace), &call).await.map(drop)
     }
 
     async fn audit_log(&self, workspace: Option<&WorkspaceId>, seek: Seek<u64>, limit: usize) -> Result<Vec<AuditRow>> {

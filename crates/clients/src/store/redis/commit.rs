@@ -26,9 +26,9 @@ use crate::decide::health::{FailureScope, failure_scope};
 use crate::decide::ids::LaneId;
 use crate::decide::policy::GoneRule;
 use crate::decide::retry::AfterFailure;
-use crate::store::Result;
-use crate::store::lease::{Claim, ClaimRequest, Commit, CommitResult, NextStep};
+use crate::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep};
 use crate::store::records::{Config, DURATION_BUCKETS_MS};
+use crate::store::{Result, StoreError};
 
 impl RedisStore {
     /// Commits outcomes of different lanes.
@@ -181,20 +181,17 @@ impl RedisStore {
         for ((commit, lane), head) in commits.iter().zip(committed).zip(heads) {
             let next_step = match lane.lease {
                 None => lane.next_step()?,
-                Some(lease) => match head.or_else(|| read.next().flatten()) {
-                    Some((event, read_ahead)) => {
-                        let config = configs.iter().find(|(lane, _)| **lane == commit.lane);
-                        let config = config.map_or_else(|| commit.config.clone(), |(_, config)| config.clone());
-                        NextStep::Next(Box::new(lease.into_lease(
-                            &commit.lane,
-                            commit.token,
-                            config,
-                            event,
-                            read_ahead,
-                        )))
+                Some(lease) => {
+                    let config = configs.iter().find(|(lane, _)| **lane == commit.lane);
+                    let config = config.map_or_else(|| Some(commit.config.clone()), |(_, config)| config.clone());
+                    match head.or_else(|| read.next().flatten()).zip(config) {
+                        Some(((event, read_ahead), config)) => {
+                            let lease = lease.into_lease(&commit.lane, commit.token, config, event, read_ahead);
+                            NextStep::Next(Box::new(lease))
+                        }
+                        None => self.claim_next(commit).await?,
                     }
-                    None => self.claim_next(commit).await?,
-                },
+                }
             };
             results.push(CommitResult {
                 next_step,
@@ -206,7 +203,8 @@ impl RedisStore {
         Ok(results)
     }
 
-    /// Claims a lane again whose next event moved in its queue before it was read. The token already has the lease.
+    /// Claims a lane again whose next event moved in its queue before it was read, or could not be read. The token
+    /// already has the lease.
     async fn claim_next(&self, commit: &Commit) -> Result<NextStep> {
         let request = ClaimRequest {
             lane: commit.lane.clone(),
@@ -214,18 +212,25 @@ impl RedisStore {
             config: Some(commit.config.clone()),
             takeover_until_ms: 0,
         };
-        Ok(match self.claim_lanes(&[request]).await?.pop() {
+        let mut claims = match self.claim_lanes(&[request]).await {
+            // The commit has succeeded all the same. The next claim of the lane reports the cause.
+            Err(StoreError::Refused(_)) => {
+                return self.give_back(&commit.lane, commit.token).await.map(|()| NextStep::Ready);
+            }
+            claims => claims?,
+        };
+        Ok(match claims.pop() {
             Some(Claim::Leased(lease)) => NextStep::Next(lease),
             Some(Claim::Held) => NextStep::Held,
             Some(Claim::Unavailable | Claim::Waiting(_)) | None => NextStep::Ready,
         })
     }
 
-    /// Reads the configurations that have changed since the last lease.
+    /// Reads the configurations that have changed since the last lease. One that cannot be decrypted is `None`.
     async fn changed_configs<'a>(
         &self,
         leased: impl Iterator<Item = (&'a Commit, u64)>,
-    ) -> Result<Vec<(&'a LaneId, Arc<Config>)>> {
+    ) -> Result<Vec<(&'a LaneId, Option<Arc<Config>>)>> {
         let changed: Vec<&LaneId> = leased
             .filter(|(commit, version)| *version != commit.config.version)
             .map(|(commit, _)| &commit.lane)
@@ -241,7 +246,7 @@ impl RedisStore {
         let replies = self.connections.send_all(&commands).await?;
         // The endpoint may have been deleted since the commit.
         let found = changed.into_iter().zip(replies).filter(|(_, reply)| *reply != Value::Nil);
-        found.map(|(lane, reply)| Ok((lane, self.read_config(lane, &bytes(reply)?)?))).collect()
+        found.map(|(lane, reply)| Ok((lane, self.read_config(lane, &bytes(reply)?).ok()))).collect()
     }
 }
 

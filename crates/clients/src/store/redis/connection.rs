@@ -3,7 +3,9 @@
 //! - `address`, `access`: the URL, and settings that the URL does not contain, such as certificates
 //! - `connector`: opens connections to the target of the URL; `server`, `cluster` and `sentinel` are the kinds of
 //!   targets
-//! - `client`: a connection
+//! - `slots`: which node of a Cluster stores which keys
+//! - `certificate_name`: TLS to servers that are announced by their IP address
+//! - `client`: a connection; `subscription`: one for the messages of a channel
 //! - `pool`: the connections that the store's operations share
 //! - `script_call`: a Lua script with its keys and arguments
 //! - `error`: which errors are permanent, and which are temporary
@@ -17,6 +19,7 @@
 mod access;
 mod address;
 pub(super) mod aof_repair;
+mod certificate_name;
 mod client;
 mod cluster;
 mod connector;
@@ -27,11 +30,13 @@ mod script_call;
 mod sentinel;
 mod server;
 pub(super) mod server_checks;
+mod slots;
+mod subscription;
 
 pub use self::access::Access;
 pub use self::address::Address;
-pub(super) use self::client::{Connection, RESPONSE_TIMEOUT};
-pub(super) use self::connector::Connector;
+pub(super) use self::client::{Connection, Primary, RESPONSE_TIMEOUT};
+pub(super) use self::connector::{Connector, Witnesses};
 pub(super) use self::error::{is_command_unavailable, store_error};
 pub(super) use self::pool::ConnectionPool;
 pub(super) use self::script_call::ScriptCall;

@@ -3,15 +3,20 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use redis::Value;
+use redis::{Pipeline, Value};
 
-use super::connection::{Connection, RESPONSE_TIMEOUT, server_checks, store_error};
+use super::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
+use super::keys::Keys;
 use super::reply::number;
+use crate::decide::ids::Partition;
 use crate::store::{Result, StoreError};
 
 /// Time limit for the confirmation by a disk or a replica. The server must reply before the client gives up.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(4);
 const _: () = assert!(CONFIRMATION_TIMEOUT.as_millis() < RESPONSE_TIMEOUT.as_millis());
+
+/// A write that leaves nothing behind, and that a full Redis accepts.
+const TRIAL_WRITE: &str = "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
 
 /// What an event must have reached before it is acknowledged to RabbitMQ.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -22,6 +27,8 @@ pub enum Durability {
     Disk,
     /// One replica, and its disk if the server supports that.
     Replica,
+    /// The memory of the primary, and of every replica that is connected or recently was.
+    Auto,
 }
 
 /// How the store confirms that events are durable. It depends on what the server supports.
@@ -47,17 +54,20 @@ pub(super) enum Destination {
 impl DurabilityCheck {
     /// Chooses the check for this server. `None` if no check is required. Fails if the server supports none.
     pub async fn choose(connection: &mut Connection, durability: Durability) -> Result<Option<Self>> {
-        if durability == Durability::Memory {
+        if matches!(durability, Durability::Memory | Durability::Auto) {
             return Ok(None);
         }
         let appendonly = server_checks::setting(connection, "appendonly").await?;
         let may_have_aof = appendonly.as_ref().is_none_or(|values| values.iter().all(|value| value == "yes"));
-        let has_waitaof = may_have_aof && server_checks::has_command(connection, "WAITAOF").await?;
+        let has_waitaof = may_have_aof && server_checks::has_waitaof(connection).await?;
+        let never_syncs = server_checks::setting(connection, "appendfsync").await?.is_some_and(|it| it.contains("no"));
+        let has_waitaof = has_waitaof && !never_syncs;
         match durability {
             Durability::Disk if has_waitaof => Ok(Some(Self::Wait(Destination::Disk))),
             Durability::Disk if server_checks::syncs_every_write(connection).await? => Ok(Some(Self::Settings)),
             Durability::Disk => Err(StoreError::Refused(
-                "RECADERO_DURABILITY=disk requires appendonly yes, and Redis 7.2 (WAITAOF) or appendfsync always"
+                "RECADERO_DURABILITY=disk requires appendonly yes, and appendfsync always or, with Redis 7.2 (WAITAOF), \
+                 everysec"
                     .to_owned(),
             )),
             // `WAITAOF` never succeeds if the replicas have no AOF. They usually have the same settings as the primary,
@@ -78,43 +88,101 @@ impl DurabilityCheck {
             Self::Settings if server_checks::syncs_every_write(&mut connection.clone()).await? => return Ok(()),
             Self::Settings => return Err(StoreError::NotDurable("appendfsync is no longer always".to_owned())),
         };
-        // All keys are on the same server, so one of them is enough.
-        let keys = if connection.is_one_server() { &counter_keys[..counter_keys.len().min(1)] } else { counter_keys };
-        // The keys are waited for concurrently. If several are on one primary, one sync serves all of them.
-        try_join_all(keys.iter().map(|key| increment(connection.clone(), key))).await?;
-        try_join_all(keys.iter().map(|key| destination.wait(connection.clone(), key))).await.map(drop)
+        let confirm = async |(primary, keys): (Primary, Vec<&str>)| {
+            let mut writes = Pipeline::new();
+            keys.into_iter().for_each(|key| _ = writes.cmd("INCR").arg(key));
+            match destination.wait(connection.clone(), &primary, writes).await {
+                Ok(true) => Ok(()),
+                Ok(false) => Err(StoreError::NotDurable(format!("the events are not {} yet", destination.place()))),
+                // For example, the AOF was disabled. Events wait in RabbitMQ until that is corrected.
+                Err(StoreError::Refused(cause)) => Err(StoreError::NotDurable(cause)),
+                Err(error) => Err(error),
+            }
+        };
+        try_join_all(connection.by_primary(counter_keys).into_iter().map(confirm)).await.map(drop)
+    }
+
+    /// Tries whether every primary confirms a write. The settings do not show that: a server may hide them, or refuse a
+    /// command that it lists.
+    ///
+    /// # Errors
+    /// `Refused` if it cannot work with this server, and `NotDurable` if a replica is missing.
+    pub async fn try_out(self, connection: &Connection, keys: &Keys, partitions: u16) -> Result<()> {
+        let Self::Wait(destination) = self else { return Ok(()) };
+        let try_out = async |(primary, keys): (Primary, Vec<&str>)| {
+            let mut write = Pipeline::new();
+            write.cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(keys[0]);
+            match destination.wait(connection.clone(), &primary, write).await {
+                Ok(true) => Ok(()),
+                Ok(false) | Err(StoreError::NotDurable(_)) => Err(destination.unconfirmed(&primary)),
+                Err(StoreError::Refused(cause)) => Err(destination.refused(&primary, &cause)),
+                Err(error) => Err(error),
+            }
+        };
+        let keys: Vec<_> = (0..partitions).map(|index| keys.of_partition(Partition(index), "trial")).collect();
+        try_join_all(connection.by_primary(&keys).into_iter().map(try_out)).await.map(drop)
     }
 }
 
 impl Destination {
-    /// Waits until the writes to the primary that stores `key` have reached the destination.
-    async fn wait(self, mut connection: Connection, key: &str) -> Result<()> {
+    /// Sends writes to a primary, and returns whether they have reached the destination in time. The error is `Refused`
+    /// if the server cannot wait for that.
+    async fn wait(self, mut connection: Connection, primary: &Primary, mut commands: Pipeline) -> Result<bool> {
         // `WAITAOF` replies with two numbers: the primary's disk, and the disks of replicas.
-        let (name, copies, index, place): (_, &[u32], _, _) = match self {
-            Self::Disk => ("WAITAOF", &[1, 0], 0, "on disk"),
-            Self::ReplicaDisk => ("WAITAOF", &[0, 1], 1, "on a replica's disk"),
-            Self::Replica => ("WAIT", &[1], 0, "on a replica"),
+        let (name, copies, index): (_, &[u32], _) = match self {
+            Self::Disk => ("WAITAOF", &[1, 0], 0),
+            Self::ReplicaDisk => ("WAITAOF", &[0, 1], 1),
+            Self::Replica => ("WAIT", &[1], 0),
         };
-        let mut command = redis::cmd(name);
-        command.arg(copies).arg(CONFIRMATION_TIMEOUT.as_millis().to_string());
-        let reply = connection.send_to(key, command).await.map_err(|error| match error.code() {
-            // The server cannot confirm it, for example because its AOF was disabled.
-            Some("ERR") => StoreError::NotDurable(error.to_string()),
-            _ => store_error(error),
+        commands.cmd(name).arg(copies).arg(CONFIRMATION_TIMEOUT.as_millis().to_string());
+        let mut replies = connection.send_all_to(primary, commands).await.map_err(store_error)?;
+        let reply = replies.pop().unwrap_or(Ok(Value::Nil));
+        replies.into_iter().try_for_each(|write| write.map(drop).map_err(store_error))?;
+        let reply = reply.map_err(|error| match error.code() == Some("ERR") || is_command_unavailable(&error) {
+            true => StoreError::Refused(format!("{name} is refused: {}", error.to_string().trim())),
+            false => store_error(error),
         })?;
         let confirmed = match reply {
             Value::Array(counts) => counts.into_iter().nth(index).map_or(Ok(0), number)?,
             count => number(count)?,
         };
-        if confirmed == 0 {
-            return Err(StoreError::NotDurable(format!("the events are not {place} yet")));
-        }
-        Ok(())
+        Ok(confirmed > 0)
     }
-}
 
-async fn increment(mut connection: Connection, key: &str) -> Result<()> {
-    let mut command = redis::cmd("INCR");
-    command.arg(key);
-    connection.send(&command).await.map_err(store_error).map(drop)
+    fn place(self) -> &'static str {
+        match self {
+            Self::Disk => "on disk",
+            Self::ReplicaDisk => "on a replica's disk",
+            Self::Replica => "on a replica",
+        }
+    }
+
+    /// The error of a trial that the server did not confirm in time.
+    fn unconfirmed(self, Primary { address, .. }: &Primary) -> StoreError {
+        let cause =
+            format!("a write to {address} was not {} within {} s", self.place(), CONFIRMATION_TIMEOUT.as_secs());
+        let advice = match self {
+            Self::Disk => {
+                let advice = "set appendfsync to everysec or always, and check the disk";
+                return StoreError::Refused(format!("RECADERO_DURABILITY=disk cannot work: {cause}; {advice}"));
+            }
+            Self::ReplicaDisk => "connect a replica with appendonly yes and appendfsync everysec",
+            Self::Replica => "connect a replica",
+        };
+        StoreError::NotDurable(format!(
+            "RECADERO_DURABILITY=replica acknowledges no event: {cause}; {advice}, or use auto"
+        ))
+    }
+
+    /// The error of a trial that the server refused.
+    fn refused(self, Primary { address, .. }: &Primary, cause: &str) -> StoreError {
+        let (value, needs) = match self {
+            Self::Disk => ("disk", "appendonly yes and WAITAOF"),
+            Self::ReplicaDisk => ("replica", "WAITAOF"),
+            Self::Replica => ("replica", "WAIT"),
+        };
+        StoreError::Refused(format!(
+            "RECADERO_DURABILITY={value} requires {needs} on {address}, or else use auto: {cause}"
+        ))
+    }
 }

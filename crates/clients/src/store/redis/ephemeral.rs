@@ -19,7 +19,7 @@ impl EphemeralStore for RedisStore {
     async fn put_if_absent(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<Option<String>> {
         let mut call = self.ephemeral_call(&scripts::PUT_IF_ABSENT, key);
         call.arg(text.to_owned()).arg(millis(duration).to_string());
-        optional_string(self.timed(StoreOperation::PutIfAbsent, self.connections.run(&call)).await?)
+        optional_string(self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &call).await?)
     }
 
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>> {
@@ -29,15 +29,19 @@ impl EphemeralStore for RedisStore {
 
     async fn get_and_delete(&self, key: &EphemeralKey) -> Result<Option<String>> {
         let call = self.ephemeral_call(&scripts::GET_AND_DELETE, key);
-        optional_string(self.timed(StoreOperation::GetAndDelete, self.connections.run(&call)).await?)
+        optional_string(self.run_change(StoreOperation::GetAndDelete, self.ephemeral_partition(key), &call).await?)
     }
 }
 
 impl RedisStore {
     /// The texts belong to no workspace, so their keys are distributed over all partitions.
-    fn ephemeral_call(&self, script: &'static scripts::Script, key: &EphemeralKey) -> ScriptCall {
+    fn ephemeral_partition(&self, key: &EphemeralKey) -> Partition {
         let index = fnv1a(key.as_str().as_bytes()) % u64::from(self.partitions);
-        let partition = Partition(u16::try_from(index).expect("a remainder of a u16 fits into a u16"));
+        Partition(u16::try_from(index).expect("a remainder of a u16 fits into a u16"))
+    }
+
+    fn ephemeral_call(&self, script: &'static scripts::Script, key: &EphemeralKey) -> ScriptCall {
+        let partition = self.ephemeral_partition(key);
         ScriptCall { script, keys: vec![self.keys.ephemeral(partition, key)], arguments: vec![self.now()] }
     }
 }

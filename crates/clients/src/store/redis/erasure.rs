@@ -22,23 +22,26 @@ impl ErasureStore for RedisStore {
         contact_key: u64,
         from: ErasurePosition,
     ) -> Result<ErasureStep> {
-        let erase = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            if !generations.exists() {
-                return Ok(Some(ErasureStep::default()));
-            }
-            let mut frame = self.frame();
-            frame.add_endpoint(workspace, endpoint);
-            for lane in lanes_of(&generations, contact) {
-                frame.add_endpoint_lane(workspace, endpoint, lane);
-            }
-            let mut call = self.call(&scripts::ERASE_CONTACT, &frame.sorted());
-            call.arg(generations.version).arg(contact_text(Some(contact)));
-            call.arg(contact_text(Some(contact.keyed(contact_key))));
-            call.arg(from.part.max(1).to_string()).arg(from.after.to_string());
-            read_step(self.connections.run(&call).await?)
-        });
-        self.timed(StoreOperation::EraseContact, erase).await
+        let erase = |store: Self| async move {
+            retry_on_change(|| async {
+                let generations = store.generations(workspace, endpoint).await?;
+                if !generations.exists() {
+                    return Ok(Some(ErasureStep::default()));
+                }
+                let mut frame = store.frame();
+                frame.add_endpoint(workspace, endpoint);
+                for lane in lanes_of(&generations, contact) {
+                    frame.add_endpoint_lane(workspace, endpoint, lane);
+                }
+                let mut call = store.call(&scripts::ERASE_CONTACT, &frame.sorted());
+                call.arg(generations.version).arg(contact_text(Some(contact)));
+                call.arg(contact_text(Some(contact.keyed(contact_key))));
+                call.arg(from.part.max(1).to_string()).arg(from.after.to_string());
+                read_step(store.connections.run(&call).await?)
+            })
+            .await
+        };
+        self.change(StoreOperation::EraseContact, self.partition(workspace), erase).await
     }
 }
 

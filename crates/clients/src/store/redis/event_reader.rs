@@ -51,7 +51,8 @@ impl HeadRequest<'_> {
 pub(super) type Head = (Arc<QueuedEvent>, ReadAhead);
 
 impl RedisStore {
-    /// Reads the heads of lanes of one call group, and events behind them. A head is `None` if it is not where it was.
+    /// Reads the heads of lanes of one call group, and events behind them. A head is `None` if it is not where it was,
+    /// or cannot be read. The events behind it end before the first one that cannot be read.
     pub(super) async fn read_heads(&self, requests: &[HeadRequest<'_>]) -> Result<Vec<Option<Head>>> {
         if requests.is_empty() {
             return Ok(Vec::new());
@@ -66,21 +67,22 @@ impl RedisStore {
         for reply in self.connections.send_all(&commands).await? {
             let mut events = Vec::new();
             let mut elements = array(reply)?.into_iter();
-            while let (Some(metadata), Some(body)) = (elements.next(), elements.next()) {
-                events.push(StoredEvent::decode(&bytes(metadata)?, bytes(body)?)?);
+            while let (Some(metadata), Some(body)) = (elements.next(), elements.next())
+                && let Ok(event) = StoredEvent::decode(&bytes(metadata)?, bytes(body)?)
+            {
+                events.push(event);
             }
             lanes.push(events);
         }
         self.add_shared_bodies(requests, &mut lanes).await?;
         let heads = requests.iter().zip(lanes).map(|(request, events)| {
             let decrypted = |stored: StoredEvent| {
-                let event = self.encryption.decrypt_event(&request.lane.workspace, stored.event)?;
-                Ok((stored.seq, Arc::new(event)))
+                let event = self.encryption.decrypt_event(&request.lane.workspace, stored.event).ok()?;
+                Some((stored.seq, Arc::new(event)))
             };
-            let events = events.into_iter().map(decrypted).collect::<Result<_>>()?;
-            Ok(ReadAhead::new(events).get(request.seq))
+            ReadAhead::new(events.into_iter().map_while(decrypted).collect()).get(request.seq)
         });
-        heads.collect()
+        Ok(heads.collect())
     }
 
     /// Reads the bodies that lanes share, each once. An event whose body is gone was dropped in the meantime.
@@ -108,7 +110,8 @@ impl RedisStore {
                 if let Some(id) = stored.shared_body {
                     let Some(Some(body)) = shared.get_mut(&(self.partition(workspace), id)) else { continue };
                     event.body = body.clone();
-                    event = self.encryption.decrypt_event(workspace, event)?;
+                    let Ok(decrypted) = self.encryption.decrypt_event(workspace, event) else { break };
+                    event = decrypted;
                     // The other lanes get the decrypted body.
                     *body = event.body.clone();
                 }

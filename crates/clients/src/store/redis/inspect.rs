@@ -1,5 +1,5 @@
 //! Checks Redis for `recadero doctor`: version, role, persistence, eviction policy, permissions, memory, latency and the
-//! clock. The checks write nothing.
+//! clock. The checks leave nothing behind.
 
 use std::time::Duration;
 
@@ -7,12 +7,13 @@ use redis::{Cmd, ServerErrorKind};
 use tokio::time::Instant;
 
 use super::connection::server_checks::ServerInfo;
-use super::connection::{Connection, Connector, permissions, server_checks};
-use super::durability::DurabilityCheck;
+use super::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
+use super::durability::{Durability, DurabilityCheck};
 use super::encryption::check_stored_keys;
 use super::keys::Keys;
 use super::open::{Options, UNUSED_DELIVERER, check_stored_schema};
-use super::reply::{array, string};
+use super::replication;
+use super::reply::{array, number, string};
 use crate::clock::Clock;
 use crate::decide::memory_pressure::usage_permille;
 use crate::observe::finding::{Finding, Severity};
@@ -95,13 +96,53 @@ impl Inspector {
             Ok(()) => self.add(Severity::Ok, options.encryption.summary()),
             Err(error) => self.add(Severity::Problem, error.to_string()),
         }
-        if let Err(error) = DurabilityCheck::choose(&mut self.connection, options.durability).await {
-            self.add(Severity::Problem, error.to_string());
-        }
+        self.check_durability(options).await;
         self.check_permissions().await?;
+        let all_partitions = self.keys.all_partitions(options.partitions);
+        if self.connection.is_one_server()
+            && !server_checks::accepts_all_keys(&mut self.connection, &all_partitions).await?
+        {
+            self.add(Severity::Ok, "the server is sharded behind a proxy; each call covers one partition");
+        }
         self.check_latency().await;
         self.check_clock(clock).await;
         Ok(())
+    }
+
+    /// Tries what `RECADERO_DURABILITY` needs.
+    async fn check_durability(&mut self, options: &Options) {
+        let tried = match DurabilityCheck::choose(&mut self.connection, options.durability).await {
+            Ok(Some(check)) => check.try_out(&self.connection, &self.keys, options.partitions).await,
+            Ok(None) if options.durability == Durability::Auto => return self.check_wait().await,
+            Ok(None) => return,
+            Err(error) => Err(error),
+        };
+        match tried {
+            Ok(()) => self.add(Severity::Ok, "the server confirms writes as RECADERO_DURABILITY requires"),
+            Err(error) => self.add(Severity::Problem, error.to_string()),
+        }
+    }
+
+    async fn check_wait(&mut self) {
+        let mut wait = redis::cmd("WAIT");
+        wait.arg(0).arg(1);
+        match self.connection.send_to_all_primaries(wait).await {
+            Err(error) if is_command_unavailable(&error) => {
+                self.add(Severity::Warning, replication::refusal("WAIT", &error.to_string()));
+            }
+            // Other checks report the cause.
+            Err(_) => {}
+            Ok(counts) => match counts.into_iter().filter_map(|count| number(count).ok()).min().unwrap_or(0) {
+                0 if self.connector.has_failovers() => self.add(
+                    Severity::Warning,
+                    "a primary has no replica: nothing can take over when it fails; connect one",
+                ),
+                0 => {}
+                count => {
+                    self.add(Severity::Ok, format!("writes wait for all replicas; each primary has {count} or more"))
+                }
+            },
+        }
     }
 
     /// Version, role, persistence and memory of one server.

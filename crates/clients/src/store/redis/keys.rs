@@ -73,6 +73,11 @@ impl Keys {
         self.of_partition(partition, PARTITION_KIND)
     }
 
+    /// The hashes of all partitions.
+    pub fn all_partitions(&self, count: u16) -> Vec<String> {
+        (0..count).map(|index| self.partition(Partition(index))).collect()
+    }
+
     /// The hash of a workspace.
     pub fn workspace(&self, partition: Partition, workspace: &WorkspaceId) -> String {
         self.of_partition(partition, WORKSPACE_KIND) + ":" + workspace.as_str()

@@ -4,7 +4,7 @@ use async_trait::async_trait;
 use redis::Value;
 use tokio::sync::mpsc;
 
-use super::connection::{Connection, ScriptCall, is_command_unavailable, store_error};
+use super::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
 use super::encryption::register_key;
 use super::reply::{array, string};
 use super::{RedisStore, scripts};
@@ -54,7 +54,11 @@ impl MembershipStore for RedisStore {
     }
 
     async fn ready_notifications(&self, member: &str) -> Result<mpsc::Receiver<Vec<LaneId>>> {
-        let mut messages = self.connections.connector().subscribe(&self.keys.ready_channel(member)).await?;
+        let subscribed = self.connections.connector().subscribe(&self.keys.ready_channel(member)).await;
+        // A warning at the start reports a missing permission.
+        let error = subscribed.as_ref().err().filter(|error| !permissions::is_about_permissions(error));
+        self.failures.record(StoreOperation::NotifyReady, error, self.clock.monotonic());
+        let mut messages = subscribed?;
         let (sender, receiver) = mpsc::channel(NOTIFICATIONS_MAX);
         tokio::spawn(async move {
             while let Some(message) = messages.recv().await {

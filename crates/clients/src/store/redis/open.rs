@@ -9,10 +9,11 @@ use super::connection::{Access, Connection, ConnectionPool, Connector, permissio
 use super::durability::{Durability, DurabilityCheck};
 use super::encryption::{Encryption, check_stored_keys, register_key};
 use super::keys::Keys;
+use super::replication::Replication;
 use super::reply::{array, array_of, number, string};
 use super::schema::SCHEMA_VERSION;
 use super::writers::Writers;
-use super::{RedisStore, schema};
+use super::{RedisStore, schema, watch};
 use crate::clock::Clock;
 use crate::decide::policy::Policy;
 use crate::observe::operation::StoreOperation;
@@ -84,12 +85,25 @@ impl RedisStore {
             let durability_check = DurabilityCheck::choose(&mut connection, options.durability).await?;
             let (channel, channels) = (keys.ready_channel(UNUSED_DELIVERER), keys.all());
             permissions::warn_if_missing(&connector, &mut connection, &channel, &channels).await?;
-            Ok(durability_check)
+            let all_partitions = keys.all_partitions(options.partitions);
+            Ok((durability_check, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
         };
-        let durability_check = checks.await.map_err(|error: StoreError| error.with_address(&address))?;
+        let (durability_check, spans_partitions) =
+            checks.await.map_err(|error: StoreError| error.with_address(&address))?;
+        if connection.is_one_server() && !spans_partitions {
+            tracing::info!(server = address, "Redis is sharded behind a proxy; each call covers one partition");
+        }
+        let connections = ConnectionPool::new(connector);
+        let waits_for_replicas = matches!(options.durability, Durability::Auto | Durability::Replica);
+        let replication = waits_for_replicas.then(|| Arc::new(Replication::new(telemetry.clone())));
+        let watch = watch::start(connections.clone(), replication.clone(), options.durability == Durability::Auto);
         Ok(Self {
             keys,
-            connections: ConnectionPool::new(connector),
+            connections,
+            spans_partitions,
+            replication,
+            _watch: Arc::new(watch.await),
+            failures: Arc::default(),
             policy_argument: schema::policy_argument(&options.policy),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
@@ -100,6 +114,17 @@ impl RedisStore {
             script_clock,
             telemetry,
         })
+    }
+
+    /// Tries whether the server makes a write as durable as `disk` or `replica` requires.
+    ///
+    /// # Errors
+    /// - `Refused`, with one line that says what to change, if it cannot work with this server
+    /// - `NotDurable`, if it will work once a replica is connected
+    /// - `Unavailable`, if it is worth trying again
+    pub async fn try_durability(&self) -> Result<()> {
+        let Some(check) = self.durability_check else { return Ok(()) };
+        check.try_out(&self.connections.connector().connect().await?, &self.keys, self.partitions).await
     }
 
     /// Deletes all keys with the prefix, even if other processes use them. For benchmarks; does not support a Cluster.

@@ -47,7 +47,7 @@ impl OutboxStore for RedisStore {
             self.encryption.encrypt(Owner::NoticeUrl(workspace, channel), &json).unwrap_or(json)
         };
         call.arg(channel.as_str()).arg(url.map(encode).unwrap_or_default());
-        Ok(number(self.timed(StoreOperation::PutNoticeUrl, self.connections.run(&call)).await?)? == 1)
+        Ok(number(self.run_change(StoreOperation::PutNoticeUrl, self.partition(workspace), &call).await?)? == 1)
     }
 
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls> {

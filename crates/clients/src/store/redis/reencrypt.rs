@@ -76,6 +76,14 @@ impl RedisStore {
     /// Encrypts everything that is not encrypted with the first key, and then forgets the other keys. It can be interrupted
     /// and repeated at any time.
     pub async fn rotate_keys(&self) -> Result<Rotation> {
+        // The operator removes the other keys next, so no failover may bring back data that needs them.
+        let partitions = (0..self.partitions).map(Partition);
+        let values = self.replicated(partitions, |store| async move { store.reencrypt_all().await }).await?;
+        let retire = async |connection: &mut _| retire_keys(connection, &self.keys, &self.encryption).await;
+        Ok(Rotation { values, retired: self.connections.with_connection(retire).await? })
+    }
+
+    async fn reencrypt_all(&self) -> Result<u64> {
         let mut values = 0;
         let mut position = WorkspacePosition::default();
         while let Some(workspaces) = self.next_workspaces(&mut position).await? {
@@ -89,8 +97,7 @@ impl RedisStore {
                 }
             }
         }
-        let retire = async |connection: &mut _| retire_keys(connection, &self.keys, &self.encryption).await;
-        Ok(Rotation { values, retired: self.connections.with_connection(retire).await? })
+        Ok(values)
     }
 
     async fn reencrypt(&self, target: &Target<'_>) -> Result<u64> {

@@ -29,7 +29,7 @@ impl ReplayStore for RedisStore {
         let mut call = self.endpoint_call(&scripts::PUT_REPLAY, workspace, endpoint);
         call.arg(replay.version.to_string()).arg(to_json(replay));
         call.arg(admin::flag(replay.state == ReplayState::Running));
-        Ok(number(self.timed(StoreOperation::PutReplay, self.connections.run(&call)).await?)? == 1)
+        Ok(number(self.run_change(StoreOperation::PutReplay, self.partition(workspace), &call).await?)? == 1)
     }
 
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {

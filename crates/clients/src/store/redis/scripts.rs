@@ -96,6 +96,7 @@ scripts! {
     RESENDABLE = "resendable",
     RETRYING = "retrying",
     REVOKE_TOKENS = "revoke_tokens",
+    ROUTING = "routing",
     SETTLE = "settle",
     STATS = "stats",
     TRIM = "trim",

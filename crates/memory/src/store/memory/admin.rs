@@ -22,7 +22,7 @@ impl AdminStore for MemoryStore {
         let (workspaces, mut operation) = state.change();
         let workspace = workspaces.entry(workspace.clone()).or_default();
         if workspace.plan() != Some(&record.plan) {
-            workspace.routing_version += 1;
+            workspace.raise_routing_version(operation.now_ms);
         }
         workspace.record = Some(record.clone());
         let is_paused = !operation.policy.plans.includes_webhooks(workspace.plan());
@@ -55,7 +55,7 @@ impl AdminStore for MemoryStore {
         workspace.record = None;
         workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
-        workspace.routing_version += 1;
+        workspace.raise_routing_version(now_ms);
         workspace.raise_token_generation(now_ms);
         Ok(Some(dropped))
     }
@@ -109,12 +109,13 @@ impl AdminStore for MemoryStore {
             workspace_state.endpoints.insert(id.clone(), endpoint);
             workspace_state.creation_order.push(id.clone());
         }
-        workspace_state.routing_version += 1;
+        workspace_state.raise_routing_version(now_ms);
         Ok(PutResult::Done)
     }
 
     async fn delete_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<u64>> {
         let mut state = self.lock();
+        let now_ms = state.now_ms;
         let Some(changed) = state.workspaces.get_mut(workspace) else { return Ok(None) };
         if is_active(Bug::ClaimsDeleted) {
             return Ok(changed.endpoints.get(endpoint).map(|_| 0));
@@ -122,7 +123,7 @@ impl AdminStore for MemoryStore {
         let Some(deleted) = changed.endpoints.remove(endpoint) else { return Ok(None) };
         changed.creation_order.retain(|id| id != endpoint);
         changed.error_quota.failures.remove_endpoint(endpoint);
-        changed.routing_version += 1;
+        changed.raise_routing_version(now_ms);
         if !changed.exists() {
             state.outbox_of(workspace).urls.remove(workspace);
         }

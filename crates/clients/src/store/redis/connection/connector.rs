@@ -1,16 +1,18 @@
 //! Opens connections to the target of the URL: one server, a Cluster, or the primary that Sentinels report.
 
-use futures_util::future::{BoxFuture, FutureExt as _, TryFutureExt as _};
+use futures_util::future::{BoxFuture, FutureExt as _};
 use redis::{ConnectionInfo, RedisResult};
 use tokio::sync::mpsc::Receiver;
+use tokio_util::sync::CancellationToken;
 
 use super::access::Access;
-use super::address::{Address, Sentinels};
-use super::client::Connection;
+use super::address::Address;
+use super::client::{Connection, Primary};
 use super::cluster::Cluster;
 use super::error::{connection_error, is_command_unavailable};
-use super::sentinel::connect_to_primary;
+use super::sentinel::SentinelGroup;
 use super::server::Server;
+use super::subscription::subscribe;
 use crate::store::redis::reply::{array, string};
 use crate::store::{Result, StoreError};
 
@@ -23,7 +25,15 @@ pub struct Connector {
 enum Target {
     Server(Box<Server>),
     Cluster(Box<Cluster>),
-    Sentinels(Sentinels),
+    Sentinels(Box<SentinelGroup>),
+}
+
+/// How many Sentinels or primaries of a Cluster have to confirm that a server is a primary. None may contradict.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Witnesses {
+    /// The Sentinels that can be reached. A Cluster needs none: its nodes learn of a takeover within milliseconds.
+    Reachable,
+    Majority,
 }
 
 impl Connector {
@@ -31,10 +41,10 @@ impl Connector {
     pub fn parse(urls: &str, access: Access) -> Result<Self> {
         let urls: Vec<&str> = urls.split(',').map(str::trim).filter(|url| !url.is_empty()).collect();
         let target = match Address::parse(&urls).map_err(StoreError::Refused)? {
-            Address::Sentinels(sentinels) => Target::Sentinels(sentinels),
+            Address::Sentinels(sentinels) => Target::Sentinels(Box::new(SentinelGroup::new(sentinels))),
             Address::Nodes(infos) => match <[ConnectionInfo; 1]>::try_from(infos) {
                 Ok([info]) => Target::Server(Box::new(Server::new(info))),
-                Err(infos) => Target::Cluster(Box::new(Cluster::new(infos, &access)?)),
+                Err(infos) => Target::Cluster(Box::new(Cluster::new(infos)?)),
             },
         };
         Ok(Self { target, access })
@@ -47,7 +57,7 @@ impl Connector {
             let mode = server_mode(&mut connection).await.map_err(|error| server.error(&error))?;
             match mode.as_deref() {
                 Some("cluster") => {
-                    let cluster = Cluster::new(vec![server.info().clone()], &self.access)?;
+                    let cluster = Cluster::new(vec![server.info().clone()])?;
                     self.target = Target::Cluster(Box::new(cluster));
                     connection = self.connect().await?;
                 }
@@ -72,21 +82,55 @@ impl Connector {
         match &self.target {
             Target::Server(server) => server.connect(&self.access).boxed(),
             Target::Cluster(cluster) => cluster.connect(&self.access).boxed(),
-            Target::Sentinels(sentinels) => {
-                connect_to_primary(sentinels, &self.access).map_ok(|(_, connection)| connection).boxed()
-            }
+            Target::Sentinels(sentinels) => sentinels.connect(&self.access).boxed(),
         }
     }
 
     /// Subscribes to a channel over a separate connection, and returns its messages. They end with the connection.
     pub async fn subscribe(&self, channel: &str) -> Result<Receiver<Vec<u8>>> {
-        match &self.target {
-            Target::Server(server) => server.subscribe(channel, &self.access).await,
-            Target::Cluster(cluster) => cluster.subscribe(channel, &self.access).await,
-            Target::Sentinels(sentinels) => {
-                let (primary, _) = connect_to_primary(sentinels, &self.access).await?;
-                primary.subscribe(channel, &self.access).await
+        let (server, replaced) = match &self.target {
+            Target::Server(server) => (Server::clone(server), CancellationToken::new()),
+            // Every node gets the messages of all others.
+            Target::Cluster(cluster) => (cluster.find_node(&self.access).await?.0, CancellationToken::new()),
+            Target::Sentinels(sentinels) => sentinels.primary(&self.access).await?,
+        };
+        subscribe(&server, channel, &self.access, replaced).await
+    }
+
+    /// Whether Sentinels or a Cluster can replace a primary.
+    pub fn has_failovers(&self) -> bool {
+        !matches!(self.target, Target::Server(_))
+    }
+
+    /// Whether Sentinels report the primary.
+    pub fn has_sentinels(&self) -> bool {
+        matches!(self.target, Target::Sentinels(_))
+    }
+
+    /// Asks the Sentinels for the primary. Connections to another server become outdated.
+    pub async fn follow_sentinels(&self) -> Result<()> {
+        let Target::Sentinels(sentinels) = &self.target else { return Ok(()) };
+        sentinels.primary(&self.access).await.map(drop)
+    }
+
+    /// Asks a Cluster for its nodes. Connections become outdated if the primaries have changed.
+    pub async fn follow_cluster(&self, connection: &mut Connection) -> Result<()> {
+        let Target::Cluster(cluster) = &self.target else { return Ok(()) };
+        cluster.refresh(connection).await
+    }
+
+    /// Asks whether a server is still a primary. Returns the number of its replicas as far as the witnesses know it, or
+    /// why they do not confirm it. A single server has no witnesses.
+    pub async fn confirm_primary(&self, primary: &Primary, witnesses: Witnesses) -> std::result::Result<usize, String> {
+        let needs_majority = witnesses == Witnesses::Majority;
+        match (&self.target, &primary.place) {
+            (Target::Sentinels(sentinels), _) => {
+                sentinels.confirm_primary(&primary.address, needs_majority, &self.access).boxed().await
             }
+            (Target::Cluster(cluster), Some((node, slot))) if needs_majority => {
+                cluster.confirm_primary(node, *slot, &self.access).boxed().await.map(|()| 0)
+            }
+            _ => Ok(0),
         }
     }
 
@@ -100,7 +144,7 @@ impl Connector {
         match &self.target {
             Target::Server(server) => server.username(),
             Target::Cluster(cluster) => cluster.username(),
-            Target::Sentinels(sentinels) => sentinels.primary.username(),
+            Target::Sentinels(sentinels) => sentinels.username(),
         }
     }
 }

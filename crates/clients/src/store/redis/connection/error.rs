@@ -11,8 +11,8 @@ use redis::{ErrorKind, RedisError, ServerErrorKind};
 use crate::store::StoreError;
 use crate::tls;
 
-/// Part of every error that a script raised: `… script: <hash>, on @user_script:<line>.`
-const RAISED_BY_SCRIPT: &str = ", on @user_script:";
+/// Part of every error that a script raised: `… on @user_script:<line>.` What stands before it depends on the server.
+const RAISED_BY_SCRIPT: &str = "on @user_script:";
 /// Part of the error when an operator ended the script with `SCRIPT KILL`, which is not the fault of its input.
 const SCRIPT_KILLED: &str = "Script killed by user";
 
@@ -60,6 +60,7 @@ mod tests {
             &format!("ERR user_script:12: attempt to index a nil value {BY_SCRIPT}"),
             &format!("WRONGTYPE Operation against a key holding the wrong kind of value {BY_SCRIPT}"),
             "WRONGTYPE Operation against a key holding the wrong kind of value",
+            "ERR user_script:12: attempt to index a nil value script: on @user_script:12.",
             "CROSSSLOT Keys in request don't hash to the same slot",
         ];
         let full = [

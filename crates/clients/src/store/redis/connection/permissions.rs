@@ -95,8 +95,12 @@ async fn is_forbidden(connection: &mut Connection, command: Cmd) -> bool {
 }
 
 async fn is_subscribing_forbidden(connector: &Connector, channel: &str) -> bool {
-    let is_about_permissions = |error: &str| error.to_lowercase().contains("no permissions");
-    matches!(connector.subscribe(channel).await, Err(StoreError::Unavailable(error)) if is_about_permissions(&error))
+    connector.subscribe(channel).await.is_err_and(|error| is_about_permissions(&error))
+}
+
+/// Whether the user lacks the permission for a command, a key or a channel.
+pub fn is_about_permissions(error: &StoreError) -> bool {
+    matches!(error, StoreError::Unavailable(text) if text.to_lowercase().contains("no permissions"))
 }
 
 /// The name of the user, if the user may ask for it.

@@ -1,7 +1,10 @@
 //! The connections that the store's operations share.
 //!
 //! A connection that fails is removed, and the next operation opens a new one. While the server cannot be reached,
-//! operations fail at once instead of each waiting for a connection.
+//! operations fail at once instead of each waiting for a connection. A connection to a previous primary is replaced as
+//! well.
+//!
+//! An operation that waits for replicas borrows a connection for itself, because `WAIT` blocks its connection.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, PoisonError};
@@ -9,7 +12,8 @@ use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
 use redis::{Cmd, Pipeline, Value};
-use tokio::sync::Mutex;
+use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
+use tokio::time::Instant;
 
 use super::client::Connection;
 use super::connector::Connector;
@@ -21,17 +25,47 @@ use crate::store::{Result, StoreError};
 const CONNECTIONS: usize = 2;
 /// How long operations fail at once after a connection could not be opened.
 const RECONNECT_DELAY: Duration = Duration::from_millis(100);
+/// The maximum number of borrowed connections, and how long one is kept while nobody borrows it.
+const BORROWED_MAX: usize = 16;
+const SPARE_FOR: Duration = Duration::from_secs(30);
 
 /// A fixed number of shared connections, which are used in turn. Clones share the pool.
 ///
 /// `run`, `send` and `send_all` return boxed futures, to keep the futures of their many callers small.
 #[derive(Clone)]
-pub struct ConnectionPool(Arc<Shared>);
+pub struct ConnectionPool {
+    shared: Arc<Shared>,
+    /// A borrowed connection that is used in place of the shared ones.
+    pinned: Option<Connection>,
+}
+
+/// A connection that one operation has for itself. It is closed unless it is given back.
+pub struct Borrowed<'a> {
+    pub connection: Connection,
+    shared: &'a Shared,
+    _permit: SemaphorePermit<'a>,
+}
+
+impl Borrowed<'_> {
+    /// Lets a later operation use the connection.
+    pub fn give_back(self) {
+        self.shared.spare().push((Instant::now(), self.connection));
+    }
+}
 
 struct Shared {
     connector: Connector,
     slots: [Slot; CONNECTIONS],
     next_slot: AtomicUsize,
+    borrowers: Semaphore,
+    /// The connections that were given back, and when. The latest is last.
+    spare: std::sync::Mutex<Vec<(Instant, Connection)>>,
+}
+
+impl Shared {
+    fn spare(&self) -> std::sync::MutexGuard<'_, Vec<(Instant, Connection)>> {
+        self.spare.lock().unwrap_or_else(PoisonError::into_inner)
+    }
 }
 
 /// The place of one connection.
@@ -62,7 +96,10 @@ impl Slot {
         let state = self.state();
         match &state.connect_error {
             Some(error) => Err(error.clone()),
-            None => Ok(state.connection.clone().map(|connection| (state.opened, connection))),
+            None => {
+                let connection = state.connection.clone().filter(|connection| !connection.is_outdated());
+                Ok(connection.map(|connection| (state.opened, connection)))
+            }
         }
     }
 }
@@ -71,17 +108,43 @@ impl ConnectionPool {
     /// Creates a pool that opens its connections on first use. [`Connector::open`] must have succeeded.
     pub fn new(connector: Connector) -> Self {
         let slots = std::array::from_fn(|_| Slot::default());
-        Self(Arc::new(Shared { connector, slots, next_slot: AtomicUsize::new(0) }))
+        let (next_slot, borrowers, spare) = (AtomicUsize::new(0), Semaphore::new(BORROWED_MAX), Default::default());
+        Self { shared: Arc::new(Shared { connector, slots, next_slot, borrowers, spare }), pinned: None }
+    }
+
+    /// Borrows a connection. Waits while all are borrowed.
+    pub async fn borrow(&self) -> Result<Borrowed<'_>> {
+        let shared = &*self.shared;
+        let permit = shared.borrowers.acquire().await.expect("the semaphore is never closed");
+        let spare = {
+            let mut spare = shared.spare();
+            spare.retain(|(since, connection)| since.elapsed() < SPARE_FOR && !connection.is_outdated());
+            spare.pop()
+        };
+        let connection = match spare {
+            Some((_, connection)) => connection,
+            None => {
+                // This fails at once while the server cannot be reached.
+                self.connection(0).await?;
+                shared.connector.connect().await?
+            }
+        };
+        Ok(Borrowed { connection, shared, _permit: permit })
+    }
+
+    /// A pool that sends everything over a borrowed connection.
+    pub fn pinned_to(&self, borrowed: &Borrowed<'_>) -> Self {
+        Self { shared: self.shared.clone(), pinned: Some(borrowed.connection.clone()) }
     }
 
     /// Opens connections that are not shared.
     pub fn connector(&self) -> &Connector {
-        &self.0.connector
+        &self.shared.connector
     }
 
     /// Whether all keys are on the same server.
     pub fn is_one_server(&self) -> bool {
-        self.0.connector.is_one_server()
+        self.shared.connector.is_one_server()
     }
 
     /// Runs a script.
@@ -101,14 +164,19 @@ impl ConnectionPool {
 
     /// Runs an operation on one of the connections. Its errors name the server.
     pub async fn with_connection<T>(&self, operation: impl AsyncFnOnce(&mut Connection) -> Result<T>) -> Result<T> {
-        let index = self.0.next_slot.fetch_add(1, Ordering::Relaxed) % CONNECTIONS;
-        let (number, mut connection) = self.connection(index).await?;
+        let index = self.shared.next_slot.fetch_add(1, Ordering::Relaxed) % CONNECTIONS;
+        let (number, mut connection) = match &self.pinned {
+            Some(connection) => (None, connection.clone()),
+            None => self.connection(index).await.map(|(number, connection)| (Some(number), connection))?,
+        };
         let result = operation(&mut connection).await.map_err(|error| error.with_address(connection.address()));
         // `NotDurable` removes the connection too: a primary that lacks its replicas may have been replaced.
         if let Err(StoreError::Unavailable(_) | StoreError::NotDurable(_)) = &result {
-            let mut state = self.0.slots[index].state();
+            // The spare connections have probably ended too.
+            self.shared.spare().clear();
+            let mut state = self.shared.slots[index].state();
             // Another operation may have replaced the connection already.
-            if state.opened == number {
+            if Some(state.opened) == number {
                 state.connection = None;
             }
         }
@@ -117,7 +185,7 @@ impl ConnectionPool {
 
     /// The connection of a slot with its number. Opens it if there is none.
     async fn connection(&self, index: usize) -> Result<(u64, Connection)> {
-        let slot = &self.0.slots[index];
+        let slot = &self.shared.slots[index];
         if let Some(current) = slot.current()? {
             return Ok(current);
         }
@@ -126,7 +194,7 @@ impl ConnectionPool {
         if let Some(current) = slot.current()? {
             return Ok(current);
         }
-        let opened = self.0.connector.connect().await;
+        let opened = self.shared.connector.connect().await;
         let mut state = slot.state();
         match opened {
             Ok(connection) => {
@@ -136,7 +204,7 @@ impl ConnectionPool {
             }
             Err(error) => {
                 state.connect_error = Some(error.clone());
-                let shared = self.0.clone();
+                let shared = self.shared.clone();
                 tokio::spawn(async move {
                     tokio::time::sleep(RECONNECT_DELAY).await;
                     shared.slots[index].state().connect_error = None;

@@ -1,59 +1,179 @@
-//! Finds the primary through Sentinels.
+//! Finds the primary through Sentinels, and follows it.
 //!
-//! Rejected: the client library's `SentinelClient`. Its errors do not say which server failed, and its connections
-//! cannot have a name.
+//! During a failover the Sentinels disagree, and the previous primary accepts writes for about ten more seconds. All
+//! Sentinels are therefore asked, and the one with the newest configuration decides.
+//!
+//! Rejected:
+//!
+//! - The client library's `SentinelClient`. Its errors do not say which server failed, and its connections cannot have a
+//!   name.
+//! - Subscribing to `+switch-master`. It is announced last, and a lost message would not be noticed.
 
-use futures_util::{FutureExt, StreamExt, stream};
+mod report;
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::stream::FuturesUnordered;
+use futures_util::{FutureExt as _, StreamExt as _};
 use redis::{RedisConnectionInfo, RedisResult, Value};
+use tokio::sync::Mutex;
+use tokio::time::{Instant, timeout};
+use tokio_util::sync::CancellationToken;
 
+use self::report::Report;
 use super::access::Access;
 use super::address::{PROTOCOL, Sentinels};
 use super::client::Connection;
 use super::error::is_command_unavailable;
 use super::server::Server;
-use crate::store::redis::reply::{array_of, string};
+use super::slots::Node;
+use crate::store::redis::reply::string;
 use crate::store::{Result, StoreError};
 
-/// Maximum number of Sentinels that are asked at the same time.
-const CONCURRENT_SENTINELS_MAX: usize = 3;
+/// How long to wait for the next Sentinel once one has replied, and once most have.
+const WAIT_FOR_MAJORITY: Duration = Duration::from_secs(1);
+const WAIT_FOR_OTHERS: Duration = Duration::from_millis(200);
 
-/// Connects to the primary. Asks several Sentinels, and uses the first one whose primary can be reached.
-pub async fn connect_to_primary(sentinels: &Sentinels, access: &Access) -> Result<(Server, Connection)> {
-    // Without the boxes and the list, the compiler cannot prove that the future is `Send`.
-    let requests: Vec<_> =
-        sentinels.hosts.iter().map(|sentinel| connect_through(sentinel, sentinels, access).boxed()).collect();
-    let mut results = stream::iter(requests).buffer_unordered(CONCURRENT_SENTINELS_MAX);
-    let mut last_error = None;
-    while let Some(result) = results.next().await {
-        match result {
-            Ok(primary) => return Ok(primary),
-            Err(error) => last_error = Some(error),
-        }
-    }
-    Err(last_error.unwrap_or_else(|| StoreError::Unavailable("the URL contains no Sentinel".to_owned())))
+/// The Sentinels of the URL.
+pub struct SentinelGroup {
+    sentinels: Sentinels,
+    /// Locked while the Sentinels are asked, so an older reply never replaces a newer one.
+    state: Mutex<State>,
 }
 
-/// Connects to the primary that one Sentinel reports.
-async fn connect_through(
-    (host, port): &(String, u16),
-    sentinels: &Sentinels,
-    access: &Access,
-) -> Result<(Server, Connection)> {
-    let is_encrypted = access.sentinel_tls.unwrap_or(sentinels.is_encrypted);
-    let sentinel = Server::at(host.clone(), *port, is_encrypted, sentinel_settings(access))?;
-    let (host, port) = ask_for_primary(&sentinel, &sentinels.service, access).await.map_err(|error| match error {
-        StoreError::Unavailable(text) => StoreError::Unavailable(format!("Sentinel {text}")),
-        other => other,
-    })?;
-    let primary = Server::at(host, port, sentinels.is_encrypted, sentinels.primary.clone())?;
-    let mut connection = primary.connect(access).await?;
-    // During a failover, a Sentinel can still report the old primary.
-    if is_replica(&mut connection).await.map_err(|error| primary.error(&error))? {
-        let (primary, sentinel) = (primary.address(), sentinel.address());
-        let text = format!("{primary}: this is a replica, but Sentinel {sentinel} reports it as the primary");
-        return Err(StoreError::Unavailable(text));
+struct State {
+    /// The connection to each Sentinel, if it is open.
+    connections: Vec<Option<Connection>>,
+    /// The last poll, and when it began.
+    last: Option<(Instant, Result<Arc<Poll>>)>,
+    primary: Option<Node>,
+    /// Cancelled when `primary` changes.
+    replaced: CancellationToken,
+}
+
+/// What the Sentinels reported at one time.
+struct Poll {
+    reports: Vec<Report>,
+    primary: Server,
+    replaced: CancellationToken,
+}
+
+impl SentinelGroup {
+    pub fn new(sentinels: Sentinels) -> Self {
+        let connections = vec![None; sentinels.hosts.len()];
+        let state = State { connections, last: None, primary: None, replaced: CancellationToken::new() };
+        Self { sentinels, state: Mutex::new(state) }
     }
-    Ok((primary, connection))
+
+    /// The user name in the URL.
+    pub fn username(&self) -> Option<&str> {
+        self.sentinels.primary.username()
+    }
+
+    /// The primary, and what is cancelled when another server replaces it. Asking is what notices a change.
+    pub async fn primary(&self, access: &Access) -> Result<(Server, CancellationToken)> {
+        let poll = self.poll(access).await?;
+        Ok((poll.primary.clone(), poll.replaced.clone()))
+    }
+
+    /// Connects to the primary.
+    pub async fn connect(&self, access: &Access) -> Result<Connection> {
+        let (primary, replaced) = self.primary(access).await?;
+        let mut connection = primary.connect(access).await?;
+        // During a failover, a Sentinel can still report the old primary.
+        if is_replica(&mut connection).await.map_err(|error| primary.error(&error))? {
+            let text = format!("{}: this is a replica, but the Sentinels report it as the primary", primary.address());
+            return Err(StoreError::Unavailable(text));
+        }
+        Ok(connection.until(replaced))
+    }
+
+    /// Checks that no Sentinel is replacing the server at `address`. With `needs_majority`, most of them must say so.
+    /// Returns the number of working replicas that they know.
+    pub async fn confirm_primary(
+        &self,
+        address: &str,
+        needs_majority: bool,
+        access: &Access,
+    ) -> std::result::Result<usize, String> {
+        let poll = match self.poll(access).await {
+            Ok(poll) => poll,
+            Err(error) => return if needs_majority { Err(error.to_string()) } else { Ok(0) },
+        };
+        if poll.primary.address() != address {
+            return Err(format!("the Sentinels report that {} has taken over", poll.primary.address()));
+        }
+        let quorum = if needs_majority { self.majority() } else { 1 };
+        report::agreement(&poll.reports, quorum)
+    }
+
+    fn majority(&self) -> usize {
+        self.sentinels.hosts.len() / 2 + 1
+    }
+
+    /// Asks all Sentinels. Callers that wait at the same time share the next poll.
+    async fn poll(&self, access: &Access) -> Result<Arc<Poll>> {
+        let wanted_at = Instant::now();
+        let mut state = self.state.lock().await;
+        if let Some((_, poll)) = state.last.as_ref().filter(|(began_at, _)| *began_at > wanted_at) {
+            return poll.clone();
+        }
+        let began_at = Instant::now();
+        let poll = self.ask_all(&mut state.connections, access).await.and_then(|reports| {
+            let newest = report::newest(&reports).expect("at least one Sentinel has replied");
+            let (host, port) = newest.primary.clone();
+            let primary = Server::at(host, port, self.sentinels.is_encrypted, self.sentinels.primary.clone())?;
+            let primary = primary.announced_by(&newest.sentinel_host);
+            if state.primary.replace(newest.primary.clone()).is_some_and(|previous| previous != newest.primary) {
+                tracing::info!(server = primary.address(), "the Sentinels report another primary of Redis");
+                std::mem::take(&mut state.replaced).cancel();
+            }
+            Ok(Arc::new(Poll { reports, primary, replaced: state.replaced.clone() }))
+        });
+        state.last = Some((began_at, poll.clone()));
+        poll
+    }
+
+    /// The reports of the Sentinels that reply in time. There is at least one.
+    async fn ask_all(&self, connections: &mut [Option<Connection>], access: &Access) -> Result<Vec<Report>> {
+        let requests = self.sentinels.hosts.iter().zip(connections);
+        let mut requests: FuturesUnordered<_> =
+            requests.map(|(sentinel, connection)| self.ask(sentinel, connection, access).boxed()).collect();
+        let (mut reports, mut last_error) = (Vec::new(), "is missing in the URL".to_owned());
+        loop {
+            let next = match reports.len() {
+                0 => requests.next().await,
+                count if count < self.majority() => timeout(WAIT_FOR_MAJORITY, requests.next()).await.ok().flatten(),
+                _ => timeout(WAIT_FOR_OTHERS, requests.next()).await.ok().flatten(),
+            };
+            match next {
+                Some(Ok(report)) => reports.push(report),
+                Some(Err(StoreError::Unavailable(text) | StoreError::Refused(text))) => last_error = text,
+                Some(Err(error)) => last_error = error.to_string(),
+                None if reports.is_empty() => return Err(StoreError::Unavailable(format!("Sentinel {last_error}"))),
+                None => return Ok(reports),
+            }
+        }
+    }
+
+    /// Asks one Sentinel. The connection is kept only if it replies.
+    async fn ask(&self, (host, port): &Node, kept: &mut Option<Connection>, access: &Access) -> Result<Report> {
+        let is_encrypted = access.sentinel_tls.unwrap_or(self.sentinels.is_encrypted);
+        let sentinel = Server::at(host.clone(), *port, is_encrypted, sentinel_settings(access))?;
+        let service = &self.sentinels.service;
+        // The Sentinel may have closed the connection since it was used.
+        if let Some(mut connection) = kept.take()
+            && let Ok(report) = Report::ask(&sentinel, &mut connection, service).await
+        {
+            *kept = Some(connection);
+            return Ok(report);
+        }
+        let mut connection = sentinel.connect(access).await?;
+        let report = Report::ask(&sentinel, &mut connection, service).await?;
+        *kept = Some(connection);
+        Ok(report)
+    }
 }
 
 fn sentinel_settings(access: &Access) -> RedisConnectionInfo {
@@ -65,22 +185,6 @@ fn sentinel_settings(access: &Access) -> RedisConnectionInfo {
         settings = settings.set_password(password);
     }
     settings
-}
-
-/// Returns the host and port of the primary.
-async fn ask_for_primary(sentinel: &Server, service: &str, access: &Access) -> Result<(String, u16)> {
-    let mut connection = sentinel.connect(access).await?;
-    let mut command = redis::cmd("SENTINEL");
-    command.arg("GET-MASTER-ADDR-BY-NAME").arg(service);
-    let reply = connection.send(&command).await.map_err(|error| sentinel.error(&error))?;
-    let unavailable = |problem: String| StoreError::Unavailable(format!("{}: {problem}", sentinel.address()));
-    if reply == Value::Nil {
-        return Err(unavailable(format!("unknown service {service:?}")));
-    }
-    let [host, port] = array_of(reply)?;
-    let (host, port) = (string(host)?, string(port)?);
-    let port = port.parse::<u16>().map_err(|_| unavailable(format!("invalid port of the primary: {port:?}")))?;
-    Ok((host, port))
 }
 
 /// Whether the server is a replica. `false` if the user may not ask.

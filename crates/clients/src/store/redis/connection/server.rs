@@ -4,40 +4,67 @@ use std::sync::Arc;
 
 use redis::aio::MultiplexedConnection;
 use redis::{
-    AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, IntoConnectionInfo, Msg, ProtocolVersion, PushInfo,
-    PushKind, RedisConnectionInfo, RedisError, Value,
+    AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, IntoConnectionInfo, ProtocolVersion,
+    RedisConnectionInfo, RedisError, RedisResult, Value,
 };
-use tokio::sync::mpsc::{Receiver, channel};
 
 use super::access::Access;
 use super::address::{PROTOCOL, format_address, tcp_settings};
+use super::certificate_name::{Aliases, is_address, is_other_name};
 use super::client::{CONNECT_TIMEOUT, Connection, RESPONSE_TIMEOUT};
 use super::error::{connection_error, store_error};
+use super::slots::Node;
 use crate::store::{Result, StoreError};
-
-/// Maximum number of unread messages of a subscription. Further messages are lost.
-const UNREAD_MESSAGES_MAX: usize = 1_024;
 
 /// A server and the user's credentials for it.
 #[derive(Clone)]
 pub struct Server {
     info: ConnectionInfo,
     address: Arc<str>,
+    /// The host name of the URL, if the server was announced by its IP address and uses TLS. Its certificate may have
+    /// either of them.
+    url_name: Option<String>,
 }
 
 impl Server {
     pub fn new(info: ConnectionInfo) -> Self {
         let address = format_address(info.addr()).into();
-        Self { info, address }
+        Self { info, address, url_name: None }
     }
 
     pub fn at(host: String, port: u16, is_encrypted: bool, settings: RedisConnectionInfo) -> Result<Self> {
-        let address = match is_encrypted {
-            true => ConnectionAddr::TcpTls { host, port, insecure: false, tls_params: None },
-            false => ConnectionAddr::Tcp(host, port),
-        };
-        let info = address.into_connection_info().map_err(store_error)?;
+        let info = address_of((host, port), is_encrypted).into_connection_info().map_err(store_error)?;
         Ok(Self::new(info.set_redis_settings(settings).set_tcp_settings(tcp_settings())))
+    }
+
+    /// Another node of the same Cluster.
+    pub fn sibling(&self, (host, port): &Node) -> Self {
+        let mut address = self.info.addr().clone();
+        if let ConnectionAddr::Tcp(own_host, own_port) | ConnectionAddr::TcpTls { host: own_host, port: own_port, .. } =
+            &mut address
+        {
+            (*own_host, *own_port) = (host.clone(), *port);
+        }
+        Self::new(self.info.clone().set_addr(address))
+    }
+
+    /// Also accepts a certificate for this host of the URL, if that can make a difference.
+    pub fn announced_by(self, url_host: &str) -> Self {
+        let is_encrypted_address = matches!(self.info.addr(), ConnectionAddr::TcpTls { host, .. } if is_address(host));
+        Self { url_name: (is_encrypted_address && !is_address(url_host)).then(|| url_host.to_owned()), ..self }
+    }
+
+    /// Whether a certificate for the URL's host name is accepted too.
+    pub fn accepts_url_name(&self) -> bool {
+        self.url_name.is_some()
+    }
+
+    /// The host and the port. `None` for a Unix socket.
+    pub fn node(&self) -> Option<Node> {
+        match self.info.addr() {
+            ConnectionAddr::Tcp(host, port) | ConnectionAddr::TcpTls { host, port, .. } => Some((host.clone(), *port)),
+            _ => None,
+        }
     }
 
     /// Scheme, host and port, for messages.
@@ -65,7 +92,8 @@ impl Server {
         Ok(Connection::to_server(connection, self.address.clone()))
     }
 
-    async fn open(
+    /// Opens a connection with a protocol and settings.
+    pub async fn open(
         &self,
         protocol: ProtocolVersion,
         config: &AsyncConnectionConfig,
@@ -73,57 +101,55 @@ impl Server {
     ) -> Result<MultiplexedConnection> {
         let settings = self.info.redis_settings().clone().set_protocol(protocol);
         let info = self.info.clone().set_redis_settings(settings);
-        let connecting = async {
-            let client = match (info.addr(), access.tls_certificates()) {
-                (ConnectionAddr::TcpTls { .. }, Some(certificates)) => Client::build_with_tls(info, certificates)?,
-                _ => Client::open(info)?,
-            };
-            let mut connection = client.get_multiplexed_async_connection_with_config(config).await?;
-            if let Some(command) = access.set_name_command() {
-                // The name is optional. A user without the permission to set it can still use the connection.
-                match command.query_async::<Value>(&mut connection).await {
-                    Err(error) if error.is_connection_dropped() || error.is_io_error() => return Err(error),
-                    _ => {}
-                }
+        let opened = match (open(info.clone(), config, access).await, &self.url_name, self.node()) {
+            (Err(error), Some(name), Some(node)) if is_other_name(&error) => {
+                let aliases = Aliases::new([node], name);
+                let (_, alias) = aliases.iter().next().expect("the server has an alias");
+                let info = info.set_addr(address_of(alias.clone(), true));
+                open(info, &config.clone().set_dns_resolver(aliases), access).await
             }
-            Ok(connection)
+            (opened, ..) => opened,
         };
-        connecting.await.map_err(|error: RedisError| self.error(&error))
+        opened.map_err(|error| self.error(&error))
     }
 
-    /// Subscribes to a channel over a separate connection, and returns its messages. They end with the connection.
-    pub async fn subscribe(&self, channel_name: &str, access: &Access) -> Result<Receiver<Vec<u8>>> {
-        let (push_sender, mut pushes) = channel(UNREAD_MESSAGES_MAX);
-        let config = timeouts().set_push_sender(move |push: PushInfo| match push.kind {
-            PushKind::Message => push_sender.try_send(push).map_err(drop),
-            _ => Ok(()),
-        });
-        // With RESP2, the client library cannot set the name of a connection for subscriptions.
-        let mut connection = self.open(ProtocolVersion::RESP3, &config, access).await?;
-        connection.subscribe(channel_name).await.map_err(|error| self.error(&error))?;
-        // The configuration has a sender too. Without it, `pushes` ends when the connection does.
-        drop(config);
-        let (sender, receiver) = channel(UNREAD_MESSAGES_MAX);
-        tokio::spawn(async move {
-            // The subscription lasts as long as the connection.
-            let _connection = connection;
-            loop {
-                let push = tokio::select! {
-                    biased;
-                    () = sender.closed() => break,
-                    push = pushes.recv() => push,
-                };
-                let Some(push) = push else { break };
-                if let Some(message) = Msg::from_push_info(push) {
-                    let _ = sender.try_send(message.get_payload_bytes().to_vec());
-                }
-            }
-        });
-        Ok(receiver)
+    /// Whether the server's certificate lacks its IP address.
+    pub async fn has_other_name(&self, access: &Access) -> Result<bool> {
+        match open(self.info.clone(), &timeouts(), access).await {
+            Err(error) if is_other_name(&error) => Ok(true),
+            opened => opened.map(|_| false).map_err(|error| self.error(&error)),
+        }
     }
 }
 
-fn timeouts() -> AsyncConnectionConfig {
+async fn open(
+    info: ConnectionInfo,
+    config: &AsyncConnectionConfig,
+    access: &Access,
+) -> RedisResult<MultiplexedConnection> {
+    let client = match (info.addr(), access.tls_certificates()) {
+        (ConnectionAddr::TcpTls { .. }, Some(certificates)) => Client::build_with_tls(info, certificates)?,
+        _ => Client::open(info)?,
+    };
+    let mut connection = client.get_multiplexed_async_connection_with_config(config).await?;
+    if let Some(command) = access.set_name_command() {
+        // The name is optional. A user without the permission to set it can still use the connection.
+        match command.query_async::<Value>(&mut connection).await {
+            Err(error) if error.is_connection_dropped() || error.is_io_error() => return Err(error),
+            _ => {}
+        }
+    }
+    Ok(connection)
+}
+
+fn address_of((host, port): Node, is_encrypted: bool) -> ConnectionAddr {
+    match is_encrypted {
+        true => ConnectionAddr::TcpTls { host, port, insecure: false, tls_params: None },
+        false => ConnectionAddr::Tcp(host, port),
+    }
+}
+
+pub fn timeouts() -> AsyncConnectionConfig {
     AsyncConnectionConfig::new()
         .set_connection_timeout(Some(CONNECT_TIMEOUT))
         .set_response_timeout(Some(RESPONSE_TIMEOUT))

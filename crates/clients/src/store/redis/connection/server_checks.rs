@@ -40,14 +40,37 @@ pub async fn syncs_every_write(connection: &mut Connection) -> Result<bool> {
         && is_everywhere(setting(connection, "appendfsync").await?, "always"))
 }
 
-/// Whether all primaries have a command. `false` if that is unknown.
-pub async fn has_command(connection: &mut Connection, name: &str) -> Result<bool> {
+/// Whether all primaries have `WAITAOF`. It is tried if they do not list their commands.
+pub async fn has_waitaof(connection: &mut Connection) -> Result<bool> {
     let mut command = redis::cmd("COMMAND");
-    command.arg("INFO").arg(name);
-    let replies = ask_all_primaries(connection, command).await?.unwrap_or_default();
+    command.arg("INFO").arg("WAITAOF");
+    let Some(replies) = ask_all_primaries(connection, command).await? else {
+        let mut command = redis::cmd("WAITAOF");
+        command.arg(&[0, 0, 1]);
+        return Ok(ask_all_primaries(connection, command).await?.is_some());
+    };
     let has_it =
         |reply: &Value| matches!(reply, Value::Array(infos) if infos.first().is_some_and(|info| *info != Value::Nil));
     Ok(!replies.is_empty() && replies.iter().all(has_it))
+}
+
+/// Whether one script may use all these keys, which are in different partitions. A proxy in front of several servers
+/// refuses that, although it reports itself as a single server.
+pub async fn accepts_all_keys(connection: &mut Connection, keys: &[String]) -> Result<bool> {
+    if !connection.is_one_server() {
+        return Ok(false);
+    }
+    let mut is_accepted = async |keys: &[String]| {
+        let mut command = redis::cmd("EVAL");
+        command.arg("#!lua flags=no-writes\nreturn 1").arg(keys.len()).arg(keys);
+        match connection.send(&command).await {
+            Ok(_) => Ok(true),
+            Err(error) if matches!(error.code(), Some("CROSSSLOT" | "ERR" | "NOPERM")) => Ok(false),
+            Err(error) => Err(store_error(error)),
+        }
+    };
+    // If one key is refused as well, the cause is another one. The operations report it.
+    Ok(is_accepted(keys).await? || !is_accepted(&keys[..keys.len().min(1)]).await?)
 }
 
 /// The different values of a setting on the primaries. `None` if one of them does not show it. Many managed servers do
@@ -101,7 +124,7 @@ pub(super) async fn ask_all_primaries(connection: &mut Connection, command: Cmd)
 pub struct ServerInfo(String);
 
 impl ServerInfo {
-    pub(super) fn parse(reply: Value) -> Result<Self> {
+    pub fn parse(reply: Value) -> Result<Self> {
         Ok(Self(String::from_utf8_lossy(&bytes(reply)?).into_owned()))
     }
 
@@ -115,7 +138,7 @@ impl ServerInfo {
     }
 
     /// A number, or 0 if the field is missing.
-    pub(super) fn number(&self, name: &str) -> u64 {
+    pub fn number(&self, name: &str) -> u64 {
         self.field(name).and_then(|value| value.parse().ok()).unwrap_or(0)
     }
 }

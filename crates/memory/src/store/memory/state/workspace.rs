@@ -6,7 +6,7 @@ use super::endpoint::EndpointState;
 use super::error_quota::ErrorQuota;
 use super::seen_ids::SeenIds;
 use crate::decide::ids::{EndpointId, EventId};
-use crate::decide::route::Routing;
+use crate::decide::route::{Routing, next_routing_version};
 use crate::store::records::Workspace;
 
 /// The routing version of a workspace that never had a plan or an endpoint.
@@ -73,6 +73,11 @@ impl WorkspaceState {
             plan: self.plan().map(str::to_owned),
             routes: self.endpoints_by_creation().map(EndpointState::route).collect(),
         }
+    }
+
+    /// Records that the routing has changed.
+    pub fn raise_routing_version(&mut self, now_ms: u64) {
+        self.routing_version = next_routing_version(self.routing_version, now_ms);
     }
 
     /// Revokes all tokens. The new generation is also higher than one that the store may have lost.

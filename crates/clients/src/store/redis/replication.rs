@@ -1,0 +1,269 @@
+//! Makes writes wait for the replicas that could take over, so that a planned failover loses none of them
+//! (`RECADERO_DURABILITY=auto`).
+//!
+//! A promoted replica disconnects from its primary, which continues to accept writes. A write is therefore confirmed only
+//! when *every* recently connected replica has it (`WAIT`): any of them may be the one that is promoted. `replicas` has
+//! the rules for which those are. A primary without replicas costs no command per write.
+//!
+//! Rejected: only following the Sentinels. They learn of a promotion up to a second after it happened.
+
+mod replicas;
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::{join_all, try_join_all};
+use redis::{Pipeline, RedisResult, Value};
+use tokio::time::{Instant, sleep_until};
+
+use self::replicas::{GRACE, Replicas, Status};
+use super::connection::server_checks::ServerInfo;
+use super::connection::{Connection, Connector, Primary, Witnesses, is_command_unavailable, store_error};
+use super::reply::number;
+use crate::observe::telemetry::{DurabilityGap, Telemetry, TelemetryEvent};
+use crate::store::{Result, StoreError};
+
+/// Time limit of one `WAIT`. Then the state of the primary is checked, and it waits again.
+const WAIT_STEP: Duration = Duration::from_millis(250);
+/// Time limit for confirming a write: the grace period, and the time to notice a delay and to ask the witnesses.
+const CONFIRM_MAX: Duration = GRACE.saturating_add(Duration::from_secs(3));
+/// How long it can be relied on that the primaries had no replicas.
+const ALONE_FOR: Duration = Duration::from_secs(3);
+/// `WAIT` waits for the last write of its connection, so one comes first: the operation itself may have written nothing,
+/// because it repeats one that is not replicated yet. A full Redis accepts this script.
+const MARK: &str = "#!lua flags=allow-oom\nreturn redis.call('INCR', KEYS[1])";
+
+/// The replicas of all primaries.
+pub(super) struct Replication {
+    state: Mutex<State>,
+    /// The origin of the times that `replicas` gets.
+    started_at: Instant,
+    telemetry: Telemetry,
+}
+
+#[derive(Default)]
+struct State {
+    primaries: BTreeMap<String, Replicas>,
+    /// When all primaries were last seen without replicas.
+    alone_at: Option<Instant>,
+    /// Whether `WAIT` and `INFO` are refused. `None` until they were tried.
+    is_refused: Option<bool>,
+    is_replica_missing: bool,
+}
+
+/// How far a write is.
+enum Progress {
+    Confirmed,
+    /// Why it is not confirmed yet.
+    Pending(String),
+}
+
+impl Replication {
+    pub fn new(telemetry: Telemetry) -> Self {
+        Self { state: Mutex::default(), started_at: Instant::now(), telemetry }
+    }
+
+    /// Whether writes have to be confirmed.
+    pub fn is_needed(&self) -> bool {
+        let state = self.state();
+        state.is_refused != Some(true) && state.alone_at.is_none_or(|at| at.elapsed() >= ALONE_FOR)
+    }
+
+    /// Waits until the replicas have what was written over this connection, on the primaries that store these keys. Each
+    /// key is a counter. Nothing else may use the connection during this time.
+    pub async fn confirm(&self, connector: &Connector, connection: &Connection, counter_keys: &[String]) -> Result<()> {
+        let deadline = Instant::now() + CONFIRM_MAX;
+        let confirm = async |(primary, mut keys): (Primary, Vec<&str>)| loop {
+            let next_step_at = Instant::now() + WAIT_STEP;
+            let awaited = self.with_replicas(&primary, |replicas| replicas.awaited());
+            let keys = std::mem::take(&mut keys);
+            let progress = self.step(connector, connection, &primary, &keys, Some(awaited)).await?;
+            if connection.is_outdated() {
+                return Err(StoreError::NotDurable("another server has become the primary".to_owned()));
+            }
+            match progress {
+                Progress::Confirmed => return Ok(()),
+                Progress::Pending(cause) if Instant::now() >= deadline => return Err(StoreError::NotDurable(cause)),
+                // A replica that has just connected was not waited for.
+                Progress::Pending(_) if self.with_replicas(&primary, |replicas| replicas.awaited()) != awaited => {}
+                Progress::Pending(_) => sleep_until(next_step_at).await,
+            }
+        };
+        try_join_all(connection.by_primary(counter_keys).into_iter().map(confirm)).await.map(drop)
+    }
+
+    /// Looks at the replicas of all primaries, so that they are known before a write, and reported without one. With
+    /// `tries_wait`, a refusal of `WAIT` is also noticed without a write.
+    pub async fn observe(&self, connector: &Connector, connection: &Connection, tries_wait: bool) -> Result<()> {
+        let (primaries, began_at) = (connection.primaries(), Instant::now());
+        let is_tried = {
+            let state = self.state();
+            let has_replicas = state.primaries.values().any(|replicas| !replicas.is_empty());
+            state.is_refused == Some(true)
+                || tries_wait && state.is_refused.is_none() && (has_replicas || connector.has_failovers())
+        };
+        let steps =
+            primaries.iter().map(|primary| self.step(connector, connection, primary, &[], is_tried.then_some(0)));
+        let result = join_all(steps).await.into_iter().try_for_each(|step| step.map(drop));
+        let mut state = self.state();
+        if !connection.is_outdated() {
+            state.primaries.retain(|address, _| primaries.iter().any(|primary| primary.address == *address));
+        }
+        // Under Sentinels, a replica can connect and be promoted between two observations.
+        let is_alone = result.is_ok() && !connector.has_sentinels() && state.primaries.values().all(Replicas::is_empty);
+        state.alone_at = is_alone.then_some(began_at);
+        self.report_missing(&mut state);
+        result
+    }
+
+    /// Writes to `keys`, waits a short time for a number of replicas, and takes in the primary's status.
+    async fn step(
+        &self,
+        connector: &Connector,
+        connection: &Connection,
+        primary: &Primary,
+        keys: &[&str],
+        wait_for: Option<usize>,
+    ) -> Result<Progress> {
+        let mut commands = Pipeline::new();
+        for key in keys {
+            commands.cmd("EVAL").arg(MARK).arg(1).arg(key);
+        }
+        if let Some(count) = wait_for {
+            commands.cmd("WAIT").arg(count).arg(WAIT_STEP.as_millis().to_string());
+        }
+        commands.cmd("INFO").arg("replication").arg(connector.has_sentinels().then_some("stats"));
+        let mut replies = connection.clone().send_all_to(primary, commands).await.map_err(store_error)?;
+        let (info, wait) = (replies.pop(), wait_for.and_then(|_| replies.pop()));
+        replies.into_iter().try_for_each(|mark| mark.map(drop).map_err(store_error))?;
+        let Some(status) = self.unless_refused(primary, "INFO", info.unwrap_or(Ok(Value::Nil)))?.map(status) else {
+            return Ok(Progress::Confirmed);
+        };
+        let status = status?;
+        let confirmed = match wait.map(|wait| self.unless_refused(primary, "WAIT", wait)).transpose()? {
+            Some(None) => return Ok(Progress::Confirmed),
+            Some(Some(count)) => Some(usize::try_from(number(count)?).unwrap_or(usize::MAX)),
+            None => None,
+        };
+        if confirmed.is_some() {
+            self.set_refused(None);
+        }
+        Ok(match self.assess(connector, primary, &status, confirmed).await {
+            Ok(true) => Progress::Confirmed,
+            Ok(false) => Progress::Pending(format!("a replica of {} has not confirmed the write", primary.address)),
+            Err(cause) => Progress::Pending(format!("{} may no longer be the primary: {cause}", primary.address)),
+        })
+    }
+
+    /// Takes in a status, and asks the witnesses if the rules require it. Returns whether the confirmations are enough,
+    /// or the objection of the witnesses.
+    async fn assess(
+        &self,
+        connector: &Connector,
+        primary: &Primary,
+        status: &Status,
+        confirmed: Option<usize>,
+    ) -> std::result::Result<bool, String> {
+        let (now, count) = (self.started_at.elapsed(), confirmed.unwrap_or(0));
+        let witnesses = self.with_replicas(primary, |replicas| {
+            replicas.observe(status, confirmed, now);
+            match (replicas.has_overdue(now), replicas.needs_witnesses(status)) {
+                (true, _) => Err(Witnesses::Majority),
+                (false, true) => Err(Witnesses::Reachable),
+                (false, false) => Ok(replicas.are_enough(count)),
+            }
+        });
+        let witnesses = match witnesses {
+            Ok(are_enough) => return Ok(are_enough),
+            Err(witnesses) => witnesses,
+        };
+        let listed = connector.confirm_primary(primary, witnesses).await?;
+        let are_enough = self.with_replicas(primary, |replicas| {
+            replicas.witnessed(status, listed, now);
+            if witnesses == Witnesses::Majority {
+                replicas.give_up_overdue(now);
+            }
+            replicas.are_enough(count)
+        });
+        self.report_missing(&mut self.state());
+        Ok(are_enough)
+    }
+
+    /// A reply, or `None` if the server does not execute the command.
+    fn unless_refused(&self, primary: &Primary, command: &str, reply: RedisResult<Value>) -> Result<Option<Value>> {
+        match reply {
+            Ok(reply) => Ok(Some(reply)),
+            Err(error) if is_command_unavailable(&error) => {
+                self.set_refused(Some(&format!("{}: {}", primary.address, refusal(command, &error.to_string()))));
+                Ok(None)
+            }
+            Err(error) => Err(store_error(error)),
+        }
+    }
+
+    fn set_refused(&self, detail: Option<&str>) {
+        let is_open = detail.is_some();
+        if self.state().is_refused.replace(is_open).unwrap_or(false) != is_open {
+            self.telemetry.emit(&TelemetryEvent::Durability { gap: DurabilityGap::WaitRefused, is_open, detail });
+        }
+    }
+
+    fn report_missing(&self, state: &mut State) {
+        let lacking = state.primaries.iter().find(|(_, replicas)| replicas.missing() > 0);
+        let detail = lacking.map(|(address, replicas)| {
+            format!(
+                "{address}: replicas that are gone or behind: {}; restore them before a failover",
+                replicas.missing()
+            )
+        });
+        let is_open = detail.is_some();
+        if std::mem::replace(&mut state.is_replica_missing, is_open) != is_open {
+            let gap = DurabilityGap::ReplicaMissing;
+            self.telemetry.emit(&TelemetryEvent::Durability { gap, is_open, detail: detail.as_deref() });
+        }
+    }
+
+    fn with_replicas<T>(&self, primary: &Primary, change: impl FnOnce(&mut Replicas) -> T) -> T {
+        change(self.state().primaries.entry(primary.address.clone()).or_default())
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+/// What it means that the server refuses `WAIT` or `INFO`, and what to do.
+pub(super) fn refusal(command: &str, error: &str) -> String {
+    format!(
+        "{command} is refused, so RECADERO_DURABILITY=auto acts as memory; allow the command, or set \
+         RECADERO_DURABILITY=memory ({})",
+        error.trim()
+    )
+}
+
+/// Reads the reply to `INFO`.
+fn status(reply: Value) -> Result<Status> {
+    let info = ServerInfo::parse(reply)?;
+    if info.field("role") == Some("slave") {
+        return Err(StoreError::Unavailable("the server has become a replica".to_owned()));
+    }
+    let mut replicas = BTreeMap::new();
+    for line in (0..).map_while(|number| info.field(&format!("slave{number}"))) {
+        let field = |name: &str| line.split(',').find_map(|field| field.strip_prefix(name)?.strip_prefix('='));
+        if field("state") == Some("online") {
+            let mut name = format!("{}:{}", field("ip").unwrap_or_default(), field("port").unwrap_or_default());
+            // Behind a sidecar, all replicas have the same address.
+            while replicas.contains_key(&name) {
+                name.push('+');
+            }
+            replicas.insert(name, field("offset").and_then(|offset| offset.parse().ok()).unwrap_or(0));
+        }
+    }
+    Ok(Status {
+        history: info.field("master_replid").unwrap_or_default().to_owned(),
+        connects: info.number("sync_full") + info.number("sync_partial_ok"),
+        offset: info.number("master_repl_offset"),
+        replicas,
+    })
+}

@@ -1,0 +1,232 @@
+//! Which replicas of one primary a write has to wait for. These rules are pure, and take the time as an argument.
+//!
+//! Every replica is *awaited* from the moment at which it connects. One that has been gone or behind for [`GRACE`] is
+//! *overdue*. The primary cannot tell a dead replica from one that was promoted, so the caller asks witnesses before it
+//! gives up an overdue replica. A replica that catches up or connects again is awaited again.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+/// How long writes wait for a replica that is gone or behind. Every Sentinel learns of a promotion in less time.
+pub const GRACE: Duration = Duration::from_secs(5);
+/// A replica that was given up is awaited again when it is at most this far behind. Replicas report once a second.
+const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(3);
+/// After this time, a replica that is gone counts as removed on purpose.
+const MISSED_FOR: Duration = Duration::from_secs(60 * 60);
+/// The beginning of the names of replicas that only the witnesses know. No address begins with it.
+const UNSEEN: &str = "?";
+
+/// What a primary reports about its replication.
+#[derive(Clone, Default, Debug)]
+pub struct Status {
+    /// The id of its data's history. It changes when the server restarts or is promoted.
+    pub history: String,
+    /// How often a replica has connected.
+    pub connects: u64,
+    /// The number of bytes that it has sent to replicas. Some proxies report 0 for all offsets.
+    pub offset: u64,
+    /// The replicas that have a full copy, each with the offset that it has confirmed.
+    pub replicas: BTreeMap<String, u64>,
+}
+
+/// The replicas of one primary.
+#[derive(Default, Debug)]
+pub struct Replicas {
+    history: String,
+    known: BTreeMap<String, Replica>,
+    /// [`Status::connects`] when witnesses last confirmed the primary. A replica that has connected since then may have
+    /// been promoted before it was ever seen.
+    witnessed_connects: Option<u64>,
+    /// The number of replicas that the primary should have, and when it last had that many.
+    wanted: (usize, Duration),
+    /// Whether the last `WAIT` has missed a connected replica. Without offsets, nothing else shows a replica's delay.
+    has_missed_one: bool,
+}
+
+#[derive(Debug)]
+struct Replica {
+    /// The offset that it has to confirm next, and since when.
+    target: (u64, Duration),
+    is_connected: bool,
+    is_awaited: bool,
+}
+
+impl Replicas {
+    /// Takes in what the primary reports. `confirmed` is its reply to a `WAIT` just before, if there was one.
+    pub fn observe(&mut self, status: &Status, confirmed: Option<usize>, now: Duration) {
+        if self.history != status.history {
+            *self = Self { history: status.history.clone(), ..Self::default() };
+        }
+        self.has_missed_one = confirmed.map_or(self.has_missed_one, |count| count < status.replicas.len());
+        for (name, replica) in &mut self.known {
+            if replica.is_connected && !status.replicas.contains_key(name) {
+                (replica.is_connected, replica.target.1) = (false, now);
+            }
+        }
+        self.known.retain(|_, replica| replica.is_connected || replica.is_awaited);
+        for (name, offset) in &status.replicas {
+            let is_awaited = match self.known.get(name) {
+                Some(Replica { is_connected: true, target: (target, since), is_awaited }) => {
+                    if offset < target || status.offset == 0 && self.has_missed_one {
+                        continue;
+                    }
+                    *is_awaited || now.saturating_sub(*since) <= CAUGHT_UP_WITHIN
+                }
+                _ => true,
+            };
+            self.known.insert(name.clone(), Replica { target: (status.offset, now), is_connected: true, is_awaited });
+        }
+        let (wanted, complete_at) = self.wanted;
+        if status.replicas.len() >= wanted || now.saturating_sub(complete_at) >= MISSED_FOR {
+            self.wanted = (status.replicas.len(), now);
+        }
+    }
+
+    /// The number of replicas that have to confirm a write.
+    pub fn awaited(&self) -> usize {
+        self.known.values().filter(|replica| replica.is_awaited).count()
+    }
+
+    /// Whether a write is safe that `confirmed` replicas had confirmed just before the last observation.
+    pub fn are_enough(&self, confirmed: usize) -> bool {
+        confirmed >= self.awaited() && self.known.values().all(|replica| replica.is_connected)
+    }
+
+    /// Whether the witnesses have to confirm the primary before its status can be relied on.
+    pub fn needs_witnesses(&self, status: &Status) -> bool {
+        self.witnessed_connects.is_none_or(|connects| connects < status.connects)
+    }
+
+    /// Records that witnesses have confirmed the primary after it reported `status`, and know `listed` replicas. Those that
+    /// it has not reported are awaited too.
+    pub fn witnessed(&mut self, status: &Status, listed: usize, now: Duration) {
+        if self.history != status.history || !self.needs_witnesses(status) {
+            return;
+        }
+        self.witnessed_connects = Some(status.connects);
+        self.known.retain(|name, _| !name.starts_with(UNSEEN));
+        for number in self.known.len()..listed {
+            let unseen = Replica { target: (0, now), is_connected: false, is_awaited: true };
+            self.known.insert(format!("{UNSEEN}{number}"), unseen);
+        }
+    }
+
+    /// Whether an awaited replica has been gone or behind for the grace period.
+    pub fn has_overdue(&self, now: Duration) -> bool {
+        self.known.values().any(|replica| replica.is_overdue(now))
+    }
+
+    /// Stops waiting for the replicas that were overdue at this time.
+    pub fn give_up_overdue(&mut self, at: Duration) {
+        self.known.values_mut().filter(|replica| replica.is_overdue(at)).for_each(|replica| replica.is_awaited = false);
+        self.known.retain(|_, replica| replica.is_connected || replica.is_awaited);
+    }
+
+    /// The number of replicas that the primary should have and that writes do not wait for.
+    pub fn missing(&self) -> usize {
+        self.wanted.0.saturating_sub(self.awaited())
+    }
+
+    /// Whether the primary has no replicas, and misses none.
+    pub fn is_empty(&self) -> bool {
+        self.known.is_empty() && self.missing() == 0
+    }
+}
+
+impl Replica {
+    fn is_overdue(&self, now: Duration) -> bool {
+        self.is_awaited && now.saturating_sub(self.target.1) >= GRACE
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn status(offset: u64, replicas: &[(&str, u64)]) -> Status {
+        let replicas = replicas.iter().map(|(name, offset)| ((*name).to_owned(), *offset)).collect();
+        Status { history: "h".to_owned(), connects: 1, offset, replicas }
+    }
+
+    fn seconds(number: u64) -> Duration {
+        Duration::from_secs(number)
+    }
+
+    fn with_two() -> Replicas {
+        let mut replicas = Replicas::default();
+        replicas.observe(&status(10, &[("a", 10), ("b", 10)]), None, seconds(0));
+        replicas
+    }
+
+    #[test]
+    fn a_replica_that_is_gone_is_awaited_until_it_is_given_up() {
+        let mut replicas = with_two();
+        for second in [100, 104] {
+            replicas.observe(&status(20, &[("a", 20)]), Some(1), seconds(second));
+            assert!(!replicas.are_enough(1) && !replicas.has_overdue(seconds(second)));
+        }
+        assert!(replicas.has_overdue(seconds(105)) && !replicas.are_enough(1));
+        replicas.give_up_overdue(seconds(105));
+        assert_eq!((replicas.are_enough(1), replicas.are_enough(0), replicas.missing()), (true, false, 1));
+    }
+
+    #[test]
+    fn a_new_replica_does_not_confirm_for_one_that_has_just_left() {
+        let mut replicas = with_two();
+        replicas.observe(&status(20, &[("a", 20), ("c", 20)]), Some(2), seconds(1));
+        assert!(!replicas.are_enough(2));
+        replicas.observe(&status(20, &[("a", 20), ("c", 20)]), Some(2), seconds(6));
+        replicas.give_up_overdue(seconds(6));
+        assert_eq!((replicas.are_enough(2), replicas.missing()), (true, 0));
+    }
+
+    #[test]
+    fn a_replica_that_is_behind_is_awaited_again_when_it_has_caught_up() {
+        let mut replicas = with_two();
+        for (second, offset) in [(1, 20), (6, 30)] {
+            replicas.observe(&status(offset, &[("a", offset), ("b", 10)]), Some(1), seconds(second));
+        }
+        replicas.give_up_overdue(seconds(6));
+        assert_eq!(replicas.awaited(), 1);
+        replicas.observe(&status(40, &[("a", 40), ("b", 20)]), Some(1), seconds(7));
+        assert_eq!((replicas.awaited(), replicas.missing()), (1, 1), "it is six seconds behind");
+        replicas.observe(&status(50, &[("a", 50), ("b", 40)]), Some(1), seconds(8));
+        assert_eq!((replicas.awaited(), replicas.missing()), (2, 0));
+    }
+
+    #[test]
+    fn a_replica_is_missed_for_an_hour() {
+        let mut replicas = with_two();
+        for (second, missing) in [(1, 0), (6, 1), (3_599, 1), (3_600, 0)] {
+            replicas.observe(&status(10, &[("a", 10)]), None, seconds(second));
+            replicas.give_up_overdue(seconds(second));
+            assert_eq!(replicas.missing(), missing, "after {second} s");
+        }
+    }
+
+    #[test]
+    fn a_replica_that_only_the_witnesses_know_is_awaited() {
+        let (mut replicas, mut status) = (Replicas::default(), status(10, &[]));
+        replicas.observe(&status, None, seconds(0));
+        assert!(replicas.needs_witnesses(&status));
+        replicas.witnessed(&status, 1, seconds(0));
+        assert!(!replicas.needs_witnesses(&status) && !replicas.are_enough(0));
+        status.connects += 1;
+        status.replicas.insert("a".to_owned(), 10);
+        replicas.observe(&status, None, seconds(1));
+        assert!(replicas.needs_witnesses(&status));
+        replicas.witnessed(&status, 1, seconds(1));
+        assert!(replicas.are_enough(1));
+    }
+
+    #[test]
+    fn without_offsets_the_replies_to_wait_show_a_delay() {
+        let mut replicas = Replicas::default();
+        for (second, confirmed, is_overdue) in
+            [(0, None, false), (9, None, false), (10, Some(0), false), (14, None, true)]
+        {
+            replicas.observe(&status(0, &[("a", 0)]), confirmed, seconds(second));
+            assert_eq!(replicas.has_overdue(seconds(second)), is_overdue, "after {second} s");
+        }
+    }
+}

@@ -1,0 +1,217 @@
+//! Failovers that an operator starts, with the default durability: nothing that was acknowledged or answered is lost.
+//!
+//! 500 events per second arrive, of which those of `w0` wait for a disabled endpoint. A process without other roles
+//! creates, changes and deletes endpoints.
+
+use std::cell::RefCell;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use super::failover::start_replica;
+use super::installation::{Installation, create_endpoints, key, metric, set_plan, until_idle};
+use super::upstream::{Traffic, TrafficPlan};
+use super::{TIMEOUT, ms, sized};
+use crate::rig::rabbit::Rabbit;
+use crate::rig::recadero::Process;
+use crate::rig::receiver::Receiver;
+use crate::rig::redis::{Options, Redis};
+use crate::rig::redis_cluster::RedisCluster;
+use crate::rig::sentinel::Sentinel;
+use crate::rig::until;
+
+const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
+/// The number of workspaces whose endpoints are changed.
+const CHANGED_WORKSPACES: usize = 64;
+
+#[tokio::test]
+async fn sentinel_failovers_with_one_replica_lose_nothing() {
+    with_sentinels(1, sized(1, 20)).await;
+}
+
+#[tokio::test]
+async fn sentinel_failovers_with_two_replicas_lose_nothing() {
+    with_sentinels(2, sized(1, 20)).await;
+}
+
+#[tokio::test]
+async fn cluster_failovers_with_one_replica_lose_nothing() {
+    with_cluster(1, sized(3, 20)).await;
+}
+
+#[tokio::test]
+async fn cluster_failovers_with_two_replicas_lose_nothing() {
+    with_cluster(2, sized(3, 20)).await;
+}
+
+async fn with_sentinels(replicas: usize, failovers: usize) {
+    let mut servers = vec![Redis::start(Options::default()).await];
+    for _ in 0..replicas {
+        servers.push(start_replica(servers[0].port()).await);
+    }
+    let first = until_replicated(&servers.iter().collect::<Vec<_>>()).await.port();
+    // A busy machine must not cause further failovers.
+    let start = |_| Sentinel::start_with(first, "sentinel down-after-milliseconds main 30000");
+    let sentinels = join_all((0..3).map(start)).await;
+    let hosts: Vec<_> = sentinels.iter().map(|sentinel| format!("127.0.0.1:{}", sentinel.port())).collect();
+    let fail_over = async |round: usize| {
+        let (sentinel, before) = (&sentinels[round % 3], sentinels[round % 3].primary().await);
+        until("the Sentinel knows the replicas", TIMEOUT, async || sentinel.replicating().await == replicas).await;
+        until("the failover begins", TIMEOUT, async || sentinel.fail_over().await).await;
+        for sentinel in &sentinels {
+            until("the Sentinel names another primary", TIMEOUT, async || sentinel.primary().await != before).await;
+        }
+        // The previous primary accepts writes until a Sentinel makes it a replica, after about ten seconds.
+        assert_ne!(until_replicated(&servers.iter().collect::<Vec<_>>()).await.port(), before);
+    };
+    under_traffic(&format!("redis-sentinel://{}/main", hosts.join(";")), failovers, fail_over).await;
+}
+
+async fn with_cluster(replicas: usize, failovers: usize) {
+    let cluster = RedisCluster::start_with_replicas(replicas).await;
+    // The shard of the disabled endpoint.
+    let number = RedisCluster::initial_primary(cluster.slot(&key(0, "partition")).await);
+    let shard: Vec<&Redis> = cluster.primaries.iter().chain(&cluster.replicas).skip(number).step_by(3).collect();
+    let fail_over = async |round: usize| {
+        let successor = shard[(round + 1) % shard.len()];
+        let command: [&[&str]; 3] = [&["TAKEOVER"], &["FORCE"], &[]];
+        let (command, mut polls) = ([&["CLUSTER", "FAILOVER"], command[round % 3]].concat(), 0);
+        until("the replica is promoted", TIMEOUT, async || {
+            // The primaries refuse to vote soon after the last election, so the command is repeated.
+            if polls % 300 == 0 {
+                let _ = successor.query(&command).await;
+            }
+            polls += 1;
+            is_primary(successor).await
+        })
+        .await;
+        assert_eq!(until_replicated(&shard).await.port(), successor.port());
+    };
+    under_traffic(&cluster.urls(), failovers, fail_over).await;
+}
+
+async fn is_primary(server: &Redis) -> bool {
+    server.info("replication").await.contains("role:master")
+}
+
+/// Waits until one of the servers is the primary of all others, and returns it.
+async fn until_replicated<'a>(servers: &[&'a Redis]) -> &'a Redis {
+    let mut primary = None;
+    until("all replicas are in sync", TIMEOUT, async || {
+        // A Sentinel closes all connections of a server that it reconfigures.
+        let infos = join_all(servers.iter().map(|server| server.query(&["INFO", "replication"]))).await;
+        let infos: Vec<String> =
+            infos.into_iter().flatten().map(|info| redis::from_redis_value(info).unwrap()).collect();
+        primary = infos
+            .iter()
+            .position(|info| info.matches("state=online").count() == servers.len() - 1 && info.contains("role:master"));
+        let in_sync = infos.iter().filter(|info| info.contains("master_link_status:up")).count();
+        infos.len() == servers.len() && primary.is_some() && in_sync == servers.len() - 1
+    })
+    .await;
+    servers[primary.unwrap()]
+}
+
+async fn under_traffic(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {
+    let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
+    let installation = Installation::new(redis_url, rabbit.url())
+        .with("RECADERO_TIMEOUT", "2s")
+        .with("RECADERO_GENTLE_ENABLE", "false");
+    let api = installation.clone().with("RECADERO_ROLES", "api").serve().await;
+    let worker = installation.with("RECADERO_ROLES", "router,deliverer").serve().await;
+    create_endpoints(&api, &receiver, &LANES).await;
+    for number in 0..CHANGED_WORKSPACES {
+        set_plan(&api, &format!("changed{number}")).await;
+    }
+    let (_, list) = api.api("GET", "/v1/workspaces/w0/endpoints", None).await;
+    let disabled = format!("/v1/workspaces/w0/endpoints/{}", list["data"][0]["id"].as_str().unwrap());
+    assert_eq!(api.api("POST", &format!("{disabled}/disable"), None).await.0, 200);
+
+    // A batch every 80 ms, if a confirm takes 10 ms.
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { pause: ms(70), ..TrafficPlan::endless(LANES.len()) });
+    let (stop, began) = (CancellationToken::new(), std::time::Instant::now());
+    let changes = RefCell::new(Changes::default());
+    let failing_over = async {
+        for round in 0..=failovers {
+            let routed = metric(&worker, "events_routed_total", "").await;
+            let flows = async || metric(&worker, "events_routed_total", "").await >= routed + 500.0;
+            until("500 more events are acknowledged", TIMEOUT, flows).await;
+            let answered = changes.borrow().answered.len();
+            until("more changes are answered", TIMEOUT, async || changes.borrow().answered.len() > answered + 2).await;
+            if round < failovers {
+                fail_over(round).await;
+            }
+        }
+        stop.cancel();
+    };
+    tokio::join!(change_endpoints(&api, &changes, &stop), failing_over);
+    let changes = changes.into_inner();
+    let ledger = traffic.stop().await;
+    let rate = ledger.0.len() as f64 / began.elapsed().as_secs_f64();
+
+    for Change { path, expected } in &changes.answered {
+        let (status, endpoint) = api.api("GET", path, None).await;
+        match expected {
+            Expected::Exists => assert_eq!(status, 200, "lost: the creation of {path}"),
+            Expected::Changed => assert_eq!(endpoint["description"], "changed", "lost: the change of {path}"),
+            Expected::Deleted => assert_eq!(status, 404, "lost: the deletion of {path}"),
+        }
+    }
+    assert_eq!(receiver.requests_at("/w0").len(), 0);
+    assert_eq!(api.api("POST", &format!("{disabled}/enable"), Some(&json!({}))).await.0, 200);
+    ledger.wait_for_arrival(&receiver, sized(TIMEOUT, 5 * TIMEOUT)).await;
+    until_idle(&api, LANES.len()).await;
+    ledger.verify(&receiver, &LANES).report(&[
+        ("failovers", failovers.into()),
+        ("events per second", (rate as u64).into()),
+        ("endpoints changed", changes.answered.len().into()),
+        ("requests answered with 503", changes.unavailable.into()),
+    ]);
+}
+
+#[derive(Default)]
+struct Changes {
+    answered: Vec<Change>,
+    unavailable: usize,
+}
+
+struct Change {
+    path: String,
+    expected: Expected,
+}
+
+enum Expected {
+    Exists,
+    Changed,
+    Deleted,
+}
+
+/// Creates endpoints until `stop`, and then changes or deletes most of them. A request is repeated after a 503.
+async fn change_endpoints(api: &Process, changes: &RefCell<Changes>, stop: &CancellationToken) {
+    let call = async |method: &str, path: &str, body: Option<Value>| {
+        for _ in 0..1_000 {
+            tokio::time::sleep(Duration::from_millis(30)).await;
+            match api.api(method, path, body.as_ref()).await {
+                (503, _) => changes.borrow_mut().unavailable += 1,
+                response => return response,
+            }
+        }
+        panic!("{method} {path} is always answered with 503");
+    };
+    for number in (0..).take_while(|_| !stop.is_cancelled()) {
+        let list = format!("/v1/workspaces/changed{}/endpoints", number % CHANGED_WORKSPACES);
+        let (status, created) = call("POST", &list, Some(json!({"url": "http://127.0.0.1:1/", "events": ["*"]}))).await;
+        assert_eq!(status, 201, "{created}");
+        let path = format!("{list}/{}", created["id"].as_str().unwrap());
+        let (expected, (status, body), statuses) = match number % 3 {
+            0 => (Expected::Exists, (status, created), [201, 201]),
+            1 => (Expected::Changed, call("PATCH", &path, Some(json!({"description": "changed"}))).await, [200, 200]),
+            // A repeated deletion may find nothing.
+            _ => (Expected::Deleted, call("DELETE", &path, None).await, [204, 404]),
+        };
+        assert!(statuses.contains(&status), "{path}: {status} {body}");
+        changes.borrow_mut().answered.push(Change { path, expected });
+    }
+}
