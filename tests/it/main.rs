@@ -11,6 +11,7 @@ mod alarms;
 mod api;
 mod attack_fixture;
 mod bench;
+mod caches;
 mod commands;
 mod conditions;
 mod consume;

@@ -38,6 +38,10 @@ use crate::decide::ids::WorkspaceId;
 /// may take, so the attempt has ended well before another process can claim the lane.
 pub const BEGIN_WITHIN: Duration = Duration::from_secs(4);
 
+/// For how long after its creation an endpoint can be deleted and created again with the same id, by a request that is
+/// repeated with its `Idempotency-Key`.
+pub const ID_REUSE_MAX: Duration = Duration::from_secs(60);
+
 /// One webhook request. Cheap to create: the URL is parsed once per endpoint, and the body is shared.
 #[derive(Clone, Debug)]
 pub struct Request {
@@ -64,8 +68,8 @@ pub trait Sender: Send + Sync {
     ///
     /// # Errors
     ///
-    /// If the process still lacked a resource at `begin_by`. The receiver has then not seen the request, except over a
-    /// reused connection that ended before a response.
+    /// If the process still lacked a resource at `begin_by`, or as soon as the egress proxy or the name servers turn out to
+    /// be down. The receiver has then not seen the request, except over a connection that ended before a response.
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed>;
 
     /// A sender that presents this certificate to servers that ask for one. It shares no connection with any other.

@@ -1,7 +1,9 @@
 //! Caches endpoints with parsed URLs and derived signing keys, which saves that work for each attempt.
+//!
+//! An entry is used only for an equal configuration. The id and the version do not identify one, because a deleted
+//! endpoint can be created again.
 
-use std::collections::BTreeMap;
-use std::sync::{Arc, Mutex, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use url::Url;
@@ -14,20 +16,28 @@ use super::{Request, Sender, authorization};
 use crate::clock::millis;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use crate::decide::ids::EndpointId;
+use crate::decide::lru::Lru;
 use crate::decide::receiver_auth::ReceiverAuth;
 use crate::decide::signing::SigningSecret;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
 use crate::testing::{Bug, is_active};
 
-/// The maximum number of prepared endpoints. A new one then replaces the one with the smallest id.
+/// The maximum number of prepared endpoints of each kind. A new one then replaces the one that was used least recently.
 const ENDPOINTS_MAX: usize = 20_000;
 
 /// The prepared endpoints of a process. Cheap to clone.
 #[derive(Clone)]
 pub struct PreparedEndpoints {
-    endpoints: Arc<Mutex<BTreeMap<EndpointId, Arc<PreparedEndpoint>>>>,
+    endpoints: Arc<Mutex<Endpoints>>,
     sender: Arc<dyn Sender>,
+}
+
+/// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
+struct Endpoints {
+    plain: Lru<EndpointId, Arc<PreparedEndpoint>>,
+    /// Those with an access token or with connections of their own.
+    stateful: Lru<EndpointId, Arc<PreparedEndpoint>>,
 }
 
 /// An endpoint, prepared from one version of its configuration.
@@ -47,13 +57,13 @@ struct PreparedEndpoint {
 impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
-        Self { endpoints: Arc::default(), sender }
+        let endpoints = Endpoints { plain: Lru::new(ENDPOINTS_MAX), stateful: Lru::new(ENDPOINTS_MAX) };
+        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
     pub fn config(&self, endpoint: &EndpointId) -> Option<Arc<Config>> {
-        let endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
-        endpoints.get(endpoint).map(|endpoint| endpoint.config.clone())
+        self.lock().get(endpoint).map(|endpoint| endpoint.config.clone())
     }
 
     /// Attempts the event of a lease. `at` is the Unix time at which the attempt begins. The attempt may wait for a
@@ -96,18 +106,34 @@ impl PreparedEndpoints {
     }
 
     fn prepared(&self, lease: &Lease) -> Result<Arc<PreparedEndpoint>, String> {
-        let mut endpoints = self.endpoints.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut endpoints = self.lock();
         if let Some(endpoint) = endpoints.get(&lease.lane.endpoint)
-            && (endpoint.config.version == lease.config.version || is_active(Bug::OldUrl))
+            && (endpoint.config == lease.config || is_active(Bug::OldUrl))
         {
             return Ok(endpoint.clone());
         }
         let endpoint = Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &self.sender)?);
-        if endpoints.len() >= ENDPOINTS_MAX {
-            endpoints.pop_first();
-        }
         endpoints.insert(lease.lane.endpoint.clone(), endpoint.clone());
         Ok(endpoint)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Endpoints> {
+        self.endpoints.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Endpoints {
+    fn get(&mut self, id: &EndpointId) -> Option<&mut Arc<PreparedEndpoint>> {
+        self.plain.get(id).or_else(|| self.stateful.get(id))
+    }
+
+    fn insert(&mut self, id: EndpointId, endpoint: Arc<PreparedEndpoint>) {
+        let (own, other) = match endpoint.tokens.is_some() || endpoint.config.client_certificate.is_some() {
+            true => (&mut self.stateful, &mut self.plain),
+            false => (&mut self.plain, &mut self.stateful),
+        };
+        other.remove(&id);
+        own.insert(id, endpoint);
     }
 }
 

@@ -7,18 +7,23 @@
 //!
 //! Rejected: storing the time with the lane, which would make every commit more expensive.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use crate::decide::ids::LaneId;
+use crate::decide::lru::Lru;
 
-/// The maximum number of lanes. If there are more, all are forgotten.
+/// The maximum number of lanes.
 const LANES_MAX: usize = 65_536;
 
 /// The end of the last attempt, as a Unix time, by lane.
-#[derive(Default)]
-pub struct Predecessors(Mutex<BTreeMap<LaneId, Duration>>);
+pub struct Predecessors(Mutex<Lru<LaneId, Duration>>);
+
+impl Default for Predecessors {
+    fn default() -> Self {
+        Self(Mutex::new(Lru::new(LANES_MAX)))
+    }
+}
 
 impl Predecessors {
     /// When the last attempt ended. `None` if the lane was empty after it.
@@ -30,13 +35,8 @@ impl Predecessors {
     pub fn set(&self, lane: LaneId, ended_at: Option<Duration>) {
         let mut lanes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match ended_at {
-            None => drop(lanes.remove(&lane)),
-            Some(ended_at) => {
-                if lanes.len() >= LANES_MAX {
-                    lanes.clear();
-                }
-                lanes.insert(lane, ended_at);
-            }
+            None => lanes.remove(&lane),
+            Some(ended_at) => lanes.insert(lane, ended_at),
         }
     }
 }

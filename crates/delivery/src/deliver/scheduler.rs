@@ -8,6 +8,7 @@
 //! attempt is the oldest (`docs/adr/0001-one-lease-per-lane.md`).
 
 mod dispatch;
+mod known_configs;
 mod polls;
 mod pre_leases;
 mod queues;
@@ -28,6 +29,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
+use self::known_configs::{KnownConfigs, RoutingVersions};
 use self::queues::Timers;
 pub use self::waker::Waker;
 use super::claims::{self, PollResult};
@@ -62,9 +64,15 @@ const READY_NOTIFICATIONS_MAX: usize = 4096;
 /// What the scheduler's own tasks and reservations report to it.
 enum SchedulerEvent {
     /// An append leased lanes, each with a reserved permit.
-    PreLeased { leases: Vec<PreLease>, requested_at: Duration },
+    PreLeased { leases: Vec<PreLease>, routings: RoutingVersions, requested_at: Duration },
     /// A claim returned. `claims` is empty if it failed.
-    Claimed { pool: Pool, requests: Vec<ClaimRequest>, claims: Vec<Claim>, requested_at: Duration },
+    Claimed {
+        pool: Pool,
+        requests: Vec<ClaimRequest>,
+        claims: Vec<Claim>,
+        routings: RoutingVersions,
+        requested_at: Duration,
+    },
     /// A worker left its lane.
     Yielded { worker: u64, yielded: Yielded },
     /// A poll returned.
@@ -104,6 +112,7 @@ pub struct Scheduler {
     random: StdRng,
     grace: Duration,
     ready: PerPool<ReadyQueue>,
+    known_configs: KnownConfigs,
     cold_starts: ColdStarts,
     /// Cold lanes that wait for their start, and how many of them each partition has.
     delayed: Timers,
@@ -172,6 +181,7 @@ impl Scheduler {
             random,
             grace: options.grace,
             ready: PerPool::from_fn(ReadyQueue::new),
+            known_configs: KnownConfigs::default(),
             cold_starts: ColdStarts::default(),
             delayed: Timers::default(),
             delayed_counts: vec![0; options.partitions.into()],
@@ -267,7 +277,7 @@ impl Scheduler {
 
     fn handle_event(&mut self, event: SchedulerEvent) {
         match event {
-            SchedulerEvent::Claimed { pool, requests, claims, requested_at } => {
+            SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at } => {
                 self.claiming[pool] -= requests.len();
                 if claims.iter().all(|claim| matches!(claim, Claim::Unavailable)) {
                     // The claim has changed nothing, so another poll may return the same lanes.
@@ -275,7 +285,10 @@ impl Scheduler {
                 }
                 for (at, request) in requests.iter().enumerate() {
                     match claims.get(at) {
-                        Some(Claim::Leased(lease)) => self.start_worker(pool, lease.clone(), requested_at),
+                        Some(Claim::Leased(lease)) => {
+                            self.confirm_config(request, lease, &routings);
+                            self.start_worker(pool, lease.clone(), requested_at);
+                        }
                         claim => {
                             self.permits.release(pool, &request.lane.workspace);
                             if let Some(Claim::Waiting(wait)) = claim {
@@ -285,7 +298,9 @@ impl Scheduler {
                     }
                 }
             }
-            SchedulerEvent::PreLeased { leases, requested_at } => self.accept_pre_leases(leases, requested_at),
+            SchedulerEvent::PreLeased { leases, routings, requested_at } => {
+                self.accept_pre_leases(leases, &routings, requested_at)
+            }
             SchedulerEvent::Yielded { worker, yielded } => {
                 let (Worker { pool, lane, slot }, pending) = self.remove_worker(worker);
                 self.cold_starts.record_end(&lane, slot.is_warm(), self.now());

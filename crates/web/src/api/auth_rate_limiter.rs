@@ -5,12 +5,12 @@
 //! Rejected: blocking the address. One client with an outdated token would lock out everyone behind the same proxy or
 //! ingress. Blocking is not needed either: no rate of guessing finds a token of at least 32 characters.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use super::serve::client_prefix;
+use crate::decide::lru::Lru;
 
 /// The maximum number of invalid tokens from one address within a minute.
 pub const INVALID_TOKENS_MAX: u32 = 60;
@@ -18,13 +18,18 @@ pub const INVALID_TOKENS_MAX: u32 = 60;
 /// The time over which invalid tokens are counted.
 pub const WINDOW: Duration = Duration::from_secs(60);
 
-/// The maximum number of addresses that are remembered. Beyond that, some are forgotten early.
+/// The maximum number of addresses that are remembered. Beyond that, the one that was seen least recently is forgotten.
 const ADDRESSES_MAX: usize = 4096;
 
 /// Counts the invalid tokens of each address.
-#[derive(Default)]
 pub struct AuthRateLimiter {
-    by_address: Mutex<BTreeMap<IpAddr, Failures>>,
+    by_address: Mutex<Lru<IpAddr, Failures>>,
+}
+
+impl Default for AuthRateLimiter {
+    fn default() -> Self {
+        Self { by_address: Mutex::new(Lru::new(ADDRESSES_MAX)) }
+    }
 }
 
 struct Failures {
@@ -37,24 +42,15 @@ impl AuthRateLimiter {
     pub fn count(&self, address: IpAddr, now: Duration) -> bool {
         let mut by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
         let address = client_prefix(address);
-        let has_expired = |failures: &Failures| failures.since + WINDOW <= now;
-        if by_address.len() >= ADDRESSES_MAX && !by_address.contains_key(&address) {
-            by_address.retain(|_, failures| !has_expired(failures));
-            if by_address.len() >= ADDRESSES_MAX {
-                by_address.pop_first();
-            }
-        }
-        let failures = by_address.entry(address).or_insert(Failures { since: now, count: 0 });
-        if has_expired(failures) {
-            *failures = Failures { since: now, count: 0 };
-        }
-        failures.count = failures.count.saturating_add(1);
-        failures.count > INVALID_TOKENS_MAX
+        let current = by_address.get(&address).filter(|failures| now < failures.since + WINDOW);
+        let (since, count) = current.map_or((now, 1), |failures| (failures.since, failures.count.saturating_add(1)));
+        by_address.insert(address, Failures { since, count });
+        count > INVALID_TOKENS_MAX
     }
 
     /// Whether another invalid token from this address would exceed the limit.
     pub fn is_at_limit(&self, address: IpAddr, now: Duration) -> bool {
-        let by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut by_address = self.by_address.lock().unwrap_or_else(PoisonError::into_inner);
         let failures = by_address.get(&client_prefix(address));
         failures.is_some_and(|failures| now < failures.since + WINDOW && failures.count >= INVALID_TOKENS_MAX)
     }
@@ -80,6 +76,16 @@ mod tests {
         let of = |last: u32| address(&format!("2001:db8::{last:x}"));
         assert!((0..INVALID_TOKENS_MAX).all(|last| !limiter.count(of(last), Duration::ZERO)));
         assert!(limiter.count(of(INVALID_TOKENS_MAX), Duration::ZERO), "a /64 network counts as one address");
+    }
+
+    #[test]
+    fn an_address_that_keeps_failing_stays_limited_among_many_others() {
+        let (limiter, guesser) = (AuthRateLimiter::default(), address("0.0.0.0"));
+        (0..INVALID_TOKENS_MAX).for_each(|_| assert!(!limiter.count(guesser, Duration::ZERO)));
+        for number in 1..u32::try_from(ADDRESSES_MAX).unwrap() + 100 {
+            limiter.count(std::net::Ipv4Addr::from_bits(number).into(), Duration::ZERO);
+            assert!(limiter.count(guesser, Duration::ZERO));
+        }
     }
 
     #[test]

@@ -7,13 +7,13 @@
 //! answer in between. So a revocation takes effect within a second on every replica, and immediately on the one that
 //! revokes. While the store is unavailable, the last answer stays valid, so that events can still be published.
 
-use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use super::{Api, Problem};
 use crate::api::grant::Grant;
 use crate::decide::ids::WorkspaceId;
+use crate::decide::lru::Lru;
 
 /// How long an answer of the store is used. This is half of the second that the contract promises. The other half is
 /// left for the store to answer.
@@ -23,8 +23,13 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 const WORKSPACES_MAX: usize = 16_384;
 
 /// The token generations that this process knows.
-#[derive(Default)]
-pub(crate) struct TokenGenerations(Mutex<BTreeMap<WorkspaceId, Known>>);
+pub(crate) struct TokenGenerations(Mutex<Lru<WorkspaceId, Known>>);
+
+impl Default for TokenGenerations {
+    fn default() -> Self {
+        Self(Mutex::new(Lru::new(WORKSPACES_MAX)))
+    }
+}
 
 struct Known {
     generation: u64,
@@ -36,7 +41,7 @@ impl TokenGenerations {
     /// The known generation of a workspace, and whether the caller has to ask the store for the current one. Only one
     /// of several callers has to, so that a store that hangs does not delay the others.
     fn get(&self, workspace: &WorkspaceId, now: Duration) -> (Option<u64>, bool) {
-        match self.0.lock().unwrap_or_else(PoisonError::into_inner).get_mut(workspace) {
+        match self.0.lock().unwrap_or_else(PoisonError::into_inner).get(workspace) {
             None => (None, true),
             Some(known) if now < known.at + REFRESH_INTERVAL => (Some(known.generation), false),
             Some(known) => {
@@ -49,19 +54,15 @@ impl TokenGenerations {
     /// Stores an answer. Answers may arrive out of order, but a generation never decreases.
     fn update(&self, workspace: &WorkspaceId, generation: u64, at: Duration) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        if known.len() >= WORKSPACES_MAX && !known.contains_key(workspace) {
-            known.retain(|_, known| at < known.at + REFRESH_INTERVAL);
-            if known.len() >= WORKSPACES_MAX {
-                known.pop_first();
-            }
+        match known.get(workspace) {
+            Some(known) => *known = Known { generation: known.generation.max(generation), at: known.at.max(at) },
+            None => known.insert(workspace.clone(), Known { generation, at }),
         }
-        let known = known.entry(workspace.clone()).or_insert(Known { generation, at });
-        *known = Known { generation: known.generation.max(generation), at: known.at.max(at) };
     }
 
     /// Whether this process knows that a grant was revoked.
     pub fn is_revoked(&self, grant: &Grant) -> bool {
-        let known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         known.get(&grant.workspace).is_some_and(|known| grant.generation < known.generation)
     }
 }
@@ -130,6 +131,16 @@ mod tests {
         assert_eq!(generations.get(&workspace, REFRESH_INTERVAL - Duration::from_millis(1)), (Some(7), false));
         assert_eq!(generations.get(&workspace, REFRESH_INTERVAL), (Some(7), true));
         assert_eq!(generations.get(&workspace, REFRESH_INTERVAL), (Some(7), false));
+    }
+
+    #[test]
+    fn a_workspace_that_is_in_use_stays_known_among_many_others() {
+        let (generations, busy) = (TokenGenerations::default(), grant("!", 0));
+        generations.update(&busy.workspace, 7, Duration::ZERO);
+        for number in 0..WORKSPACES_MAX + 10 {
+            generations.update(&grant(&number.to_string(), 0).workspace, 1, Duration::ZERO);
+            assert!(generations.is_revoked(&busy));
+        }
     }
 
     #[test]

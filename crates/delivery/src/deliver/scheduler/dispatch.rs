@@ -7,11 +7,13 @@ use std::time::Duration;
 
 use rand::Rng;
 
+use super::known_configs::RoutingVersions;
 use super::{PendingWake, Scheduler, SchedulerEvent, Worker};
 use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::permits::AttemptSlot;
 use crate::deliver::{claims, worker};
 use crate::store::lease::{ClaimRequest, Lease, Pool, Token};
+use crate::store::records::Config;
 
 /// The maximum number of lanes in one call.
 const CLAIMS_PER_CALL_MAX: usize = 32;
@@ -44,7 +46,9 @@ impl Scheduler {
         {
             self.request_claim(pool, lane, &mut requests);
         }
-        self.claim_all(pool, requests);
+        if !requests.is_empty() {
+            self.claim_all(pool, requests, &RoutingVersions::default());
+        }
     }
 
     fn request_claim(&mut self, pool: Pool, lane: LaneId, requests: &mut Vec<ClaimRequest>) {
@@ -57,14 +61,28 @@ impl Scheduler {
             self.enqueue_now(pool, lane); // An append has just reserved the last permit.
             return;
         }
-        let config = self.context.endpoints.config(&lane.endpoint);
+        let config = self.cached_config(&lane, None);
         let token = Token(self.random.next_u64());
         let takeover_until_ms = self.store_availability.takeover_until_ms(partition, self.now());
         requests.push(ClaimRequest { lane, token, config, takeover_until_ms });
     }
 
-    /// Claims lanes. Each of them already has a permit of `pool`.
-    pub(super) fn claim_all(&mut self, pool: Pool, requests: Vec<ClaimRequest>) {
+    /// The cached configuration of a lane's endpoint, if its version tells whether it is the current one.
+    pub(super) fn cached_config(&mut self, lane: &LaneId, routing_version: Option<u64>) -> Option<Arc<Config>> {
+        let config = self.context.endpoints.config(&lane.endpoint)?;
+        self.known_configs.is_confirmed(&lane.endpoint, &config, routing_version).then_some(config)
+    }
+
+    /// Records the configuration of a lease if it comes from the store and not from the request.
+    pub(super) fn confirm_config(&mut self, request: &ClaimRequest, lease: &Lease, routings: &RoutingVersions) {
+        if request.config.is_none() {
+            let (lane, now) = (&lease.lane, self.context.components.clock.unix());
+            self.known_configs.confirm(&lane.endpoint, &lease.config, routings.get(&lane.workspace), now);
+        }
+    }
+
+    /// Claims lanes. Each of them already has a permit of `pool`. `routings` are those of the append that has leased them.
+    pub(super) fn claim_all(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: &RoutingVersions) {
         let mut groups: BTreeMap<u16, Vec<ClaimRequest>> = BTreeMap::new();
         for request in requests {
             let partition = Partition::of(&request.lane.workspace, self.context.partitions);
@@ -72,18 +90,18 @@ impl Scheduler {
         }
         for group in groups.values() {
             for chunk in group.chunks(CLAIMS_PER_CALL_MAX) {
-                self.claim(pool, chunk.to_vec());
+                self.claim(pool, chunk.to_vec(), routings.clone());
             }
         }
     }
 
-    fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>) {
+    fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: RoutingVersions) {
         let (context, events) = (self.context.clone(), self.events.0.clone());
         self.claiming[pool] += requests.len();
         self.tasks.spawn(async move {
             let requested_at = context.components.clock.monotonic();
             let claims = claims::claim(&context, &requests, requested_at).await;
-            if let Err(unsent) = events.send(SchedulerEvent::Claimed { pool, requests, claims, requested_at })
+            if let Err(unsent) = events.send(SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at })
                 && let SchedulerEvent::Claimed { claims, .. } = unsent.0
             {
                 claims::give_back(context, claims::leases(&claims)).await;

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use super::known_configs::RoutingVersions;
 use super::{PendingWake, Scheduler};
 use crate::decide::ids::LaneId;
 use crate::deliver::claims;
@@ -10,7 +11,12 @@ use crate::store::lease::{ClaimRequest, Pool, Token};
 
 impl Scheduler {
     /// Starts workers for pre-leased lanes.
-    pub(super) fn accept_pre_leases(&mut self, leases: Vec<PreLease>, requested_at: Duration) {
+    pub(super) fn accept_pre_leases(
+        &mut self,
+        leases: Vec<PreLease>,
+        routings: &RoutingVersions,
+        requested_at: Duration,
+    ) {
         let mut unknown_configs = Vec::new();
         for lease in leases {
             let PreLease { lane, token, config_version, .. } = &lease;
@@ -21,20 +27,20 @@ impl Scheduler {
                 self.permits.release(Pool::Healthy, &lane.workspace);
                 continue;
             }
-            match self.context.endpoints.config(&lane.endpoint) {
+            match self.cached_config(lane, routings.get(&lane.workspace)) {
                 Some(config) if config.version == *config_version => {
                     self.start_worker(Pool::Healthy, Box::new(lease.lease(config)), requested_at);
                 }
-                config => unknown_configs.push(ClaimRequest {
+                _ => unknown_configs.push(ClaimRequest {
                     lane: lane.clone(),
                     token: *token,
-                    config,
+                    config: None,
                     takeover_until_ms: 0,
                 }),
             }
         }
         // A claim with the token of the lease returns the same lease with its configuration.
-        self.claim_all(Pool::Healthy, unknown_configs);
+        self.claim_all(Pool::Healthy, unknown_configs, routings);
     }
 
     /// Continues with a lane that an append leased before the lane's previous worker had ended.
@@ -43,7 +49,8 @@ impl Scheduler {
             self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lane, token)]));
             return;
         }
-        let config = self.context.endpoints.config(&lane.endpoint);
-        self.claim_all(Pool::Healthy, vec![ClaimRequest { lane, token, config, takeover_until_ms: 0 }]);
+        let config = self.cached_config(&lane, None);
+        let request = ClaimRequest { lane, token, config, takeover_until_ms: 0 };
+        self.claim_all(Pool::Healthy, vec![request], &RoutingVersions::default());
     }
 }

@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::SchedulerEvent;
+use super::known_configs::RoutingVersions;
 use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::claims;
 use crate::deliver::permits::PoolPermits;
@@ -96,6 +97,7 @@ impl Waker {
             waker: self.clone(),
             partition,
             lanes,
+            routings: RoutingVersions::of(items),
             requested_at,
             permits: ReservedPermits { token, count },
             is_answered: false,
@@ -110,6 +112,7 @@ struct Reservation {
     partition: Partition,
     /// The lanes of the append, and how many events each gets.
     lanes: BTreeMap<LaneId, usize>,
+    routings: RoutingVersions,
     /// When the reservation was made, in monotonic time. No lease can have begun earlier.
     requested_at: Duration,
     permits: ReservedPermits,
@@ -129,7 +132,8 @@ impl PermitReservation for Reservation {
             let lanes: Vec<_> = pre_leases.iter().map(|lease| lease.lane.clone()).collect();
             let quiet = lanes.iter().filter(|lane| self.lanes.get(*lane) == Some(&1));
             self.waker.context.commits.mark_quiet(self.partition, quiet.cloned());
-            let event = SchedulerEvent::PreLeased { leases: pre_leases, requested_at: self.requested_at };
+            let (routings, requested_at) = (self.routings.clone(), self.requested_at);
+            let event = SchedulerEvent::PreLeased { leases: pre_leases, routings, requested_at };
             if self.waker.events.send(event).is_err() {
                 self.give_back(lanes); // The deliverer has ended.
             }
