@@ -17,6 +17,7 @@ mod conditions;
 mod consume;
 mod delivery;
 mod doctor;
+mod egress;
 mod encryption;
 mod endpoint_health;
 mod erasure;

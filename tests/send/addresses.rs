@@ -116,6 +116,18 @@ async fn through_the_egress_proxy_the_next_address_is_tried_when_one_does_not_re
 }
 
 #[tokio::test]
+async fn an_egress_proxy_that_drops_packets_postpones_the_attempt_whatever_its_time_limit() {
+    let receiver = Receiver::start(answering(OK)).await;
+    let port = receiver.address.port();
+    let _silent = Silent::start("127.0.0.2", port).await;
+    for limit in [Duration::from_millis(200), super::LONG_TIMEOUT] {
+        let mut setup = Setup::with_timeout(limit);
+        setup.options.egress_proxy = Some(EgressProxy::parse(&format!("http://127.0.0.2:{port}")).unwrap());
+        assert_eq!(setup.postponed(&receiver.url()).await, super::Shortage::Proxy);
+    }
+}
+
+#[tokio::test]
 async fn a_proxy_gets_at_most_three_connections_and_all_are_closed_after_the_attempt() {
     let proxy = Receiver::start(|log, mut stream| async move {
         log.request(&mut stream).await;

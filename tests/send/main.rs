@@ -29,7 +29,7 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue};
 use recadero::clock::Clock;
-use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt};
+use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Shortage};
 use recadero::decide::ids::WorkspaceId;
 use recadero::deliver::resolve::Lookup;
 use recadero::deliver::send::{EgressProxy, HttpOptions, HttpSender};
@@ -90,20 +90,28 @@ impl Setup {
     async fn post(&self, url: &str) -> FinishedAttempt {
         post(&self.sender(), url).await
     }
+
+    /// Why an attempt is postponed. Panics if it is not.
+    async fn postponed(&self, url: &str) -> Shortage {
+        self.sender().send(request_for("acme", url)).await.unwrap_err().0
+    }
 }
 
 async fn post(sender: &HttpSender, url: &str) -> FinishedAttempt {
     post_for("acme", sender, url).await
 }
 
-async fn post_for(workspace: &str, sender: &HttpSender, url: &str) -> FinishedAttempt {
+fn request_for(workspace: &str, url: &str) -> Request {
     let url = Arc::new(format!("{url}/{CUSTOMERS_SECRET}?key={CUSTOMERS_SECRET}").parse().unwrap());
     let mut headers = HeaderMap::new();
     headers.insert("x-own", HeaderValue::from_static(CUSTOMERS_SECRET));
     let body = Bytes::from_static(b"{\"n\":1.0}");
     let workspace = WorkspaceId::trusted(workspace);
-    let request = Request { workspace, begin_by: Duration::MAX, url, body, headers, tokens: None };
-    let attempted = sender.send(request).await.unwrap();
+    Request { workspace, begin_by: Duration::MAX, url, body, headers, tokens: None }
+}
+
+async fn post_for(workspace: &str, sender: &HttpSender, url: &str) -> FinishedAttempt {
+    let attempted = sender.send(request_for(workspace, url)).await.unwrap();
     println!("{attempted:?}");
     if let AttemptResult::Failed { detail, .. } = &attempted.result {
         assert!(!detail.contains(CUSTOMERS_SECRET) && !detail.is_empty() && !detail.contains('\n'), "{detail}");
@@ -461,13 +469,21 @@ async fn the_egress_proxy_gets_no_request_for_a_forbidden_address() {
 }
 
 #[tokio::test]
-async fn an_egress_proxy_that_refuses_or_is_down_fails_with_connect() {
+async fn an_egress_proxy_that_refuses_the_address_fails_with_connect() {
     let refusing = Receiver::start(answering("HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n")).await;
+    let mut setup = Setup::with_lookup(resolving_to("127.0.0.1"));
+    setup.options.egress_proxy = Some(EgressProxy::parse(&refusing.url()).unwrap());
+    assert_failed(&setup.post("https://a.example").await, FailureReason::Connect, "unsuccessful");
+}
+
+#[tokio::test]
+async fn an_egress_proxy_that_answers_407_or_is_down_postpones_the_attempt() {
+    let unauthorized = Receiver::start(answering("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n")).await;
     let down = std::net::TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
-    for (proxy, words) in [(refusing.address, "unsuccessful"), (down, "refused")] {
+    for proxy in [unauthorized.address, down] {
         let mut setup = Setup::with_lookup(resolving_to("127.0.0.1"));
         setup.options.egress_proxy = Some(EgressProxy::parse(&format!("http://{proxy}")).unwrap());
-        assert_failed(&setup.post("https://a.example").await, FailureReason::Connect, words);
+        assert_eq!(setup.postponed("https://a.example").await, Shortage::Proxy);
     }
 }
 

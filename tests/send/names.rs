@@ -9,7 +9,7 @@ use std::time::Duration;
 use hickory_resolver::proto::op::{Message, Query, ResponseCode};
 use hickory_resolver::proto::rr::rdata::CNAME;
 use hickory_resolver::proto::rr::{Name, RData, Record, RecordType};
-use recadero::decide::attempt::FailureReason;
+use recadero::decide::attempt::{FailureReason, Shortage};
 use recadero::dns::Dns;
 use tokio::net::UdpSocket;
 use tokio::task::{AbortHandle, JoinSet};
@@ -174,8 +174,21 @@ async fn is_resolved_despite(count: usize) -> bool {
 }
 
 #[tokio::test]
-async fn a_name_server_that_does_not_respond_fails_with_timeout() {
+async fn name_servers_that_answer_nothing_postpone_the_attempt_whatever_its_time_limit() {
     let names = NameServer::start_with(|_, _| Reply::Nothing).await;
+    for timeout in [Duration::from_millis(200), LONG_TIMEOUT] {
+        assert_eq!(names.setup(timeout).postponed("https://a.example").await, Shortage::NameServers);
+    }
+}
+
+#[tokio::test]
+async fn a_name_without_a_response_fails_with_timeout_if_the_control_query_gets_any_answer() {
+    let names = NameServer::start_with(|name, _| match name {
+        "a.example" => Reply::Nothing,
+        _ => Reply::Code(ResponseCode::Refused),
+    })
+    .await;
+    assert_failed(&names.setup(Duration::from_millis(200)).post("https://a.example").await, FailureReason::Timeout, "");
     let setup = names.setup(Duration::from_secs(60));
     assert_failed(&setup.post("https://a.example").await, FailureReason::Timeout, "no name server answered in time");
 }

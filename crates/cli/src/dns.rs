@@ -8,11 +8,13 @@
 //!
 //! - search domains and the hosts file
 //! - name servers that answer for only one address family, because hickory waits for both
+//! - name servers that are down (`dns/control.rs`)
 //!
 //! A name that contains a dot is first looked up without a search domain, whatever `ndots` says. Kubernetes sets
 //! `ndots` to 5, which would cause four queries for nearly every customer's name.
 
 mod answers;
+mod control;
 pub mod system;
 
 use std::io;
@@ -31,11 +33,12 @@ use hickory_resolver::net::udp::UdpClientStream;
 use hickory_resolver::proto::op::Query;
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Hosts, PoolContext, Resolver};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
 use self::answers::{AnswerCache, CachedAnswer};
+use self::control::Control;
 use crate::decide::attempt::Shortage;
-use crate::deliver::resolve::{ADDRESSES_MAX, Lookup, SOCKETS_PER_LOOKUP};
+use crate::deliver::resolve::{ADDRESSES_MAX, Lookup, NameServersDown, SOCKETS_PER_LOOKUP};
 use crate::deliver::shortage;
 
 /// How many name servers are queried in parallel, which avoids waiting for a dead one. A lookup uses a socket for each
@@ -57,6 +60,7 @@ pub struct Dns {
     search: Vec<Name>,
     hosts: Hosts,
     cache: AnswerCache,
+    control: Control,
 }
 
 impl Dns {
@@ -94,7 +98,7 @@ impl Dns {
         options.attempts = options.attempts.max(REPEATS_MIN);
         options.num_concurrent_reqs = PARALLEL_SERVERS;
         options.use_hosts_file = ResolveHosts::Never; // This module reads the hosts file.
-        options.cache_size = 0; // `AnswerCache` caches only addresses, and its size is limited.
+        options.cache_size = 0; // `AnswerCache` caches only addresses, and control queries must reach a server.
         options.ip_strategy = LookupIpStrategy::Ipv4Only; // Unused: this module queries both families.
         let search = config.search().to_vec();
         let mut names = Hosts::default();
@@ -106,6 +110,7 @@ impl Dns {
             search,
             hosts: names,
             cache: AnswerCache::default(),
+            control: Control::default(),
         })
     }
 
@@ -132,10 +137,41 @@ impl Dns {
         names
     }
 
+    /// Queries the candidates of a host until one has addresses.
+    async fn search(&self, host: &str, started_at: Instant) -> io::Result<Vec<IpAddr>> {
+        let mut pending = self.cache.begin(host, &self.control);
+        let mut exists = false;
+        for name in self.candidates(parse_name(host)?) {
+            match self.query(&name).await {
+                Ok(records) => {
+                    pending.complete(records.addresses.clone(), records.ttl);
+                    return Ok(records.addresses);
+                }
+                Err(error) if error.is_no_records_found() => {
+                    pending.record_answer();
+                    exists |= !error.is_nx_domain();
+                }
+                Err(error @ NetError::Dns(_)) => {
+                    pending.record_answer();
+                    return Err(describe_error(&error));
+                }
+                Err(error) => {
+                    let error = describe_error(&error);
+                    let is_outage = shortage::of(&error).is_none() && self.were_down(started_at).await;
+                    return Err(if is_outage { outage() } else { error });
+                }
+            }
+        }
+        match exists {
+            true => Ok(Vec::new()),
+            false => Err(io::Error::new(io::ErrorKind::NotFound, "the name does not exist")),
+        }
+    }
+
     /// Queries both address families in parallel. IPv4 addresses come first, because IPv4 works everywhere.
     async fn query(&self, name: &Name) -> Result<Records, NetError> {
-        let v4 = std::pin::pin!(self.resolver.ipv4_lookup(name.clone()));
-        let v6 = std::pin::pin!(self.resolver.ipv6_lookup(name.clone()));
+        let v4 = std::pin::pin!(self.control.query(&self.resolver, name, RecordType::A));
+        let v6 = std::pin::pin!(self.control.query(&self.resolver, name, RecordType::AAAA));
         let timed_out = |_| Err(NetError::Timeout);
         let (v4, v6) = match select(v4, v6).await {
             Either::Left((v4 @ Ok(_), v6)) => (v4, timeout(OTHER_FAMILY_WAIT_MAX, v6).await.unwrap_or_else(timed_out)),
@@ -159,30 +195,16 @@ impl Lookup for Dns {
         if let Some(known) = self.known(host) {
             return known;
         }
-        let mut pending = self.cache.begin(host);
-        let mut exists = false;
-        for name in self.candidates(parse_name(host)?) {
-            match self.query(&name).await {
-                Ok(records) => {
-                    pending.complete(records.addresses.clone(), records.ttl);
-                    return Ok(records.addresses);
-                }
-                Err(error) if error.is_no_records_found() => {
-                    pending.record_answer();
-                    exists |= !error.is_nx_domain();
-                }
-                Err(error) => {
-                    if let NetError::Dns(_) = error {
-                        pending.record_answer();
-                    }
-                    return Err(describe_error(&error));
-                }
-            }
+        let started_at = Instant::now();
+        tokio::select! {
+            biased;
+            result = self.search(host, started_at) => result,
+            () = self.control.until_down(&self.resolver, started_at) => Err(outage()),
         }
-        match exists {
-            true => Ok(Vec::new()),
-            false => Err(io::Error::new(io::ErrorKind::NotFound, "the name does not exist")),
-        }
+    }
+
+    async fn were_down(&self, since: Instant) -> bool {
+        self.control.were_down(&self.resolver, since).await
     }
 
     fn known(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
@@ -198,6 +220,10 @@ impl Lookup for Dns {
             CachedAnswer::Silent => Err(describe_error(&NetError::Timeout)),
         })
     }
+}
+
+fn outage() -> io::Error {
+    io::Error::new(io::ErrorKind::TimedOut, NameServersDown)
 }
 
 fn parse_name(host: &str) -> io::Result<Name> {

@@ -21,6 +21,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use crate::backoff::Backoff;
+use crate::decide::attempt::Shortage;
 use crate::decide::ids::{Partition, WorkspaceId};
 use crate::decide::notice::{Channel, Notice};
 use crate::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
@@ -79,6 +80,9 @@ const OWNER_RATE: Rate = Rate { per_second: 1, burst: 60 };
 /// How long a notice beyond [`OWNER_RATE`] is postponed.
 const OWNER_RATE_DELAY: Duration = Duration::from_secs(30);
 
+/// How long a notice is postponed if this process could not send its request.
+const SHORTAGE_DELAY: Duration = Duration::from_secs(5);
+
 /// A way to send notices, such as e-mail or RabbitMQ.
 #[async_trait]
 pub trait NotificationChannel: Send + Sync {
@@ -98,6 +102,9 @@ pub enum SendFailure {
     /// The channel does not work, so any other notice would fail as well.
     #[error("{0}")]
     ChannelUnavailable(String),
+    /// This process could not send a request. It does not count as a try.
+    #[error("postponed for lack of {}", .0.as_str())]
+    Postponed(Shortage),
 }
 
 /// The result of sending a notice without a failure.
@@ -260,13 +267,14 @@ impl Notifier {
         let status = match &result {
             Ok(SendResult::Sent) => NoticeStatus::Sent,
             Ok(SendResult::NoRecipients) => NoticeStatus::NoRecipients,
+            Err(SendFailure::Postponed(_)) => return NoticeResult::Postponed(SHORTAGE_DELAY),
             Err(_) => NoticeStatus::Failed,
         };
         // Without it, support only knows less. The store's own telemetry reports an outage.
         let recording = notice_status::record(&*self.store, notice, *channel, status);
         let _ = tokio::time::timeout(KEEP_STATUS_MAX, recording).await;
         match &result {
-            Ok(SendResult::NoRecipients) => {}
+            Ok(SendResult::NoRecipients) | Err(SendFailure::Postponed(_)) => {}
             Ok(SendResult::Sent) | Err(SendFailure::NoticeRefused(_)) => self.backoff.record_available(*channel),
             Err(SendFailure::ChannelUnavailable(_)) => self.backoff.record_unavailable(*channel),
         }

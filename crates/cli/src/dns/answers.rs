@@ -1,16 +1,18 @@
 //! Caches recent answers of the name servers, and the names for which they did not answer.
 //!
 //! Looking up a name for which no server answers holds a permit as long as an attempt lasts. Such a name is therefore
-//! remembered for 5 s as silent, and lookups of it fail at once. This applies only if the name servers answered for
-//! other names in the meantime. Otherwise they were unavailable, and working names would keep failing after the servers
+//! remembered for 5 s as silent, and lookups of it fail at once. This applies only if the name servers still answer
+//! other queries. Otherwise they were unavailable, and working names would keep failing after the servers
 //! are back.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use tokio::time::Instant;
+
+use super::control::Control;
+use crate::decide::lru::Lru;
 
 /// The maximum number of cached names, and how long an answer is kept at most.
 const NAMES_MAX: usize = 4096;
@@ -30,43 +32,36 @@ pub enum CachedAnswer {
     Silent,
 }
 
-/// Recent answers by host name.
-#[derive(Default)]
-pub struct AnswerCache(Mutex<Inner>);
+/// Recent answers by host name, and when they expire.
+pub struct AnswerCache(Mutex<Lru<String, (Instant, CachedAnswer)>>);
 
-#[derive(Default)]
-struct Inner {
-    /// The answers, and when they expire.
-    names: BTreeMap<String, (Instant, CachedAnswer)>,
-    last_answer_at: Option<Instant>,
+impl Default for AnswerCache {
+    fn default() -> Self {
+        Self(Mutex::new(Lru::new(NAMES_MAX)))
+    }
 }
 
 impl AnswerCache {
     /// The cached answer for a name.
     pub fn get(&self, host: &str) -> Option<CachedAnswer> {
-        let inner = self.lock();
-        let (expires_at, answer) = inner.names.get(host)?;
+        let mut names = self.lock();
+        let (expires_at, answer) = names.get(host)?;
         (Instant::now() < *expires_at).then(|| answer.clone())
     }
 
     /// Begins a lookup. If it ends or is cancelled without an answer, the name may be marked as silent.
-    pub fn begin<'a>(&'a self, host: &'a str) -> PendingLookup<'a> {
-        PendingLookup { cache: self, host, started_at: Instant::now(), is_answered: false }
+    pub fn begin<'a>(&'a self, host: &'a str, control: &'a Control) -> PendingLookup<'a> {
+        PendingLookup { cache: self, control, host, started_at: Instant::now(), is_answered: false }
     }
 
     fn insert(&self, host: &str, answer: CachedAnswer, ttl: Duration) {
-        let now = Instant::now();
-        let names = &mut self.lock().names;
-        if names.len() >= NAMES_MAX {
-            names.retain(|_, (expires_at, _)| now < *expires_at);
+        match ttl.is_zero() {
+            true => self.lock().remove(host),
+            false => self.lock().insert(host.to_owned(), (Instant::now() + ttl.min(TTL_MAX), answer)),
         }
-        if names.len() >= NAMES_MAX {
-            names.clear(); // Cheaper than evicting by age, and repeating a lookup does no harm.
-        }
-        names.insert(host.to_owned(), (now + ttl.min(TTL_MAX), answer));
     }
 
-    fn lock(&self) -> MutexGuard<'_, Inner> {
+    fn lock(&self) -> MutexGuard<'_, Lru<String, (Instant, CachedAnswer)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -74,16 +69,16 @@ impl AnswerCache {
 /// A lookup in progress.
 pub struct PendingLookup<'a> {
     cache: &'a AnswerCache,
+    control: &'a Control,
     host: &'a str,
     started_at: Instant,
     is_answered: bool,
 }
 
 impl PendingLookup<'_> {
-    /// Records that a name server answered, with or without addresses.
+    /// Records that the lookup got an answer, with or without addresses.
     pub fn record_answer(&mut self) {
         self.is_answered = true;
-        self.cache.lock().last_answer_at = Some(Instant::now());
     }
 
     /// Ends the lookup and caches the addresses for the time `ttl`.
@@ -95,8 +90,7 @@ impl PendingLookup<'_> {
 
 impl Drop for PendingLookup<'_> {
     fn drop(&mut self) {
-        let others_were_answered = || self.cache.lock().last_answer_at.is_some_and(|at| at >= self.started_at);
-        if !self.is_answered && self.started_at.elapsed() >= SILENT_AFTER && others_were_answered() {
+        if !self.is_answered && self.started_at.elapsed() >= SILENT_AFTER && self.control.is_up(self.started_at) {
             self.cache.insert(self.host, CachedAnswer::Silent, SILENT_FOR);
         }
     }
@@ -111,7 +105,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     fn insert(cache: &AnswerCache, host: &str, seconds: u64) {
-        cache.begin(host).complete(vec![], Duration::from_secs(seconds));
+        cache.begin(host, &Control::default()).complete(vec![], Duration::from_secs(seconds));
     }
 
     #[tokio::test(start_paused = true)]
@@ -125,18 +119,28 @@ mod tests {
         assert_eq!(cache.get("a"), None);
         for n in 0..3 * NAMES_MAX {
             insert(&cache, &n.to_string(), 30);
-            assert!(cache.lock().names.len() <= NAMES_MAX);
+            assert!(cache.lock().len() <= NAMES_MAX);
+        }
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_full_cache_keeps_the_names_that_are_in_use() {
+        let cache = AnswerCache::default();
+        insert(&cache, "busy", 30);
+        for n in 0..2 * NAMES_MAX {
+            insert(&cache, &n.to_string(), 30);
+            assert!(cache.get("busy").is_some(), "after {n} other names");
         }
     }
 
     #[tokio::test(start_paused = true)]
     async fn a_name_without_an_answer_is_remembered_as_silent_for_five_seconds() {
-        let cache = AnswerCache::default();
-        let cancelled_early = cache.begin("early");
-        let silent = cache.begin("silent");
+        let (cache, control) = (AnswerCache::default(), Control::default());
+        let cancelled_early = cache.begin("early", &control);
+        let silent = cache.begin("silent", &control);
         advance(SECOND).await;
         drop(cancelled_early);
-        insert(&cache, "other", 0);
+        control.record_answer();
         advance(SECOND).await;
         drop(silent);
         assert_eq!((cache.get("early"), cache.get("silent")), (None, Some(CachedAnswer::Silent)));
@@ -146,10 +150,9 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn no_name_is_marked_as_silent_while_the_name_servers_are_unavailable() {
-        let cache = AnswerCache::default();
-        insert(&cache, "before", 0);
-        advance(SECOND).await;
-        let silent = cache.begin("silent");
+        let (cache, control) = (AnswerCache::default(), Control::default());
+        let silent = cache.begin("silent", &control);
+        control.record_answer(); // The last one before the outage.
         advance(5 * SECOND).await;
         drop(silent);
         assert_eq!(cache.get("silent"), None);

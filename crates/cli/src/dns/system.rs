@@ -104,6 +104,13 @@ impl Lookup for SystemLookup {
     fn known(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         self.dns()?.known(host)
     }
+
+    async fn were_down(&self, since: Instant) -> bool {
+        match self.dns() {
+            Some(dns) => dns.were_down(since).await,
+            None => false,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -188,8 +188,8 @@ impl FinishedAttempt {
     }
 }
 
-/// A resource of this process or machine that can run out. An attempt that lacks it does not count as failed, because
-/// the receiver is not at fault.
+/// A resource of this process or machine that can run out, or a server of the operator that can be down. An attempt that
+/// lacks it does not count as failed, because the receiver is not at fault.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Shortage {
     /// Permits for DNS lookups.
@@ -200,11 +200,16 @@ pub enum Shortage {
     Ports,
     /// Kernel memory for sockets.
     Memory,
+    /// The egress proxy cannot be reached, or refuses the credentials.
+    Proxy,
+    /// The name servers answer no query.
+    NameServers,
 }
 
 impl Shortage {
     /// All values.
-    pub const ALL: [Self; 4] = [Self::Lookups, Self::Descriptors, Self::Ports, Self::Memory];
+    pub const ALL: [Self; 6] =
+        [Self::Lookups, Self::Descriptors, Self::Ports, Self::Memory, Self::Proxy, Self::NameServers];
 
     /// The name on the wire.
     pub fn as_str(self) -> &'static str {
@@ -213,11 +218,18 @@ impl Shortage {
             Self::Descriptors => "descriptors",
             Self::Ports => "ports",
             Self::Memory => "memory",
+            Self::Proxy => "proxy",
+            Self::NameServers => "name_servers",
         }
+    }
+
+    /// Whether a server is down. Unlike a resource, it is not worth waiting for within an attempt.
+    pub fn is_outage(self) -> bool {
+        matches!(self, Self::Proxy | Self::NameServers)
     }
 }
 
-/// No attempt was made because a resource has run out. The event returns to its lane, and nothing is recorded.
+/// No attempt was made because of a [`Shortage`]. The event returns to its lane, and nothing is recorded.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Postponed(pub Shortage);
 

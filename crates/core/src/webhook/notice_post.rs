@@ -14,7 +14,7 @@ use super::headers::{HeaderInput, build};
 use super::sign::Secret;
 use super::{BEGIN_WITHIN, Request, Sender, for_owner};
 use crate::clock::Clock;
-use crate::decide::attempt::SuccessRule;
+use crate::decide::attempt::{Postponed, SuccessRule};
 use crate::decide::ids::{EventId, EventType, WorkspaceId};
 use crate::decide::notice::Channel;
 use crate::store::notice_urls::NoticeUrl;
@@ -63,8 +63,30 @@ impl NoticePost {
         channel: Channel,
         target: &NoticeUrl,
     ) -> Result<u16, PostFailure> {
+        self.try_send(sender, clock, workspace, channel, target).await.unwrap_or_else(|Postponed(shortage)| {
+            let detail = match shortage.is_outage() {
+                true => "the service cannot send requests at the moment; the URL is not at fault",
+                false => "the service has too many requests in progress",
+            };
+            Err(PostFailure { status: None, detail: detail.to_owned() })
+        })
+    }
+
+    /// Like [`Self::send`], but tells the failures of the URL from those of this service.
+    ///
+    /// # Errors
+    ///
+    /// If this service could not send the request.
+    pub async fn try_send(
+        &self,
+        sender: &dyn Sender,
+        clock: &Clock,
+        workspace: &WorkspaceId,
+        channel: Channel,
+        target: &NoticeUrl,
+    ) -> Result<Result<u16, PostFailure>, Postponed> {
         let failure = |status, detail| PostFailure { status, detail };
-        let url = Url::parse(&target.url).map_err(|_| failure(None, "the URL is not valid".to_owned()))?;
+        let Ok(url) = Url::parse(&target.url) else { return Ok(Err(failure(None, "the URL is not valid".to_owned()))) };
         let body = self.body(channel);
         let secret = Secret::parse(&target.secret).ok().filter(|_| channel == Channel::Webhook);
         let headers = build(&HeaderInput {
@@ -84,14 +106,12 @@ impl NoticePost {
         let begin_by = clock.monotonic() + BEGIN_WITHIN;
         let request =
             Request { workspace: workspace.clone(), begin_by, url: Arc::new(url), body, headers, tokens: None };
-        let attempted = sender.send(request).await;
-        let attempted =
-            attempted.map_err(|_| failure(None, "the service has too many requests in progress".to_owned()))?;
-        match attempted.status() {
+        let attempted = sender.send(request).await?;
+        Ok(match attempted.status() {
             Some(status) if SuccessRule::Any2xx.accepts(status) => Ok(status),
             Some(status) => Err(failure(Some(status), format!("HTTP {status}"))),
             None => Err(failure(None, for_owner(attempted.result.outcome(SuccessRule::Any2xx), &attempted).1)),
-        }
+        })
     }
 
     fn body(&self, channel: Channel) -> Bytes {

@@ -10,6 +10,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use tokio::time::Instant;
 
 use self::lookup_permits::{LookupPermit, LookupPermits};
 use crate::decide::attempt::Shortage;
@@ -26,14 +27,24 @@ pub const SOCKETS_PER_LOOKUP: usize = 4;
 /// Looks up names. Tests and the simulation replace this trait with their own answers.
 #[async_trait]
 pub trait Lookup: Send + Sync {
-    /// All addresses of a name.
+    /// All addresses of a name. The error contains [`NameServersDown`] if the name is not at fault.
     async fn lookup(&self, host: &str) -> io::Result<Vec<IpAddr>>;
 
     /// The result of [`Self::lookup`], if it is known without querying a name server.
     fn known(&self, _host: &str) -> Option<io::Result<Vec<IpAddr>>> {
         None
     }
+
+    /// Whether the name servers were down during a lookup that began at `since` and was just cancelled.
+    async fn were_down(&self, _since: Instant) -> bool {
+        false
+    }
 }
+
+/// The name servers answer no query, for whatever name.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+#[error("no name server answered in time")]
+pub struct NameServersDown;
 
 /// Looks up names with the system's resolver (`getaddrinfo`). Each lookup occupies a thread, so many slow names delay
 /// all other lookups.
@@ -66,7 +77,7 @@ impl Resolver {
     ///
     /// # Errors
     ///
-    /// If the name has no such address, or no permit is available.
+    /// If the name has no such address, no permit is available, or the name servers are down.
     pub async fn resolve(
         &self,
         host: &str,
@@ -83,6 +94,9 @@ impl Resolver {
         };
         let mut addresses = answer.map_err(|error| match shortage::of(&error) {
             Some(shortage) => ResolveError::Postponed(shortage),
+            None if error.get_ref().is_some_and(|cause| cause.is::<NameServersDown>()) => {
+                ResolveError::Postponed(Shortage::NameServers)
+            }
             None => ResolveError::Unresolved(error),
         })?;
         addresses.truncate(ADDRESSES_MAX);
@@ -99,6 +113,11 @@ impl Resolver {
             (true, Some(kind)) => Err(ResolveError::Blocked(kind)),
             (true, None) => Err(ResolveError::NoAddress),
         }
+    }
+
+    /// See [`Lookup::were_down`].
+    pub async fn were_down(&self, since: Instant) -> bool {
+        self.lookup.were_down(since).await
     }
 }
 

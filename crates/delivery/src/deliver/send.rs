@@ -60,6 +60,7 @@ mod header_case;
 mod http2_frames;
 mod inspected_io;
 mod keep_alive;
+mod outage_log;
 mod repeat;
 mod response_headers;
 mod route;
@@ -218,6 +219,7 @@ impl HttpSender {
                 Shortage::Descriptors | Shortage::Ports | Shortage::Memory => {
                     sleep(wait_max.min(backoff.next_delay())).await;
                 }
+                Shortage::Proxy | Shortage::NameServers => return Err(Postponed(shortage)),
             }
             let now = self.clock.monotonic();
             if now >= request.begin_by {
@@ -229,7 +231,7 @@ impl HttpSender {
         }
     }
 
-    /// Like [`Self::send_request`], but fails at once if the process lacks a resource that a connection needs.
+    /// Like [`Self::send_request`], but fails at once if the process lacks a resource or a server that a connection needs.
     async fn try_send_request(
         &self,
         request: &Request,
@@ -264,7 +266,8 @@ impl HttpSender {
         }
         // The status line counts even if the rest of the head never arrives.
         let status = || Some(RequestResult::Status(start.connection()?.0.status()?));
-        Ok(match response {
+        let mut is_cut_off = false;
+        let result = match response {
             None => {
                 status().unwrap_or_else(|| RequestResult::Failed(FailureReason::Timeout, self.timeout_detail(&start)))
             }
@@ -286,12 +289,27 @@ impl HttpSender {
                     return RequestResult::Failed(FailureReason::Tls, classify::describe_alert(alert));
                 }
                 let (reason, detail) = classify::classify(&*error);
+                is_cut_off = classify::is_cut_off(&*error, reason);
                 match repeat::unanswered(&error, &start, &chosen, next_connection) {
                     Some(unanswered) => RequestResult::Unanswered(unanswered, reason, detail),
                     None => RequestResult::Failed(reason, detail),
                 }
             }),
-        })
+        };
+        if let RequestResult::Failed(reason, _) = result {
+            let failed_at = self.clock.monotonic();
+            // Boxed, to keep the future small for attempts that succeed.
+            let outage = match reason {
+                FailureReason::Timeout if !start.has_begun() => {
+                    Box::pin(self.route.outage_after_timeout(context)).await
+                }
+                _ if is_cut_off => Box::pin(self.route.proxy_outage()).await,
+                _ => None,
+            };
+            outage.map_or(Ok(()), Err)?;
+            limit.started_at += self.clock.monotonic().saturating_sub(failed_at);
+        }
+        Ok(result)
     }
 
     fn timeout_detail(&self, start: &RequestStart) -> String {

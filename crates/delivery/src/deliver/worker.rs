@@ -11,7 +11,7 @@ use super::members::Members;
 use super::per_pool::PerPool;
 use super::permits::AttemptSlot;
 use super::predecessors::Predecessors;
-use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed};
+use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed, Shortage};
 use crate::decide::health::{FailureScope, failure_scope};
 use crate::decide::ids::{LaneId, Partition};
 use crate::decide::notice::{DisableReason, DropReason, EnableReason};
@@ -29,6 +29,9 @@ const TURN_EVENTS_MAX: u32 = 64;
 
 /// A turn is also over after this time, under the same conditions.
 const TURN_TIME_MAX: Duration = Duration::from_millis(250);
+
+/// How long a process leaves a lane alone after its egress proxy or its name servers were down.
+const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
 
 /// What all workers of a deliverer share.
 #[allow(missing_docs, reason = "the names say it")]
@@ -94,7 +97,7 @@ async fn deliver(
                         let (lane, event_id, traceparent) = (&lease.lane, &event.id, event.traceparent.as_deref());
                         let telemetry = &context.components.telemetry;
                         telemetry.emit(&TelemetryEvent::Postponed { lane, event_id, traceparent, shortage });
-                        return give_back(context, &lease).await;
+                        return postpone(context, slot, &lease, shortage).await;
                     }
                 },
             };
@@ -143,7 +146,7 @@ async fn attempt(
             let answer = AttemptResult::Failed { reason: FailureReason::Timeout, detail: shortage.as_str().to_owned() };
             FinishedAttempt::new(answer, Duration::ZERO)
         }
-        result => result.inspect_err(|_| slot.end(false))?,
+        result => result?,
     };
     let mut outcome = attempted.result.outcome(context.policy.success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
@@ -158,6 +161,20 @@ async fn attempt(
         ended_at: if is_active(Bug::RetryDelayFromStart) { now } else { clock.monotonic() },
         ended_at_unix: clock.unix(),
     })
+}
+
+/// Gives back a lane whose attempt was postponed. The attempt has already waited for a resource, but not for a server.
+async fn postpone(context: &WorkerContext, slot: &AttemptSlot, lease: &Lease, shortage: Shortage) -> Yielded {
+    if !shortage.is_outage() {
+        slot.end(false);
+        return give_back(context, lease).await;
+    }
+    // The pause comes without the lease, so that the age limit applies to the head and a process whose servers work can
+    // take the lane. It is part of the attempt, which therefore becomes slow and frees its permit.
+    let yielded = give_back(context, lease).await;
+    tokio::time::sleep(OUTAGE_PAUSE).await;
+    slot.end(false);
+    yielded
 }
 
 async fn give_back(context: &WorkerContext, lease: &Lease) -> Yielded {

@@ -55,7 +55,8 @@ impl NotificationChannel for UrlChannel {
             document: outcome::body(notice),
         };
         // Each workspace has a URL of its own, so a failure says nothing about the notices of others.
-        let sent = post.send(&*self.sender, &self.clock, &notice.workspace, self.channel, target).await;
+        let sent = post.try_send(&*self.sender, &self.clock, &notice.workspace, self.channel, target).await;
+        let sent = sent.map_err(|postponed| SendFailure::Postponed(postponed.0))?;
         sent.map(|_| SendResult::Sent).map_err(|failure| SendFailure::NoticeRefused(failure.to_string()))
     }
 }

@@ -14,6 +14,7 @@ use super::attempts::AttemptView;
 use super::body::Body;
 use super::path::EndpointPath;
 use super::{Api, Code, Problem, ProblemReason, problem, schemas};
+use crate::decide::attempt::Postponed;
 use crate::decide::event_types::Description;
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use crate::keyed_permits::{Exhausted, KeyedPermits, Permit};
@@ -105,7 +106,7 @@ impl Api {
         let event = sample_event(description, edited, self.now_ms());
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
         let row = probe(sender, self.policy.success, lane, endpoint, event.clone(), now, begin_by).await;
-        let row = row.map_err(|_| too_many(Exhausted::Total, self.policy.timeout))?;
+        let row = row.map_err(|postponed| not_sent(postponed, self.policy.timeout))?;
         Ok((event, Attempt { number: 0, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
     }
 }
@@ -115,9 +116,18 @@ pub(super) fn test_permit(workspace: &WorkspaceId, timeout: Duration) -> Result<
     PERMITS.try_acquire(workspace.clone()).map_err(|exhausted| too_many(exhausted, timeout))
 }
 
+/// The error if this process could not send a test event or a challenge.
+pub(super) fn not_sent(Postponed(shortage): Postponed, timeout: Duration) -> Problem {
+    if !shortage.is_outage() {
+        return too_many(Exhausted::Total, timeout);
+    }
+    let detail = "the service cannot send requests at the moment; the receiver is not at fault; try again later";
+    Problem::new(Code::Overloaded, detail).with_reason(ProblemReason::EgressUnavailable)
+}
+
 /// The error if there is no permit for a test event. A permit is free when an attempt ends, after `timeout` at the
 /// latest.
-pub(super) fn too_many(exhausted: Exhausted, timeout: Duration) -> Problem {
+fn too_many(exhausted: Exhausted, timeout: Duration) -> Problem {
     match exhausted {
         Exhausted::Share => {
             let detail = "too many test events of this workspace are in progress; try again in a few seconds";

@@ -10,7 +10,7 @@ use url::{Host, Url};
 
 use crate::clock::Clock;
 use crate::config::{Mail, Settings};
-use crate::decide::attempt::{AttemptResult, FailureReason};
+use crate::decide::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
 use crate::decide::ids::WorkspaceId;
 use crate::deliver::resolve::Lookup;
 use crate::deliver::send::{HttpOptions, HttpSender};
@@ -94,10 +94,7 @@ pub async fn check_egress(settings: &Settings, url: Option<&Url>, clock: &Clock)
     // The path and the query may contain secrets.
     let shown = url.origin().ascii_serialization();
     match sender.send(request).await {
-        Err(_) => finding(
-            Severity::Problem,
-            "no free file descriptors or ports for a connection; raise the limits".to_owned(),
-        ),
+        Err(Postponed(shortage)) => finding(Severity::Problem, describe(shortage).to_owned()),
         Ok(attempt) => match &attempt.result {
             AttemptResult::Response { status, .. } => finding(
                 Severity::Ok,
@@ -107,6 +104,21 @@ pub async fn check_egress(settings: &Settings, url: Option<&Url>, clock: &Clock)
                 finding(Severity::Problem, format!("{shown}: {}; {}", attempt.detail(), advice(*reason)))
             }
         },
+    }
+}
+
+/// Why a delivery would be postponed, and what to do.
+fn describe(shortage: Shortage) -> &'static str {
+    match shortage {
+        Shortage::Proxy => {
+            "the proxy cannot be reached or answers 407; check the address and the password in RECADERO_EGRESS_PROXY"
+        }
+        Shortage::NameServers => {
+            "no name server answers; check RECADERO_NAME_SERVERS, or /etc/resolv.conf, and that port 53 is allowed"
+        }
+        Shortage::Lookups | Shortage::Descriptors | Shortage::Ports | Shortage::Memory => {
+            "no free file descriptors or ports for a connection; raise the limits"
+        }
     }
 }
 

@@ -5,6 +5,8 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use tokio::time::Instant;
+
 use super::connection::ConnectionState;
 use super::dial_log::DialLog;
 use crate::decide::attempt::{ConnectTimes, Shortage};
@@ -25,6 +27,16 @@ pub struct AttemptContext {
     connection: OnceLock<ConnectionState>,
     lookup_permit: Mutex<Option<LookupPermit>>,
     shortage: OnceLock<Shortage>,
+    awaited: Mutex<Option<Awaited>>,
+}
+
+/// A server of the operator for which a new connection waits.
+#[derive(Clone, Copy)]
+pub enum Awaited {
+    /// The name servers, since this time.
+    NameServers(Instant),
+    /// The egress proxy, which has not accepted a connection yet.
+    Proxy,
 }
 
 impl AttemptContext {
@@ -38,6 +50,7 @@ impl AttemptContext {
             connection: OnceLock::new(),
             lookup_permit,
             shortage: OnceLock::new(),
+            awaited: Mutex::default(),
         })
     }
 
@@ -74,6 +87,16 @@ impl AttemptContext {
     /// The resource that was lacking, if any.
     pub fn shortage(&self) -> Option<Shortage> {
         self.shortage.get().copied()
+    }
+
+    /// Records for which server of the operator the connection waits from now on.
+    pub fn set_awaited(&self, awaited: Option<Awaited>) {
+        *self.awaited.lock().unwrap_or_else(PoisonError::into_inner) = awaited;
+    }
+
+    /// The server of the operator for which the connection waits, or waited when it was abandoned.
+    pub fn awaited(&self) -> Option<Awaited> {
+        *self.awaited.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The context of the future that is being polled.

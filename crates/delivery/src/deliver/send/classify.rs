@@ -13,6 +13,7 @@ use hyper_util::client::legacy;
 use rustls::{AlertDescription, CertificateError};
 
 use super::body::DeadlinePassed;
+use super::egress::TunnelRefused;
 use super::error::{ConnectTimeout, causes, find_cause, root_cause};
 use super::excerpt::clean;
 use crate::decide::attempt::FailureReason;
@@ -26,6 +27,17 @@ pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, String) {
     let (reason, detail) = classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, root_cause(error)));
     let end = detail.len().min(DETAIL_BYTES_MAX);
     (reason, clean(&detail.as_bytes()[..end]))
+}
+
+/// Whether the connection has ended without a word from the other side. A proxy that stops has the same effect.
+pub fn is_cut_off(error: &(dyn Error + 'static), reason: FailureReason) -> bool {
+    let is_answer = |cause: &(dyn Error + 'static)| {
+        cause.is::<rustls::Error>()
+            || cause.is::<TunnelRefused>()
+            || cause.downcast_ref().is_some_and(hyper::Error::is_parse)
+    };
+    matches!(reason, FailureReason::Connect | FailureReason::Tls | FailureReason::Protocol)
+        && !causes(error).any(is_answer)
 }
 
 fn classify_known(error: &(dyn Error + 'static)) -> Option<(FailureReason, String)> {

@@ -3,8 +3,15 @@
 //! Recadero still resolves the host name, and the CONNECT request names the address that the guard checked, for `http`
 //! endpoints too. A proxy that received the name would resolve it again and might get a different address. TLS runs
 //! through the tunnel and verifies the host name.
+//!
+//! The proxy itself is at fault if it accepts no connection, closes connections without a request, or answers CONNECT with
+//! 407. No customer can cause any of these: a receiver only writes inside the tunnel. Any other answer to CONNECT, or none,
+//! is about the receiver's address.
 
 use std::fmt;
+use std::pin::Pin;
+use std::task::{Context, Poll};
+use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
@@ -14,12 +21,25 @@ use hyper_util::client::legacy::connect::dns::GaiResolver;
 use hyper_util::client::legacy::connect::proxy::Tunnel;
 use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
+use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
+use tokio::time::timeout;
 use tower_service::Service;
 use url::Url;
 
+use super::attempt_context::AttemptContext;
 use super::error::SendError;
 use super::tcp::tcp;
+
+/// How long the proxy may take to accept a connection. It allows for one lost packet.
+const CONNECT_TIME_MAX: Duration = Duration::from_secs(2);
+
+/// How long a control connection must stay open. A load balancer without a proxy behind it closes it at once.
+const CONTROL_TIME: Duration = Duration::from_millis(250);
+
+/// The ends of hyper-util's messages for the status 407, and for other statuses. It does not export their type.
+const AUTHORIZATION_REQUIRED: &str = "proxy authorization required";
+const UNSUCCESSFUL: &str = "unsuccessful";
 
 /// The proxy's address and credentials. `Debug` does not show the credentials.
 #[derive(Clone)]
@@ -70,9 +90,31 @@ fn authorization(proxy: &Url) -> Option<HeaderValue> {
     Some(HeaderValue::try_from(value).expect("base64 is visible ASCII"))
 }
 
+/// Why the proxy opens no tunnel to any address.
+#[derive(Debug, thiserror::Error)]
+pub enum ProxyDown {
+    #[error("it cannot be reached")]
+    Unreachable(#[source] SendError),
+    #[error("it accepts no connection within {CONNECT_TIME_MAX:?}")]
+    Silent,
+    #[error("it closes connections without waiting for a request")]
+    Closes,
+    #[error("it answers 407: the user name or password is wrong or missing")]
+    Unauthorized,
+}
+
+/// The proxy has answered that it opens no tunnel to this address.
+#[derive(Debug, thiserror::Error)]
+#[error("tunnel error: {UNSUCCESSFUL}")]
+pub struct TunnelRefused;
+
 /// Opens tunnels through the proxy.
 #[derive(Clone)]
-pub struct Tunnels(Tunnel<HttpConnector>);
+pub struct Tunnels {
+    tunnel: Tunnel<ProxyConnector>,
+    connector: ProxyConnector,
+    proxy: Uri,
+}
 
 impl Tunnels {
     /// How many of a host's addresses are tried through the proxy.
@@ -81,15 +123,59 @@ impl Tunnels {
     /// Creates tunnels through this proxy.
     pub fn new(proxy: &EgressProxy) -> Self {
         // The operator chose the proxy, so its own address is not checked by the guard.
-        let tunnel = Tunnel::new(proxy.address.clone(), tcp(GaiResolver::new()));
-        Self(match &proxy.authorization {
-            Some(value) => tunnel.with_auth(value.clone()),
-            None => tunnel,
+        let connector = ProxyConnector(tcp(GaiResolver::new()));
+        let mut tunnel = Tunnel::new(proxy.address.clone(), connector.clone());
+        if let Some(value) = &proxy.authorization {
+            tunnel = tunnel.with_auth(value.clone());
+        }
+        Self { tunnel, connector, proxy: proxy.address.clone() }
+    }
+
+    /// Opens a tunnel to an address. If the proxy is at fault, [`ProxyDown`] is among the causes of the error.
+    pub async fn open(&mut self, address: Uri) -> Result<TokioIo<TcpStream>, SendError> {
+        self.tunnel.call(address).await.map_err(|error| match error.to_string() {
+            text if text.ends_with(AUTHORIZATION_REQUIRED) => ProxyDown::Unauthorized.into(),
+            text if text.ends_with(UNSUCCESSFUL) => TunnelRefused.into(),
+            _ => error.into(),
         })
     }
 
-    /// Opens a tunnel to an address.
-    pub async fn open(&mut self, address: Uri) -> Result<TokioIo<TcpStream>, SendError> {
-        Ok(self.0.call(address).await?)
+    /// Opens a control connection, which names no address.
+    ///
+    /// # Errors
+    ///
+    /// If the proxy does not wait for a request on it.
+    pub async fn check(&self) -> Result<(), ProxyDown> {
+        let mut stream = self.connector.clone().call(self.proxy.clone()).await?.into_inner();
+        match timeout(CONTROL_TIME, stream.read(&mut [0])).await {
+            Ok(Ok(0) | Err(_)) => Err(ProxyDown::Closes),
+            Ok(Ok(_)) | Err(_) => Ok(()),
+        }
+    }
+}
+
+/// Connects to the proxy itself.
+#[derive(Clone)]
+struct ProxyConnector(HttpConnector);
+
+impl Service<Uri> for ProxyConnector {
+    type Response = TokioIo<TcpStream>;
+    type Error = ProxyDown;
+    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
+
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn call(&mut self, proxy: Uri) -> Self::Future {
+        let connecting = self.0.call(proxy);
+        Box::pin(async move {
+            let connected = timeout(CONNECT_TIME_MAX, connecting).await.map_err(|_| ProxyDown::Silent)?;
+            let stream = connected.map_err(|error| ProxyDown::Unreachable(error.into()))?;
+            if let Some(context) = AttemptContext::current() {
+                context.set_awaited(None);
+            }
+            Ok(stream)
+        })
     }
 }

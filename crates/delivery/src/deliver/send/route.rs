@@ -19,12 +19,13 @@ use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tower_service::Service;
 
-use super::attempt_context::AttemptContext;
+use super::attempt_context::{AttemptContext, Awaited};
 use super::bounded::ByteLimit;
-use super::egress::{EgressProxy, Tunnels};
+use super::egress::{EgressProxy, ProxyDown, Tunnels};
 use super::error::{SendError, find_cause};
 use super::happy_eyeballs::{connect_first, interleave};
 use super::inspected_io::InspectedIo;
+use super::outage_log::OutageLog;
 use super::tcp::tcp;
 use crate::clock::millis;
 use crate::decide::attempt::Shortage;
@@ -50,12 +51,13 @@ pub struct Route {
     dialler: Dialler,
     /// Permits for the second and further parallel connections of an attempt.
     parallel: Arc<KeyedPermits<WorkspaceId>>,
+    outages: Arc<OutageLog>,
 }
 
 #[derive(Clone)]
 enum Dialler {
     Direct(HttpConnector<RejectNames>),
-    Proxied(Tunnels),
+    Proxied(Box<Tunnels>),
 }
 
 impl Route {
@@ -63,11 +65,30 @@ impl Route {
     pub fn new(resolver: Resolver, proxy: Option<&EgressProxy>) -> Self {
         let dialler = match proxy {
             None => Dialler::Direct(tcp(RejectNames)),
-            Some(proxy) => Dialler::Proxied(Tunnels::new(proxy)),
+            Some(proxy) => Dialler::Proxied(Box::new(Tunnels::new(proxy))),
         };
         let parallel_max = (descriptors::limit() / DESCRIPTORS_SHARE).max(1);
         let share = (parallel_max / WORKSPACE_SHARE).max(1);
-        Self { resolver, dialler, parallel: Arc::new(KeyedPermits::new(parallel_max, share)) }
+        Self { resolver, dialler, parallel: Arc::new(KeyedPermits::new(parallel_max, share)), outages: Arc::default() }
+    }
+
+    /// The outage that explains why no connection was established in time, if there is one. Takes up to a few seconds.
+    pub async fn outage_after_timeout(&self, context: &AttemptContext) -> Option<Shortage> {
+        match context.awaited()? {
+            Awaited::NameServers(since) => self.resolver.were_down(since).await.then(|| {
+                self.outages.record_name_servers();
+                Shortage::NameServers
+            }),
+            Awaited::Proxy => self.proxy_outage().await,
+        }
+    }
+
+    /// Whether there is a proxy, and a control connection shows that it is down. Takes up to a few seconds.
+    pub async fn proxy_outage(&self) -> Option<Shortage> {
+        let Dialler::Proxied(tunnels) = &self.dialler else { return None };
+        let error = tunnels.check().await.err()?;
+        self.outages.record_proxy(&error);
+        Some(Shortage::Proxy)
     }
 
     async fn connect(self, endpoint: Uri) -> Result<LimitedTcpStream, SendError> {
@@ -79,8 +100,13 @@ impl Route {
             Ok(address) => vec![address],
             Err(_) => {
                 let started = Instant::now();
+                context.set_awaited(Some(Awaited::NameServers(started)));
                 let resolved = self.resolver.resolve(host, &context.workspace, context.take_lookup_permit()).await;
+                context.set_awaited(None);
                 if let Err(ResolveError::Postponed(shortage)) = resolved {
+                    if shortage == Shortage::NameServers {
+                        self.outages.record_name_servers();
+                    }
                     context.record_shortage(shortage);
                 }
                 let resolved = resolved?;
@@ -89,15 +115,19 @@ impl Route {
             }
         };
         addresses.truncate(self.dialler.addresses_max());
+        context.set_awaited(matches!(self.dialler, Dialler::Proxied(_)).then_some(Awaited::Proxy));
         let permit = || self.parallel.try_acquire(context.workspace.clone()).ok();
         let dial = |address| {
-            let (dialler, context) = (self.dialler.clone(), context.clone());
+            let (dialler, context, outages) = (self.dialler.clone(), context.clone(), &self.outages);
             async move {
                 let result = dialler.dial(SocketAddr::new(address, port)).await;
-                if let Err(error) = &result
-                    && let Some(shortage) = shortage_of(&**error, address)
-                {
-                    context.record_shortage(shortage);
+                if let Err(error) = &result {
+                    if let Some(shortage) = shortage_of(&**error, address) {
+                        context.record_shortage(shortage);
+                    } else if let Some(error) = find_cause::<ProxyDown>(&**error) {
+                        outages.record_proxy(error);
+                        context.record_shortage(Shortage::Proxy);
+                    }
                 }
                 result
             }

@@ -9,11 +9,10 @@
 
 use crate::api::conditional::IfMatch;
 use crate::api::endpoints::concurrent_change;
-use crate::api::sample::{test_permit, too_many};
+use crate::api::sample::{not_sent, test_permit};
 use crate::api::{Api, Code, Problem, ProblemReason};
 use crate::decide::ids::{LaneId, WorkspaceId};
 use crate::failures::FailureCause;
-use crate::keyed_permits::Exhausted;
 use crate::store::records::{Config, Endpoint};
 use crate::webhook::BEGIN_WITHIN;
 use crate::webhook::challenge::{self, Unconfirmed};
@@ -44,7 +43,7 @@ impl Api {
         let (sender, begin_by) = (self.sender.clone(), self.clock.monotonic() + BEGIN_WITHIN);
         let confirmed =
             challenge::send(sender, self.policy.success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
-        confirmed.map_err(|_| too_many(Exhausted::Total, timeout))?.map_err(|unconfirmed| {
+        confirmed.map_err(|postponed| not_sent(postponed, timeout))?.map_err(|unconfirmed| {
             let Unconfirmed { failure, status, detail } = unconfirmed;
             let sentence = format!("the receiver did not return the challenge: {detail}");
             let cause = failure.map(|reason| FailureCause { reason, status });

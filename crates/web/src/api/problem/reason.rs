@@ -33,6 +33,8 @@ pub enum ProblemReason {
     TooManySignIns,
     StoreUnavailable,
     BrokerUnavailable,
+    /// The egress proxy or the name servers are down.
+    EgressUnavailable,
 
     // Pages and forms
     PageNotFound,

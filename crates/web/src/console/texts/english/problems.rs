@@ -30,6 +30,9 @@ pub fn problem(reason: &ProblemReason) -> String {
         ProblemReason::TooManySignIns => "Too many people are signing in. Try again in a moment.".into(),
         ProblemReason::StoreUnavailable => "The service is temporarily unavailable. Try again in a moment.".into(),
         ProblemReason::BrokerUnavailable => "RabbitMQ is temporarily unavailable. Try again in a moment.".into(),
+        ProblemReason::EgressUnavailable => {
+            "We cannot send requests at the moment. Your server is not at fault. Try again later.".into()
+        }
 
         ProblemReason::PageNotFound => "This page does not exist.".into(),
         ProblemReason::FormsOnly => "This page cannot be opened directly.".into(),

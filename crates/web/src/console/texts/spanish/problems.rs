@@ -33,6 +33,10 @@ pub fn problem(reason: &ProblemReason) -> String {
         ProblemReason::StoreUnavailable => {
             "El servicio no está disponible en este momento. Inténtelo de nuevo en unos instantes.".into()
         }
+        ProblemReason::EgressUnavailable => {
+            "En este momento no podemos enviar solicitudes. No es un problema de su servidor. Inténtelo más tarde."
+                .into()
+        }
         ProblemReason::BrokerUnavailable => {
             "RabbitMQ no está disponible en este momento. Inténtelo de nuevo en unos instantes.".into()
         }
