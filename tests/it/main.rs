@@ -37,6 +37,7 @@ mod observability;
 mod options;
 mod public_port;
 mod quota;
+mod readiness;
 mod rejects;
 mod replays;
 mod rig;

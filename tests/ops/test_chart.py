@@ -148,7 +148,9 @@ class EveryValidChart(unittest.TestCase):
             # Liveness must not depend on Redis or RabbitMQ, unlike /readyz.
             self.assertEqual(container["livenessProbe"]["httpGet"], {"path": "/healthz", "port": "ops"}, name)
             self.assertEqual(container["startupProbe"]["httpGet"], {"path": "/healthz", "port": "ops"}, name)
-            self.assertEqual(container["readinessProbe"]["httpGet"], {"path": "/readyz", "port": "ops"}, name)
+            # A pod with all roles serves the API also without RabbitMQ.
+            path = "/readyz?role=api" if template["metadata"]["labels"]["app.kubernetes.io/component"] == "all" else "/readyz"
+            self.assertEqual(container["readinessProbe"]["httpGet"], {"path": path, "port": "ops"}, name)
 
     @for_each_good_chart
     def test_the_termination_grace_period_is_longer_than_the_shutdown(self, _, objects):

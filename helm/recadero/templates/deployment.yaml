@@ -76,7 +76,9 @@ spec:
           {{- end }}
           {{- with $values.readinessProbe }}
           readinessProbe:
-            {{- include "recadero.probe" (dict "probe" . "path" "/readyz") | nindent 12 }}
+            {{- /* Readiness selects the pods of the Service, and the API and the console work without RabbitMQ. */}}
+            {{- $path := eq $component "all" | ternary "/readyz?role=api" "/readyz" }}
+            {{- include "recadero.probe" (dict "probe" . "path" $path) | nindent 12 }}
           {{- end }}
           {{- with $values.startupProbe }}
           startupProbe:

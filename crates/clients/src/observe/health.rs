@@ -4,10 +4,12 @@
 //!   would not repair them, and restarting all replicas would make the outage longer.
 //! - `/readyz` lists the missing connections. It uses the state from telemetry events, so a probe causes no requests to
 //!   other servers.
+//! - `/readyz?role=api` answers for one role. A load balancer uses it to keep the API and the console reachable while
+//!   RabbitMQ is down, which only other roles of the process need.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-use axum::extract::State;
+use axum::extract::{RawQuery, State};
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
@@ -142,6 +144,19 @@ impl Health {
         Readiness { ready: missing.is_empty(), missing, degraded: degraded.collect() }
     }
 
+    /// Whether one role can do its work. What only other roles lack is listed as degraded. For a role that the process
+    /// does not have, this is [`Self::readiness`].
+    pub fn readiness_of(&self, role: &str) -> Readiness {
+        let all = self.readiness();
+        if !self.dependencies.iter().any(|dependency| dependency.needed_by.contains(&role)) {
+            return all;
+        }
+        let concerns_role = |missing: &Missing| missing.needed_by.is_empty() || missing.needed_by.contains(&role);
+        let (missing, mut degraded): (Vec<_>, Vec<_>) = all.missing.into_iter().partition(concerns_role);
+        degraded.extend(all.degraded);
+        Readiness { ready: missing.is_empty(), missing, degraded }
+    }
+
     fn state(&self) -> MutexGuard<'_, HealthState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -176,8 +191,9 @@ async fn scrape(State(metrics): State<Arc<Metrics>>) -> impl IntoResponse {
     ([(header::CONTENT_TYPE, metrics::CONTENT_TYPE)], metrics.render())
 }
 
-async fn readyz(State(health): State<Arc<Health>>) -> impl IntoResponse {
-    let readiness = health.readiness();
+async fn readyz(State(health): State<Arc<Health>>, RawQuery(query): RawQuery) -> impl IntoResponse {
+    let role = query.as_deref().and_then(|query| query.split('&').find_map(|pair| pair.strip_prefix("role=")));
+    let readiness = role.map_or_else(|| health.readiness(), |role| health.readiness_of(role));
     let status = if readiness.ready { StatusCode::OK } else { StatusCode::SERVICE_UNAVAILABLE };
     (status, Json(readiness))
 }
@@ -220,6 +236,18 @@ mod tests {
     fn only_routers_and_notifiers_need_the_broker() {
         let health = Health::new(Roles { router: false, notifier: false, ..ALL });
         assert_eq!(missing(&health), [("store", vec!["deliverer", "api"])]);
+    }
+
+    #[test]
+    fn the_api_is_ready_without_the_broker_but_not_without_the_store_or_at_shutdown() {
+        let health = Health::new(ALL);
+        assert!(!health.readiness_of("api").ready);
+        health.record(&TelemetryEvent::Store { connected: true, detail: None });
+        let readiness = health.readiness_of("api");
+        assert_eq!((readiness.ready, readiness.degraded[0].what), (true, "broker"));
+        assert!(!health.readiness_of("router").ready && !health.readiness_of("unknown").ready);
+        health.drain();
+        assert!(!health.readiness_of("api").ready);
     }
 
     #[test]
