@@ -131,9 +131,10 @@ config:
   # Number of partitions of the keys in Redis. It cannot be changed after the first start.
   # @schema {minimum: 1, maximum: 1024}
   partitions: 64
-  # Where an event must be stored before it is acknowledged to RabbitMQ: memory, disk or replica.
-  # @schema {enum: [memory, disk, replica]}
-  durability: memory
+  # Where an event must be stored before it is acknowledged to RabbitMQ: auto, memory, disk or replica. `auto` waits for the
+  # replicas that Redis has, so that a planned failover loses nothing.
+  # @schema {enum: [auto, memory, disk, replica]}
+  durability: auto
   # Also encrypt event bodies and responses in Redis. Requires encryption keys.
   encrypt-payloads: false
   # Timeout of a delivery attempt.
@@ -520,6 +521,10 @@ podDisruptionBudget:
   # Minimum number or percentage of available pods. Replaces maxUnavailable.
   # @schema {$ref: "#/definitions/countOrPercentage"}
   minAvailable: ""
+  # Whether pods that are not ready can be evicted. With AlwaysAllow, an outage of Redis or RabbitMQ does not block the
+  # drain of a node. If empty, it is AlwaysAllow where Helm sees a cluster with Kubernetes 1.27 or later.
+  # @schema {enum: ["", AlwaysAllow, IfHealthyBudget]}
+  unhealthyPodEvictionPolicy: ""
 
 # Autoscaling of the deliverers, or of all pods with the layout `single`.
 autoscaling:
@@ -575,6 +580,12 @@ networkPolicy:
   # Egress rules for RabbitMQ, Redis, the SMTP server, the proxy and the OpenTelemetry collector. If empty, they follow
   # from the URLs.
   servers: []
+  # Peers with the Redis servers that the URL does not name: the other nodes of a Cluster, and the primaries that Sentinels
+  # report. If empty, they can have any address.
+  redisNodes: []
+  # Ports of those servers other than the one in the URL or, with Sentinel, 6379: [{port: 8500, endPort: 8599}].
+  # @schema {items: {type: object, required: [port]}}
+  redisPorts: []
   # Additional egress rules.
   extraEgress: []
 
@@ -673,7 +684,8 @@ dnsConfig: {}
 # Liveness probe. It does not depend on Redis or RabbitMQ, because a restart would not bring them back.
 # @perRole
 livenessProbe: {periodSeconds: 10, timeoutSeconds: 3, failureThreshold: 6}
-# Readiness probe. It fails while the process cannot reach Redis or RabbitMQ.
+# Readiness probe. It fails while the process cannot reach Redis. For routers and notifiers of the layout `roles`, it also
+# depends on RabbitMQ.
 # @perRole
 readinessProbe: {periodSeconds: 5, timeoutSeconds: 3}
 # Startup probe.

@@ -38,6 +38,15 @@ healthy:
   recadero_intake_queue_lag_seconds{S,instance="a",queue="recadero.events.3"}: 2x120
   recadero_intake_queue_lag_seconds{S,instance="c",queue="recadero.events.2"}: 0x120
   recadero_events_rejected_total{S,instance="a",reason="not_json"}: 5x120
+  recadero_rejected_queue_messages{S,instance="a"}: 0x120
+  recadero_events_expired_total{S,instance="a"}: 3x120
+  recadero_events_with_priority_total{S,instance="a"}: 3x120
+  recadero_topology_restored_total{S,instance="a"}: 1x120
+  recadero_topology_missing{S,instance="a"}: 0x120
+  recadero_durability_degraded{S,instance="a",reason="replica_missing"}: 0x120
+  recadero_durability_degraded{S,instance="a",reason="wait_refused"}: 0x120
+  recadero_deliveries_postponed_total{S,instance="a",reason="proxy"}: 7x120
+  recadero_deliveries_postponed_total{S,instance="a",reason="name_servers"}: 0x120
   recadero_backlog_oldest_age_seconds{S,instance="a"}: 40x120
   recadero_backlog_oldest_enabled_age_seconds{S,instance="a"}: 40x120
   recadero_intake_stopped{S,instance="a",reason="store_full"}: 0x120
@@ -332,3 +341,67 @@ cases:
     set: {'recadero_intake_queue_lag_seconds{S,instance="a",queue="recadero.events.0"}': 1x40 45x1 1x99}
     at: 2h
     fires: [RecaderoIntakeObjectiveSlowBurn]
+
+  - name: a replica of Redis is gone
+    set: {'recadero_durability_degraded{S,instance="a",reason="replica_missing"}': 0x20 1x60}
+    at: 30m
+    fires: [RecaderoDurabilityDegraded]
+  - name: Redis refuses WAIT
+    set: {'recadero_durability_degraded{S,instance="a",reason="wait_refused"}': 1x120}
+    at: 10m
+    fires: [RecaderoDurabilityDegraded]
+  - name: a replica of Redis restarts
+    set: {'recadero_durability_degraded{S,instance="a",reason="replica_missing"}': 0x20 1x2 0x60}
+    at: 24m
+    fires: []
+
+  - name: a binding is missing
+    set: {'recadero_topology_missing{S,instance="a"}': 0x20 1x60}
+    at: 26m
+    fires: [RecaderoTopologyMissing]
+  - name: a binding is missing for a moment
+    set: {'recadero_topology_missing{S,instance="a"}': 0x21 1 0x60}
+    at: 22m
+    fires: []
+  - name: a binding was restored
+    set: {'recadero_topology_restored_total{S,instance="a"}': 1x20 2x60}
+    at: 24m
+    fires: [RecaderoTopologyRestored]
+  - name: a binding was restored long ago
+    set: {'recadero_topology_restored_total{S,instance="a"}': 1x20 2x60}
+    at: 40m
+    fires: []
+
+  - name: nobody looks at rejected messages
+    set: {'recadero_rejected_queue_messages{S,instance="a"}': 0x10 4x110}
+    at: 1h20m
+    fires: [RecaderoRejectedEventsWaiting]
+  - name: rejected messages are replayed within the hour
+    set: {'recadero_rejected_queue_messages{S,instance="a"}': 0x10 4x50 0x60}
+    at: 1h
+    fires: []
+  - name: events expire in a queue
+    set: {'recadero_events_expired_total{S,instance="a"}': 3x20 9x60}
+    at: 24m
+    fires: [RecaderoEventsExpiredInQueue]
+  - name: a publisher sets a priority
+    set: {'recadero_events_with_priority_total{S,instance="a"}': 3x20 4x60}
+    at: 24m
+    fires: [RecaderoEventsWithPriority]
+
+  - name: the egress proxy is down
+    set: {'recadero_deliveries_postponed_total{S,instance="a",reason="proxy"}': 7x20 37+30x60}
+    at: 28m
+    fires: [RecaderoEgressUnavailable]
+  - name: the name servers are down
+    set: {'recadero_deliveries_postponed_total{S,instance="a",reason="name_servers"}': 0x20 15+15x60}
+    at: 28m
+    fires: [RecaderoEgressUnavailable]
+  - name: the egress proxy restarts
+    set: {'recadero_deliveries_postponed_total{S,instance="a",reason="proxy"}': 7x20 90x60}
+    at: 26m
+    fires: []
+  - name: a workspace uses up its share of lookups
+    set: {'recadero_deliveries_postponed_total{S,instance="a",reason="lookups"}': 0+30x120}
+    at: 28m
+    fires: []

@@ -2,13 +2,17 @@
 
 import json
 import re
+import shutil
 import subprocess
 import tempfile
 import unittest
 from pathlib import Path
 
+import helm_python as helm
+import yaml
+
 from chart import GOOD, environment, kind, one, pods, serving, values_of
-from project import load, read
+from project import CHART, TOP, load, read
 from servers import BINARY
 
 # The values of Secrets that only the cluster has.
@@ -284,6 +288,15 @@ class NetworkPolicy(unittest.TestCase):
         self.assertIn(("any", 465), egress(GOOD["good-ingress"][0]), "the default port of smtps://")
         self.assertIn(("any", 587), egress(GOOD["good-secret-per-server"][0]), "the default port of STARTTLS")
 
+    def test_the_other_nodes_of_a_redis_cluster_are_allowed(self):
+        self.assertEqual(egress(GOOD["good-redis-cluster"][0]), {("cluster", 5672), ("10.4.0.1/32", 7000), ("any", 7000)})
+
+    def test_the_addresses_and_ports_of_redis_servers_can_be_given(self):
+        objects, _ = GOOD["good-redis-nodes"]
+        primaries = {("10.4.0.0/24", port) for port in (6379, 6380, 8500)}
+        self.assertEqual(egress(objects), {("cluster", 5672), ("10.5.0.1/32", 26379)} | primaries)
+        self.assertEqual(one(objects, "NetworkPolicy")["spec"]["egress"][-2]["ports"], [{"port": 8500, "endPort": 8599}])
+
     def test_the_usual_ports_are_allowed_if_the_urls_are_unknown(self):
         servers = {("any", port) for port in (5671, 5672, 6379, 26379)}
         self.assertEqual(egress(GOOD["good-existing-secret"][0]), servers)
@@ -295,6 +308,25 @@ class NetworkPolicy(unittest.TestCase):
         rule = one(GOOD["good-minimal"][0], "NetworkPolicy")["spec"]["egress"][0]
         ports = {(port["port"], port["protocol"]) for port in rule["ports"]}
         self.assertEqual(ports, {(53, "UDP"), (53, "TCP"), (5353, "UDP"), (5353, "TCP")})
+
+
+class Drains(unittest.TestCase):
+    def policy(self, version=None, **budget):
+        """Returns the eviction policy in a cluster of this version, or without a cluster."""
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(shutil.copytree(TOP / CHART, Path(directory, "recadero")), "templates/scaling.yaml")
+            if version:
+                # The engine has no option for what Helm learns from a cluster.
+                text = path.read_text().replace('"policy/v1/PodDisruptionBudget"', '"policy/v1"')
+                path.write_text(text.replace("$cluster.KubeVersion.Version", f'"{version}"'))
+            values = values_of("good-minimal") | {"podDisruptionBudget": budget}
+            rendered = helm.Chart.load(str(path.parents[1])).render(values, name="demo")
+        (item,) = filter(None, yaml.safe_load_all(rendered["recadero/templates/scaling.yaml"]))
+        return item["spec"].get("unhealthyPodEvictionPolicy")
+
+    def test_pods_that_are_not_ready_can_be_evicted_where_kubernetes_supports_it(self):
+        self.assertEqual([self.policy(version) for version in ("v1.27.3-eks-1", "v1.26.0", None)], ["AlwaysAllow", None, None])
+        self.assertEqual(self.policy(unhealthyPodEvictionPolicy="AlwaysAllow"), "AlwaysAllow")
 
 
 class MonitoringAndScaling(unittest.TestCase):

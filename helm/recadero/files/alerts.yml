@@ -70,6 +70,16 @@ groups:
             {{ $labels.instance }} cannot reach Redis, and other processes of {{ $labels.job }} can. They have taken
             over its work.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoreunreachablefromprocess
+      - alert: RecaderoDurabilityDegraded
+        expr: max by (namespace, job, reason) (recadero_durability_degraded{job="recadero"}) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Writes to Redis do not wait for a replica.
+          description: >-
+            {{ $labels.job }} acknowledges events and changes that a replica may lack (reason: {{ $labels.reason }}). A
+            failover to that replica can lose them.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderodurabilitydegraded
       - alert: RecaderoBrokerUnreachable
         # Processes without the roles router and notifier never connect and report 0, so one connected process is
         # enough.
@@ -96,6 +106,25 @@ groups:
             Routers of {{ $labels.job }} cannot store events (reason: {{ $labels.reason }}). New events stay in
             RabbitMQ, in order. Stored events are still delivered if Redis responds.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderointakestopped
+      - alert: RecaderoTopologyMissing
+        expr: max by (namespace, job) (recadero_topology_missing{job="recadero"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: An exchange, queue or binding is missing in RabbitMQ.
+          description: >-
+            {{ $labels.job }} cannot restore it, or may not. RabbitMQ confirms and discards the events that it cannot
+            route.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderotopologymissing
+      - alert: RecaderoTopologyRestored
+        expr: sum by (namespace, job) (increase(recadero_topology_restored_total{job="recadero"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: An exchange, queue or binding was lost and has been restored.
+          description: >-
+            {{ $labels.job }} has declared it again. Events that were published in between, or waited in a deleted
+            queue, may be lost.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderotopologyrestored
       - alert: RecaderoQueueStalled
         # Messages are ready for 5 minutes without a break, and no router makes progress. If one does, the oldest
         # message changes, so its age grows by less than a second per second. Routers that stand by report an age of 0.
@@ -167,6 +196,34 @@ groups:
             {{ $value | humanize }} messages were rejected in 15 minutes (reason: {{ $labels.reason }}). They are
             unchanged in the queue recadero.rejected and can be replayed after a fix.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoeventsrejected
+      - alert: RecaderoRejectedEventsWaiting
+        # RecaderoEventsRejected ends after 15 minutes, whether or not anybody has looked at the messages.
+        expr: max by (namespace, job) (recadero_rejected_queue_messages{job="recadero"}) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: Rejected messages have been waiting for an hour.
+          description: >-
+            {{ $value | humanize }} messages are in the queue recadero.rejected. They are not delivered until they are
+            replayed.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderorejectedeventswaiting
+      - alert: RecaderoEventsExpiredInQueue
+        expr: sum by (namespace, job) (increase(recadero_events_expired_total{job="recadero"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Events have expired in RabbitMQ.
+          description: >-
+            {{ $value | humanize }} events expired in 15 minutes before they were stored. They are in the queue
+            recadero.rejected and can be replayed.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoeventsexpiredinqueue
+      - alert: RecaderoEventsWithPriority
+        expr: sum by (namespace, job) (increase(recadero_events_with_priority_total{job="recadero"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: A publisher sets a priority, which breaks the order of events.
+          description: >-
+            {{ $value | humanize }} events had a priority in 15 minutes. RabbitMQ 4 lets such events overtake others.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoeventswithpriority
       - alert: RecaderoApiFailing
         expr: |
           sum by (namespace, job) (rate(recadero_api_request_duration_seconds_count{job="recadero",status=~"5.."}[5m]))
@@ -258,6 +315,20 @@ groups:
             {{ $value | humanize }} attempts per second fail with dns, connect, tls or timeout. If most endpoints are
             affected, the cause is on our side of the network.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoattemptsfaileverywhere
+      - alert: RecaderoEgressUnavailable
+        # A waiting lane is postponed every few seconds. The short window lets a single lost packet pass.
+        expr: |
+          sum by (namespace, job, reason) (
+            rate(recadero_deliveries_postponed_total{job="recadero",reason=~"proxy|name_servers"}[2m])
+          ) > 0
+        for: 3m
+        labels: {severity: critical}
+        annotations:
+          summary: Deliveries wait, because the egress proxy or the name servers are down.
+          description: >-
+            {{ $labels.job }} postpones attempts (reason: {{ $labels.reason }}). Events wait in order, and no endpoint
+            is disabled. The limits on backlogs still apply.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoegressunavailable
       - alert: RecaderoDelivererIdle
         # Only deliverers have permits. One has almost no attempts in flight, another has hundreds.
         expr: |

@@ -13,6 +13,12 @@ spec:
   {{- else }}
   maxUnavailable: {{ $.Values.podDisruptionBudget.maxUnavailable }}
   {{- end }}
+  {{- /* Helm knows the kinds of a cluster only if it has asked one. Otherwise the version is a guess. */}}
+  {{- $cluster := $.Capabilities }}
+  {{- $isSupported := and ($cluster.APIVersions.Has "policy/v1/PodDisruptionBudget") (semverCompare ">=1.27.0-0" $cluster.KubeVersion.Version) }}
+  {{- with $.Values.podDisruptionBudget.unhealthyPodEvictionPolicy | default (ternary "AlwaysAllow" "" $isSupported) }}
+  unhealthyPodEvictionPolicy: {{ . }}
+  {{- end }}
   selector:
     matchLabels:
       {{- include "recadero.selector" $ | nindent 6 }}
