@@ -17,7 +17,6 @@ pub mod event_types;
 pub mod health;
 pub mod ids;
 pub mod json;
-pub mod lru;
 pub mod mail_address;
 pub mod memory_pressure;
 pub mod notice;

@@ -38,10 +38,6 @@ use crate::decide::ids::WorkspaceId;
 /// may take, so the attempt has ended well before another process can claim the lane.
 pub const BEGIN_WITHIN: Duration = Duration::from_secs(4);
 
-/// For how long after its creation an endpoint can be deleted and created again with the same id, by a request that is
-/// repeated with its `Idempotency-Key`.
-pub const ID_REUSE_MAX: Duration = Duration::from_secs(60);
-
 /// One webhook request. Cheap to create: the URL is parsed once per endpoint, and the body is shared.
 #[derive(Clone, Debug)]
 pub struct Request {

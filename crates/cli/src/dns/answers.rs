@@ -6,16 +6,17 @@
 //! are back.
 
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use lru::LruCache;
 use tokio::time::Instant;
 
 use super::control::Control;
-use crate::decide::lru::Lru;
 
 /// The maximum number of cached names, and how long an answer is kept at most.
-const NAMES_MAX: usize = 4096;
+const NAMES_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 const TTL_MAX: Duration = Duration::from_secs(30);
 
 /// A name is silent if there is no answer for this long. The query has been repeated by then.
@@ -33,11 +34,11 @@ pub enum CachedAnswer {
 }
 
 /// Recent answers by host name, and when they expire.
-pub struct AnswerCache(Mutex<Lru<String, (Instant, CachedAnswer)>>);
+pub struct AnswerCache(Mutex<LruCache<String, (Instant, CachedAnswer)>>);
 
 impl Default for AnswerCache {
     fn default() -> Self {
-        Self(Mutex::new(Lru::new(NAMES_MAX)))
+        Self(Mutex::new(LruCache::sparse(NAMES_MAX)))
     }
 }
 
@@ -56,12 +57,12 @@ impl AnswerCache {
 
     fn insert(&self, host: &str, answer: CachedAnswer, ttl: Duration) {
         match ttl.is_zero() {
-            true => self.lock().remove(host),
-            false => self.lock().insert(host.to_owned(), (Instant::now() + ttl.min(TTL_MAX), answer)),
-        }
+            true => self.lock().pop(host),
+            false => self.lock().put(host.to_owned(), (Instant::now() + ttl.min(TTL_MAX), answer)),
+        };
     }
 
-    fn lock(&self) -> MutexGuard<'_, Lru<String, (Instant, CachedAnswer)>> {
+    fn lock(&self) -> MutexGuard<'_, LruCache<String, (Instant, CachedAnswer)>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -117,9 +118,9 @@ mod tests {
         assert!(cache.get("a").is_some());
         advance(TTL_MAX).await;
         assert_eq!(cache.get("a"), None);
-        for n in 0..3 * NAMES_MAX {
+        for n in 0..3 * NAMES_MAX.get() {
             insert(&cache, &n.to_string(), 30);
-            assert!(cache.lock().len() <= NAMES_MAX);
+            assert!(cache.lock().len() <= NAMES_MAX.get());
         }
     }
 
@@ -127,7 +128,7 @@ mod tests {
     async fn a_full_cache_keeps_the_names_that_are_in_use() {
         let cache = AnswerCache::default();
         insert(&cache, "busy", 30);
-        for n in 0..2 * NAMES_MAX {
+        for n in 0..2 * NAMES_MAX.get() {
             insert(&cache, &n.to_string(), 30);
             assert!(cache.get("busy").is_some(), "after {n} other names");
         }

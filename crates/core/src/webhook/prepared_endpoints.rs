@@ -1,11 +1,13 @@
 //! Caches endpoints with parsed URLs and derived signing keys, which saves that work for each attempt.
 //!
 //! An entry is used only for an equal configuration. The id and the version do not identify one, because a deleted
-//! endpoint can be created again.
+//! endpoint can be created again, and a failover can lose a version.
 
+use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use lru::LruCache;
 use url::Url;
 
 use super::access_tokens::AccessTokens;
@@ -16,7 +18,6 @@ use super::{Request, Sender, authorization};
 use crate::clock::millis;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use crate::decide::ids::EndpointId;
-use crate::decide::lru::Lru;
 use crate::decide::receiver_auth::ReceiverAuth;
 use crate::decide::signing::SigningSecret;
 use crate::store::lease::Lease;
@@ -24,7 +25,7 @@ use crate::store::records::Config;
 use crate::testing::{Bug, is_active};
 
 /// The maximum number of prepared endpoints of each kind. A new one then replaces the one that was used least recently.
-const ENDPOINTS_MAX: usize = 20_000;
+const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("it is not 0");
 
 /// The prepared endpoints of a process. Cheap to clone.
 #[derive(Clone)]
@@ -35,9 +36,9 @@ pub struct PreparedEndpoints {
 
 /// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
 struct Endpoints {
-    plain: Lru<EndpointId, Arc<PreparedEndpoint>>,
+    plain: LruCache<EndpointId, Arc<PreparedEndpoint>>,
     /// Those with an access token or with connections of their own.
-    stateful: Lru<EndpointId, Arc<PreparedEndpoint>>,
+    stateful: LruCache<EndpointId, Arc<PreparedEndpoint>>,
 }
 
 /// An endpoint, prepared from one version of its configuration.
@@ -57,7 +58,7 @@ struct PreparedEndpoint {
 impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
-        let endpoints = Endpoints { plain: Lru::new(ENDPOINTS_MAX), stateful: Lru::new(ENDPOINTS_MAX) };
+        let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
         Self { endpoints: Arc::new(Mutex::new(endpoints)), sender }
     }
 
@@ -123,7 +124,7 @@ impl PreparedEndpoints {
 }
 
 impl Endpoints {
-    fn get(&mut self, id: &EndpointId) -> Option<&mut Arc<PreparedEndpoint>> {
+    fn get(&mut self, id: &EndpointId) -> Option<&Arc<PreparedEndpoint>> {
         self.plain.get(id).or_else(|| self.stateful.get(id))
     }
 
@@ -132,8 +133,8 @@ impl Endpoints {
             true => (&mut self.stateful, &mut self.plain),
             false => (&mut self.plain, &mut self.stateful),
         };
-        other.remove(&id);
-        own.insert(id, endpoint);
+        other.pop(&id);
+        own.put(id, endpoint);
     }
 }
 

@@ -7,21 +7,23 @@
 //!
 //! Rejected: storing the time with the lane, which would make every commit more expensive.
 
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use lru::LruCache;
+
 use crate::decide::ids::LaneId;
-use crate::decide::lru::Lru;
 
 /// The maximum number of lanes.
-const LANES_MAX: usize = 65_536;
+const LANES_MAX: NonZeroUsize = NonZeroUsize::new(65_536).expect("it is not 0");
 
 /// The end of the last attempt, as a Unix time, by lane.
-pub struct Predecessors(Mutex<Lru<LaneId, Duration>>);
+pub struct Predecessors(Mutex<LruCache<LaneId, Duration>>);
 
 impl Default for Predecessors {
     fn default() -> Self {
-        Self(Mutex::new(Lru::new(LANES_MAX)))
+        Self(Mutex::new(LruCache::sparse(LANES_MAX)))
     }
 }
 
@@ -35,8 +37,8 @@ impl Predecessors {
     pub fn set(&self, lane: LaneId, ended_at: Option<Duration>) {
         let mut lanes = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         match ended_at {
-            None => lanes.remove(&lane),
-            Some(ended_at) => lanes.insert(lane, ended_at),
-        }
+            None => lanes.pop(&lane),
+            Some(ended_at) => lanes.put(lane, ended_at),
+        };
     }
 }

@@ -286,7 +286,9 @@ impl Scheduler {
                 for (at, request) in requests.iter().enumerate() {
                     match claims.get(at) {
                         Some(Claim::Leased(lease)) => {
-                            self.confirm_config(request, lease, &routings);
+                            if let Some(version) = routings.get(&lease.lane.workspace) {
+                                self.known_configs.insert(&lease.lane.endpoint, version, &lease.config);
+                            }
                             self.start_worker(pool, lease.clone(), requested_at);
                         }
                         claim => {

@@ -6,11 +6,13 @@
 //! ingress. Blocking is not needed either: no rate of guessing finds a token of at least 32 characters.
 
 use std::net::IpAddr;
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use lru::LruCache;
+
 use super::serve::client_prefix;
-use crate::decide::lru::Lru;
 
 /// The maximum number of invalid tokens from one address within a minute.
 pub const INVALID_TOKENS_MAX: u32 = 60;
@@ -19,16 +21,16 @@ pub const INVALID_TOKENS_MAX: u32 = 60;
 pub const WINDOW: Duration = Duration::from_secs(60);
 
 /// The maximum number of addresses that are remembered. Beyond that, the one that was seen least recently is forgotten.
-const ADDRESSES_MAX: usize = 4096;
+const ADDRESSES_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 
 /// Counts the invalid tokens of each address.
 pub struct AuthRateLimiter {
-    by_address: Mutex<Lru<IpAddr, Failures>>,
+    by_address: Mutex<LruCache<IpAddr, Failures>>,
 }
 
 impl Default for AuthRateLimiter {
     fn default() -> Self {
-        Self { by_address: Mutex::new(Lru::new(ADDRESSES_MAX)) }
+        Self { by_address: Mutex::new(LruCache::sparse(ADDRESSES_MAX)) }
     }
 }
 
@@ -44,7 +46,7 @@ impl AuthRateLimiter {
         let address = client_prefix(address);
         let current = by_address.get(&address).filter(|failures| now < failures.since + WINDOW);
         let (since, count) = current.map_or((now, 1), |failures| (failures.since, failures.count.saturating_add(1)));
-        by_address.insert(address, Failures { since, count });
+        by_address.put(address, Failures { since, count });
         count > INVALID_TOKENS_MAX
     }
 
@@ -82,7 +84,7 @@ mod tests {
     fn an_address_that_keeps_failing_stays_limited_among_many_others() {
         let (limiter, guesser) = (AuthRateLimiter::default(), address("0.0.0.0"));
         (0..INVALID_TOKENS_MAX).for_each(|_| assert!(!limiter.count(guesser, Duration::ZERO)));
-        for number in 1..u32::try_from(ADDRESSES_MAX).unwrap() + 100 {
+        for number in 1..u32::try_from(ADDRESSES_MAX.get()).unwrap() + 100 {
             limiter.count(std::net::Ipv4Addr::from_bits(number).into(), Duration::ZERO);
             assert!(limiter.count(guesser, Duration::ZERO));
         }
@@ -91,9 +93,9 @@ mod tests {
     #[test]
     fn the_number_of_remembered_addresses_is_limited() {
         let limiter = AuthRateLimiter::default();
-        for number in 0..u32::try_from(ADDRESSES_MAX).unwrap() + 100 {
+        for number in 0..u32::try_from(ADDRESSES_MAX.get()).unwrap() + 100 {
             limiter.count(std::net::Ipv4Addr::from_bits(number).into(), Duration::ZERO);
         }
-        assert_eq!(limiter.by_address.lock().unwrap().len(), ADDRESSES_MAX);
+        assert_eq!(limiter.by_address.lock().unwrap().len(), ADDRESSES_MAX.get());
     }
 }

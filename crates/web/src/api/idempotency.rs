@@ -16,14 +16,13 @@ use axum::http::request::Parts;
 use super::{Api, Code, Problem};
 use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
 use crate::store::ephemeral::EphemeralKey;
-use crate::webhook::ID_REUSE_MAX;
 
 /// How long the store remembers a key.
 pub const KEY_TTL: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// How long after its first use a key can still create its endpoint, to finish a creation that a crash interrupted. If
 /// the endpoint is missing later, it was deleted, and a repeated request must not bring it back.
-const CREATION_MS_MAX: u64 = ID_REUSE_MAX.as_secs() * 1_000;
+const CREATION_MS_MAX: u64 = 60_000;
 
 /// The longest key, in characters.
 const KEY_CHARS_MAX: usize = 255;

@@ -7,27 +7,29 @@
 //! answer in between. So a revocation takes effect within a second on every replica, and immediately on the one that
 //! revokes. While the store is unavailable, the last answer stays valid, so that events can still be published.
 
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
+
+use lru::LruCache;
 
 use super::{Api, Problem};
 use crate::api::grant::Grant;
 use crate::decide::ids::WorkspaceId;
-use crate::decide::lru::Lru;
 
 /// How long an answer of the store is used. This is half of the second that the contract promises. The other half is
 /// left for the store to answer.
 const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 
 /// The maximum number of workspaces whose generation is remembered.
-const WORKSPACES_MAX: usize = 16_384;
+const WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("it is not 0");
 
 /// The token generations that this process knows.
-pub(crate) struct TokenGenerations(Mutex<Lru<WorkspaceId, Known>>);
+pub(crate) struct TokenGenerations(Mutex<LruCache<WorkspaceId, Known>>);
 
 impl Default for TokenGenerations {
     fn default() -> Self {
-        Self(Mutex::new(Lru::new(WORKSPACES_MAX)))
+        Self(Mutex::new(LruCache::sparse(WORKSPACES_MAX)))
     }
 }
 
@@ -41,7 +43,7 @@ impl TokenGenerations {
     /// The known generation of a workspace, and whether the caller has to ask the store for the current one. Only one
     /// of several callers has to, so that a store that hangs does not delay the others.
     fn get(&self, workspace: &WorkspaceId, now: Duration) -> (Option<u64>, bool) {
-        match self.0.lock().unwrap_or_else(PoisonError::into_inner).get(workspace) {
+        match self.0.lock().unwrap_or_else(PoisonError::into_inner).get_mut(workspace) {
             None => (None, true),
             Some(known) if now < known.at + REFRESH_INTERVAL => (Some(known.generation), false),
             Some(known) => {
@@ -54,9 +56,9 @@ impl TokenGenerations {
     /// Stores an answer. Answers may arrive out of order, but a generation never decreases.
     fn update(&self, workspace: &WorkspaceId, generation: u64, at: Duration) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        match known.get(workspace) {
+        match known.get_mut(workspace) {
             Some(known) => *known = Known { generation: known.generation.max(generation), at: known.at.max(at) },
-            None => known.insert(workspace.clone(), Known { generation, at }),
+            None => _ = known.put(workspace.clone(), Known { generation, at }),
         }
     }
 
@@ -137,7 +139,7 @@ mod tests {
     fn a_workspace_that_is_in_use_stays_known_among_many_others() {
         let (generations, busy) = (TokenGenerations::default(), grant("!", 0));
         generations.update(&busy.workspace, 7, Duration::ZERO);
-        for number in 0..WORKSPACES_MAX + 10 {
+        for number in 0..WORKSPACES_MAX.get() + 10 {
             generations.update(&grant(&number.to_string(), 0).workspace, 1, Duration::ZERO);
             assert!(generations.is_revoked(&busy));
         }
@@ -146,9 +148,9 @@ mod tests {
     #[test]
     fn the_number_of_remembered_workspaces_is_limited() {
         let generations = TokenGenerations::default();
-        for number in 0..WORKSPACES_MAX + 10 {
+        for number in 0..WORKSPACES_MAX.get() + 10 {
             generations.update(&grant(&number.to_string(), 0).workspace, 1, Duration::ZERO);
         }
-        assert_eq!(generations.0.lock().unwrap().len(), WORKSPACES_MAX);
+        assert_eq!(generations.0.lock().unwrap().len(), WORKSPACES_MAX.get());
     }
 }

@@ -13,7 +13,6 @@ use crate::decide::ids::{LaneId, Partition};
 use crate::deliver::permits::AttemptSlot;
 use crate::deliver::{claims, worker};
 use crate::store::lease::{ClaimRequest, Lease, Pool, Token};
-use crate::store::records::Config;
 
 /// The maximum number of lanes in one call.
 const CLAIMS_PER_CALL_MAX: usize = 32;
@@ -61,24 +60,9 @@ impl Scheduler {
             self.enqueue_now(pool, lane); // An append has just reserved the last permit.
             return;
         }
-        let config = self.cached_config(&lane, None);
         let token = Token(self.random.next_u64());
         let takeover_until_ms = self.store_availability.takeover_until_ms(partition, self.now());
-        requests.push(ClaimRequest { lane, token, config, takeover_until_ms });
-    }
-
-    /// The cached configuration of a lane's endpoint, if its version tells whether it is the current one.
-    pub(super) fn cached_config(&mut self, lane: &LaneId, routing_version: Option<u64>) -> Option<Arc<Config>> {
-        let config = self.context.endpoints.config(&lane.endpoint)?;
-        self.known_configs.is_confirmed(&lane.endpoint, &config, routing_version).then_some(config)
-    }
-
-    /// Records the configuration of a lease if it comes from the store and not from the request.
-    pub(super) fn confirm_config(&mut self, request: &ClaimRequest, lease: &Lease, routings: &RoutingVersions) {
-        if request.config.is_none() {
-            let (lane, now) = (&lease.lane, self.context.components.clock.unix());
-            self.known_configs.confirm(&lane.endpoint, &lease.config, routings.get(&lane.workspace), now);
-        }
+        requests.push(ClaimRequest { lane, token, config: None, takeover_until_ms });
     }
 
     /// Claims lanes. Each of them already has a permit of `pool`. `routings` are those of the append that has leased them.

@@ -27,7 +27,7 @@ impl Scheduler {
                 self.permits.release(Pool::Healthy, &lane.workspace);
                 continue;
             }
-            match self.cached_config(lane, routings.get(&lane.workspace)) {
+            match routings.get(&lane.workspace).and_then(|version| self.known_configs.get(&lane.endpoint, version)) {
                 Some(config) if config.version == *config_version => {
                     self.start_worker(Pool::Healthy, Box::new(lease.lease(config)), requested_at);
                 }
@@ -49,8 +49,7 @@ impl Scheduler {
             self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lane, token)]));
             return;
         }
-        let config = self.cached_config(&lane, None);
-        let request = ClaimRequest { lane, token, config, takeover_until_ms: 0 };
+        let request = ClaimRequest { lane, token, config: None, takeover_until_ms: 0 };
         self.claim_all(Pool::Healthy, vec![request], &RoutingVersions::default());
     }
 }

@@ -4,13 +4,15 @@
 //! and cached for a few seconds. If the store is unavailable, the last known number is used. Without one, an event counts
 //! as a single copy: publishing continues, and events wait in RabbitMQ.
 
+use std::num::NonZeroUsize;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
+
+use lru::LruCache;
 
 use crate::api::{Api, Code, Problem};
 use crate::decide::event_types::PlansByType;
 use crate::decide::ids::{EventType, WorkspaceId};
-use crate::decide::lru::Lru;
 use crate::decide::route::RoutingTable;
 use crate::rate_limiter::{Rate, RateLimiter};
 
@@ -28,12 +30,12 @@ const FAILURE_TTL: Duration = Duration::from_secs(1);
 /// How long to wait for the store to return it.
 const STORE_WAIT_MAX: Duration = Duration::from_millis(250);
 /// The maximum number of cache entries, one for each workspace and event type.
-const CACHE_ENTRIES_MAX: usize = 50_000;
+const CACHE_ENTRIES_MAX: NonZeroUsize = NonZeroUsize::new(50_000).expect("it is not 0");
 
 /// Counts the copies that each workspace publishes.
 pub struct PublishLimiter {
     copies: RateLimiter<WorkspaceId>,
-    endpoints: Mutex<Lru<(WorkspaceId, EventType), CachedCount>>,
+    endpoints: Mutex<LruCache<(WorkspaceId, EventType), CachedCount>>,
 }
 
 #[derive(Clone, Copy)]
@@ -44,7 +46,7 @@ struct CachedCount {
 
 impl Default for PublishLimiter {
     fn default() -> Self {
-        Self { copies: RateLimiter::new(COPIES), endpoints: Mutex::new(Lru::new(CACHE_ENTRIES_MAX)) }
+        Self { copies: RateLimiter::new(COPIES), endpoints: Mutex::new(LruCache::sparse(CACHE_ENTRIES_MAX)) }
     }
 }
 
@@ -82,7 +84,7 @@ impl PublishLimiter {
             Some(count) => CachedCount { count, until: now + CACHE_TTL },
             None => CachedCount { count: endpoints.get(&key).map_or(0, |known| known.count), until: now + FAILURE_TTL },
         };
-        endpoints.insert(key, cached);
+        endpoints.put(key, cached);
         cached.count
     }
 }
@@ -121,12 +123,12 @@ mod tests {
     async fn a_full_cache_keeps_the_numbers_that_are_in_use() {
         let limiter = PublishLimiter::default();
         count(&limiter, Duration::ZERO, Some(1_000)).await;
-        for number in 0..CACHE_ENTRIES_MAX + 10 {
+        for number in 0..CACHE_ENTRIES_MAX.get() + 10 {
             let key = (WorkspaceId::trusted(number.to_string()), EventType::trusted("message.sent"));
             limiter.endpoint_count(key, Duration::ZERO, std::future::ready(Some(1))).await;
             assert_eq!(count(&limiter, Duration::ZERO, None).await, 1_000);
         }
-        assert_eq!(lock(&limiter.endpoints).len(), CACHE_ENTRIES_MAX);
+        assert_eq!(lock(&limiter.endpoints).len(), CACHE_ENTRIES_MAX.get());
     }
 
     #[tokio::test]
