@@ -6,7 +6,9 @@ use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use recadero::store::redis::SCHEMA_VERSION;
 use serde_json::{Value, json};
+use tokio::net::{TcpListener, TcpStream};
 
+use crate::rig::ca::Ca;
 use crate::rig::cluster::Cluster;
 use crate::rig::ports::Port;
 use crate::rig::rabbit::Rabbit;
@@ -220,6 +222,18 @@ async fn what_is_wrong_with_rabbitmq_is_named() {
     assert_eq!(run(&["topology"], &[("RECADERO_AMQP_URL", &url)]).await.0, 0);
     assert_eq!(diagnose_url(&url, "true").await.0, 0);
 
+    // The default policy of Amazon MQ loses nothing. It would if the oldest messages made room.
+    for (overflow, status, severity) in [("reject-publish", 0, "warning"), ("drop-head", 1, "problem")] {
+        let definition = json!({"max-length": 8_000_000, "overflow": overflow});
+        manage(&management, "policies/%2f/short", json!({"pattern": ".*", "definition": definition})).await;
+        until("the statistics show the policy", TIMEOUT, async || {
+            let (actual, findings) = diagnose_url(&url, "true").await;
+            let expected = format!("{severity} rabbitmq the policy short sets max-length");
+            actual == status && findings.iter().filter(|finding| finding.starts_with(&expected)).count() == 2
+        })
+        .await;
+    }
+
     let policy = json!({"pattern": "^recadero", "definition": {"message-ttl": 1000}, "apply-to": "queues"});
     manage(&management, "policies/%2f/short", policy).await;
     manage(&management, "users/low", json!({"password": "low", "tags": "monitoring"})).await;
@@ -250,4 +264,38 @@ async fn what_is_wrong_with_rabbitmq_is_named() {
         has_policy
     })
     .await;
+}
+
+#[tokio::test]
+async fn a_password_for_tls_is_not_sent_over_http_unless_that_url_is_given() {
+    // The default port of the management API is free at this address.
+    const HOST: &str = "127.0.56.72";
+    let (redis, rabbit, ca) = (Redis::start(Options::default()).await, Rabbit::shared().await, Ca::new());
+    let (management, api) = (TcpListener::bind((HOST, 15_672)).await.unwrap(), Receiver::ok().await);
+    let (tls, acceptor) = (TcpListener::bind((HOST, 0)).await.unwrap(), ca.issue(HOST).acceptor(&[]));
+    let plain = url::Url::parse(rabbit.url()).unwrap();
+    let url = format!("amqps://guest:guest@{}{}", tls.local_addr().unwrap(), plain.path());
+    tokio::spawn(async move {
+        while let Ok((client, _)) = tls.accept().await {
+            let mut client = acceptor.accept(client).await.unwrap();
+            let mut server = TcpStream::connect(("127.0.0.1", plain.port().unwrap())).await.unwrap();
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
+        }
+    });
+    let (redis_url, ca_file, name_server) = (redis.url(), ca.path(), start_name_server());
+    let variables = [
+        ("RECADERO_REDIS_URL", &*redis_url),
+        ("RECADERO_AMQP_URL", &url),
+        ("RECADERO_AMQP_CA_FILE", &ca_file),
+        ("RECADERO_NAME_SERVERS", &name_server),
+    ];
+    let (_, findings) = tokio::select! {
+        biased;
+        _ = management.accept() => panic!("doctor has connected to the management API without TLS"),
+        diagnosis = diagnose(&[], &variables) => diagnosis,
+    };
+    assert_named(&findings, &["ok rabbitmq connected to amqps://"]);
+    assert_named(&findings, &["skipped rabbitmq policies", "without TLS", "--management-url"]);
+    diagnose(&["--management-url", &api.url()], &variables).await;
+    assert!(api.requests()[0].header("authorization").is_some());
 }

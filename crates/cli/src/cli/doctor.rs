@@ -36,7 +36,7 @@ pub struct Options {
     /// URL to send a POST request with the body {} to, as a delivery would be sent; any response means that it arrived
     #[arg(long, value_name = "URL")]
     egress: Option<Url>,
-    /// URL of RabbitMQ's management API, for its policies [default: port 15672 of RabbitMQ's host]
+    /// URL of RabbitMQ's management API, for its policies [default: port 15672 of RabbitMQ's host; none for amqps]
     #[arg(long, value_name = "URL")]
     management_url: Option<Url>,
     /// Print a JSON array

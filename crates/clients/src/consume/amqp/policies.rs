@@ -19,12 +19,12 @@ const MANAGEMENT_PORT: u16 = 15_672;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// What a policy can set that makes RabbitMQ delete, refuse or move messages, and the consequence.
+/// What a policy can set that makes RabbitMQ delete or move messages, and the consequence.
 const HARMFUL: [(&str, &str); 5] = [
     ("message-ttl", "deletes messages that wait too long"),
     ("expires", "deletes the queue when nothing uses it"),
-    ("max-length", "refuses messages when the queue is long"),
-    ("max-length-bytes", "refuses messages when the queue is large"),
+    ("max-length", "removes the oldest messages when the queue is long"),
+    ("max-length-bytes", "removes the oldest messages when the queue is large"),
     ("delivery-limit", "rejects messages after a few restarts of a router"),
 ];
 
@@ -36,7 +36,8 @@ struct Queue {
     effective_policy_definition: Option<Value>,
 }
 
-/// Checks the policies of the queues. Without `management_url`, the API is expected on the host of RabbitMQ.
+/// Checks the policies of the queues. Without `management_url`, the API is expected on the host of RabbitMQ, over
+/// plain HTTP. It is not asked if the password is otherwise sent only over TLS.
 pub async fn inspect_policies(url: &AmqpUrl, topology: &Topology, management_url: Option<&Url>) -> Vec<Finding> {
     let skipped = |reason: String| {
         let advice = "name the API with --management-url, and give the user the tag monitoring";
@@ -44,9 +45,12 @@ pub async fn inspect_policies(url: &AmqpUrl, topology: &Topology, management_url
     };
     let base = match management_url {
         Some(url) => url.as_str().trim_end_matches('/').to_owned(),
+        None if url.is_encrypted() => return skipped("the password is not sent without TLS".to_owned()),
         None => format!("http://{}:{MANAGEMENT_PORT}", url.host()),
     };
-    let Ok(client) = reqwest::Client::builder().timeout(TIMEOUT).build() else {
+    let client = reqwest::Client::builder().timeout(TIMEOUT);
+    // A proxy from the environment would see the password, although nobody has asked for this request.
+    let Ok(client) = if management_url.is_some() { client } else { client.no_proxy() }.build() else {
         return skipped("cannot create an HTTP client".to_owned());
     };
     let queues = (0..usize::from(topology.queues)).map(|index| topology.queue(index)).chain([REJECTED.to_owned()]);
@@ -79,8 +83,19 @@ fn harmful_settings(name: &str, queue: &Queue) -> Vec<Finding> {
     let settings = queue.effective_policy_definition.as_ref().and_then(Value::as_object).unwrap_or(&no_settings);
     let policies: Vec<_> = [&queue.policy, &queue.operator_policy].into_iter().flatten().map(String::as_str).collect();
     let harmful = HARMFUL.iter().filter(|(setting, _)| settings.contains_key(*setting));
+    // The queues for events are declared with this behaviour.
+    let overflow = settings.get("overflow").and_then(Value::as_str);
+    let refuses = overflow.map_or(name != REJECTED, |overflow| overflow == "reject-publish");
     let finding = |(setting, consequence): &(&str, &str)| {
         let policies = policies.join(", ");
+        if refuses && setting.starts_with("max-length") {
+            let text = format!(
+                "the policy {policies} sets {setting} to {} for the queue {name}, which then refuses messages; \
+                 publishers must use confirms and try again",
+                settings[*setting]
+            );
+            return Finding::new(Severity::Warning, SUBJECT, text);
+        }
         let text = format!(
             "the policy {policies} sets {setting} for the queue {name}, which {consequence}; exclude the queue"
         );
