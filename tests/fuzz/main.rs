@@ -1,4 +1,5 @@
-//! Fuzz tests for input that anyone can send: event bodies, endpoint URLs, workspace tokens and cursors.
+//! Fuzz tests for input that anyone can send: event bodies, AMQP properties, endpoint URLs, workspace tokens and
+//! cursors.
 //!
 //! A target is a function from any bytes to a *verdict*, such as `accepted` or the reason of a rejection. It compares
 //! the service with an oracle that shares no code with it, and panics if they differ. [`engine`] runs the targets.
@@ -17,9 +18,13 @@
 // Tests may panic, and use real time.
 #![allow(clippy::unwrap_used, clippy::disallowed_methods)]
 
+#[allow(dead_code)] // The integration tests use all of it.
+#[path = "../it/rig/amqp_bytes.rs"]
+mod amqp_bytes;
 mod cursor;
 mod engine;
 mod event;
+mod frames;
 mod json;
 #[path = "../it/rig/redis_only.rs"]
 mod rig;
@@ -30,10 +35,22 @@ mod token;
 mod url;
 
 use engine::fuzz;
+use rand::SeedableRng as _;
+use rand::rngs::StdRng;
 
 #[test]
 fn an_event_is_accepted_or_rejected_as_the_contract_says() {
     fuzz("event", 40_000, event::VERDICTS, event::check);
+}
+
+#[test]
+fn a_message_with_any_properties_is_read_and_so_is_the_next_one() {
+    // These are larger than the inputs that are mutated.
+    for seed in 0..60 {
+        let message = amqp_bytes::RawMessage::random("1", &mut StdRng::seed_from_u64(seed));
+        assert_ne!(frames::check(&message.content_header()[12..]), "malformed", "seed {seed}");
+    }
+    fuzz("frames", 4_000, frames::VERDICTS, frames::check);
 }
 
 #[test]

@@ -1,5 +1,10 @@
-//! The path of events from RabbitMQ into lanes (contract, section 2). RabbitMQ is real, the store is in memory.
+//! The path of events from RabbitMQ into lanes (contract, section 2). RabbitMQ is real.
 
+mod any_properties;
+mod large_messages;
+mod lost_topology;
+mod permissions;
+mod rejected_queue;
 mod rejects;
 mod router_fixture;
 mod routing;

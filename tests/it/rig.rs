@@ -9,6 +9,7 @@
 //! - Containers: they need a daemon, and take longer to start than most tests to run.
 //! - One set of servers for all tests: a test that kills Redis would affect the others.
 
+pub mod amqp_bytes;
 pub mod ca;
 pub mod cluster;
 pub mod guard;
@@ -17,6 +18,7 @@ pub mod ports;
 pub mod publish;
 pub mod python;
 pub mod rabbit;
+pub mod raw_publisher;
 pub mod recadero;
 pub mod receiver;
 pub mod redis;

@@ -21,7 +21,9 @@ use crate::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind,
 use crate::message::{CONTACT_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use crate::notify::outcome::{AuditMessage, Outcome, example_audit_message, example_message, routing_key};
 use crate::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
-use crate::rejects::{DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, USER_HEADER};
+use crate::rejects::{
+    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REPAIRED_HEADER, USER_HEADER,
+};
 
 /// The version of the AsyncAPI bindings for AMQP 0-9-1.
 const BINDING: &str = "0.3.0";
@@ -260,7 +262,8 @@ fn rejected_headers() -> Value {
             DETAIL_HEADER: text("An explanation of the reason, in one line."),
             USER_HEADER: text("The published message's `user_id`."),
             EXPIRATION_HEADER: text("The published message's `expiration`."),
-            OMITTED_HEADER: text("The names of headers that were left out because the AMQP frame was full."),
+            OMITTED_HEADER: text("The names of headers that were left out because they were too large or unreadable."),
+            REPAIRED_HEADER: text("The names of properties and headers in which bytes that are not UTF-8 were replaced."),
         },
     })
 }

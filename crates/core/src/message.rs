@@ -1,4 +1,6 @@
 //! Messages that RabbitMQ delivers (contract, section 2).
+//!
+//! The AMQP client notes in [`READER_HEADERS`] what it has left out.
 
 mod properties;
 
@@ -6,7 +8,8 @@ use bytes::Bytes;
 use serde::Deserialize;
 
 pub use self::properties::{FieldValue, Properties};
-use crate::decide::event::{Header, PublishedMessage};
+use crate::decide::event::{self, Event, Header, PublishedMessage, RejectReason, Rejection};
+use crate::decide::event_types::EventTypes;
 use crate::decide::text::one_line;
 
 /// The header that contains the workspace's id.
@@ -15,6 +18,15 @@ pub const WORKSPACE_HEADER: &str = "workspace_id";
 pub const CONTACT_HEADER: &str = "contact_id";
 /// The header with the W3C trace context.
 pub const TRACEPARENT_HEADER: &str = "traceparent";
+
+/// The header that says why the properties could not be read.
+pub const UNREADABLE_HEADER: &str = "recadero-unreadable";
+/// The header with the size of a body of which only the beginning was kept.
+pub const BODY_BYTES_HEADER: &str = "recadero-body-bytes";
+/// The header with the [id](crate::rejects::id) of such a message, which depends on the whole body.
+pub const ID_HEADER: &str = "recadero-id";
+/// Headers that exist only within this process. The reader ignores them if a publisher has set them.
+pub const READER_HEADERS: [&str; 3] = [UNREADABLE_HEADER, BODY_BYTES_HEADER, ID_HEADER];
 
 /// The maximum length of an id in a rejected message that is shown. Valid ids are not longer.
 const ID_CHARS_MAX: usize = 128;
@@ -42,6 +54,35 @@ pub struct Message {
 }
 
 impl Message {
+    /// Validates the message and converts it to an event. `max_bytes` is `RECADERO_MAX_EVENT_BYTES`.
+    pub fn decode(&self, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
+        if let Header::Text(cause) = self.header(UNREADABLE_HEADER) {
+            return Err(RejectReason::InvalidProperties.with_detail(cause));
+        }
+        if self.is_excerpt() {
+            return Err(event::reject_too_large(self.body_bytes(), max_bytes));
+        }
+        event::decode(&self.as_published(), types, max_bytes)
+    }
+
+    /// Whether `body` is only the beginning of the body. Such a message must not be published again.
+    pub fn is_excerpt(&self) -> bool {
+        self.properties.headers.contains_key(BODY_BYTES_HEADER)
+    }
+
+    /// The size of the body as it was published.
+    pub fn body_bytes(&self) -> usize {
+        match self.header(BODY_BYTES_HEADER) {
+            Header::Integer(bytes) => usize::try_from(bytes).unwrap_or(usize::MAX),
+            _ => self.body.len(),
+        }
+    }
+
+    /// About how much memory the message takes.
+    pub fn memory_bytes(&self) -> usize {
+        self.body.len() + self.properties.memory_bytes()
+    }
+
     /// The fields that [`decide::event`](crate::decide::event) checks.
     pub fn as_published(&self) -> PublishedMessage<'_> {
         PublishedMessage {

@@ -10,9 +10,9 @@
 
 use async_trait::async_trait;
 
-use crate::decide::event::{self, Header, RejectReason, Rejection};
+use crate::decide::event::{Header, RejectReason, Rejection};
 use crate::decide::event_types::EventTypes;
-use crate::message::{FieldValue, Message, WORKSPACE_HEADER};
+use crate::message::{FieldValue, ID_HEADER, Message, READER_HEADERS, WORKSPACE_HEADER};
 use crate::publisher::{BrokerError, OutgoingMessage};
 use crate::sha256;
 
@@ -26,15 +26,17 @@ pub const DETAIL_HEADER: &str = "recadero-detail";
 pub const USER_HEADER: &str = "recadero-user-id";
 /// The header that holds a rejected message's `expiration` property.
 pub const EXPIRATION_HEADER: &str = "recadero-expiration";
-/// The header that lists the headers that were removed from a rejected message to make it fit into a frame.
+/// The header that lists the headers that a rejected message lacks, because they were too large or unreadable.
 pub const OMITTED_HEADER: &str = "recadero-omitted";
+/// The header that lists the properties and headers in whose text or name bytes that are not UTF-8 were replaced.
+pub const REPAIRED_HEADER: &str = "recadero-repaired";
 
 /// Maximum number of messages that can be listed, counted from the head of the queue. All of them are held during the
 /// listing.
 pub const LIST_MAX: usize = 1_000;
 
 /// Maximum number of messages in one step of [`replay_all`].
-const REPLAY_STEP: usize = 100;
+const REPLAY_STEP: usize = LIST_MAX;
 
 /// The header in which RabbitMQ says why it dead-lettered a message.
 pub const DEATH_REASON_HEADER: &str = "x-first-death-reason";
@@ -42,8 +44,20 @@ pub const DEATH_REASON_HEADER: &str = "x-first-death-reason";
 /// RabbitMQ's reason for a message that the consumer rejected. Routers do that with messages that they cannot publish.
 pub const DEATH_REJECTED: &str = "rejected";
 
+/// RabbitMQ's reason for a message that waited for longer than its `expiration` or the queue's `message-ttl`.
+pub const DEATH_EXPIRED: &str = "expired";
+
+/// The header with RabbitMQ's record of each time that it dead-lettered a message, the latest first.
+const DEATHS_HEADER: &str = "x-death";
+
 /// Prefixes of the headers that Recadero and RabbitMQ add to a rejected message.
-const ADDED_PREFIXES: [&str; 3] = ["recadero-", "x-death", "x-first-death-"];
+const ADDED_PREFIXES: [&str; 5] = ["recadero-", DEATHS_HEADER, "x-first-death-", "x-last-death-", "x-delivery-count"];
+
+/// The longest `expiration` that is restored, in milliseconds. RabbitMQ refuses one of more than ten years.
+const EXPIRATION_MS_MAX: u64 = 10 * 365 * 24 * 3_600_000;
+
+/// How much of a body a [`Summary`] has, in bytes. Its other texts are not longer.
+pub const EXCERPT_BYTES: usize = 1024;
 
 /// The length of a rejected message's id in hexadecimal digits.
 const ID_DIGITS: usize = 32;
@@ -55,9 +69,61 @@ pub trait RejectedMessages: Send + Sync {
     /// queue.
     async fn list(&self, skip: usize, limit: usize) -> Result<Vec<Message>, BrokerError>;
 
+    /// Lists messages like [`RejectedMessages::list`], but keeps only what `summarize` returns for each.
+    async fn summaries(
+        &self,
+        skip: usize,
+        limit: usize,
+        summarize: Summarize<'_>,
+    ) -> Result<Vec<Summary>, BrokerError> {
+        Ok(self.list(skip, limit).await?.iter().map(summarize).collect())
+    }
+
     /// Publishes messages to an exchange again, and removes them from the queue once that is confirmed. Takes at most
     /// `limit` messages from the head of the queue, or only the one with this [`id`] among the first [`LIST_MAX`].
     async fn replay(&self, exchange: &str, id: Option<&str>, limit: usize) -> Result<ReplayResult, BrokerError>;
+}
+
+/// Reduces a message to what a listing shows.
+pub type Summarize<'a> = &'a (dyn Fn(&Message) -> Summary + Sync);
+
+/// What a listing shows of a rejected message. Its size is bounded.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Summary {
+    /// See [`id`].
+    pub id: String,
+    pub reason: String,
+    pub detail: String,
+    pub routing_key: String,
+    /// The workspace in the header. It may be invalid.
+    pub workspace: Option<String>,
+    pub message_id: Option<String>,
+    pub body_bytes: usize,
+    /// The first [`EXCERPT_BYTES`] of the body.
+    pub body_excerpt: String,
+}
+
+impl Summary {
+    /// Summarizes a message. `inferred` is the result of [`infer_rejection`], if the caller knows the rules.
+    pub fn of(message: &Message, inferred: Option<Rejection>) -> Self {
+        let excerpt = |bytes: &[u8]| String::from_utf8_lossy(&bytes[..bytes.len().min(EXCERPT_BYTES)]).into_owned();
+        let (reason, detail) = match inferred {
+            Some(Rejection { reason, detail }) => (reason.as_str().to_owned(), detail),
+            None => (reason(message), detail(message)),
+        };
+        Self {
+            id: id(message),
+            reason: excerpt(reason.as_bytes()),
+            detail: excerpt(detail.as_bytes()),
+            routing_key: message.routing_key.clone(),
+            workspace: workspace(message).map(|workspace| excerpt(workspace.as_bytes())),
+            message_id: message.properties.message_id.clone(),
+            body_bytes: message.body_bytes(),
+            body_excerpt: excerpt(&message.body),
+        }
+    }
 }
 
 /// The result of one replay step.
@@ -88,38 +154,75 @@ pub async fn replay_all(
 
 /// Derives an id from a message's content, which makes it the same in each listing. Equal messages have the same id.
 pub fn id(message: &Message) -> String {
-    let text = |name| match message.header(name) {
-        Header::Text(text) => text.to_owned(),
-        Header::Integer(number) => number.to_string(),
-        Header::Absent | Header::Other => String::new(),
-    };
-    let message_id = message.properties.message_id.as_deref().unwrap_or_default();
-    let texts = [&message.routing_key, message_id, &text(WORKSPACE_HEADER), &reason(message), &detail(message)];
-    let mut id = sha256::hex(sha256::digest(&[&sha256::with_lengths(&texts), &message.body]));
-    id.truncate(ID_DIGITS);
-    id
+    if let Header::Text(id) = message.header(ID_HEADER) {
+        return id.to_owned();
+    }
+    let mut hasher = IdHasher::new(message);
+    hasher.update(&message.body);
+    hasher.finish()
+}
+
+/// Derives the [`id`] of a message whose body arrives in parts.
+pub struct IdHasher(sha256::Hasher);
+
+impl IdHasher {
+    /// Begins with everything but the body.
+    pub fn new(message: &Message) -> Self {
+        let message_id = message.properties.message_id.as_deref().unwrap_or_default();
+        let (workspace, reason) = (workspace(message).unwrap_or_default(), reason(message));
+        let texts = [&message.routing_key, message_id, &workspace, &reason, recorded_detail(message)];
+        let mut hasher = sha256::Hasher::default();
+        hasher.update(&sha256::with_lengths(&texts));
+        Self(hasher)
+    }
+
+    /// Adds the next part of the body.
+    pub fn update(&mut self, part: &[u8]) {
+        self.0.update(part);
+    }
+
+    /// The id.
+    pub fn finish(self) -> String {
+        let mut id = sha256::hex(self.0.finish());
+        id.truncate(ID_DIGITS);
+        id
+    }
 }
 
 /// The reason code, or RabbitMQ's own reason if it dead-lettered the message.
 pub fn reason(message: &Message) -> String {
-    match (message.header(REASON_HEADER), message.header(DEATH_REASON_HEADER)) {
-        (Header::Text(reason), _) | (_, Header::Text(reason)) => reason.to_owned(),
-        _ => String::new(),
+    match message.header(REASON_HEADER) {
+        Header::Text(reason) => reason.to_owned(),
+        _ => death_reason(message).unwrap_or_default().to_owned(),
     }
 }
 
 /// A one-line explanation of the rejection.
 pub fn detail(message: &Message) -> String {
+    let detail = match death_reason(message) {
+        Some(DEATH_EXPIRED) => {
+            "it waited in RabbitMQ for longer than its expiration or the queue's message-ttl; publish events without \
+             expiration, and replay this one"
+        }
+        Some("delivery_limit") => "RabbitMQ delivered it more often than the queue's delivery-limit allows; replay it",
+        Some("maxlen") => "the queue was longer than its max-length allows; raise the limit, and replay it",
+        _ => recorded_detail(message),
+    };
+    detail.to_owned()
+}
+
+/// The part of the explanation that the id depends on. Every release must derive the same id.
+fn recorded_detail(message: &Message) -> &str {
     match message.header(DETAIL_HEADER) {
-        Header::Text(detail) => detail.to_owned(),
-        _ if is_dead_lettered(message) => "dead-lettered by RabbitMQ, without the reason".to_owned(),
-        _ => String::new(),
+        Header::Text(detail) => detail,
+        _ if is_dead_lettered(message) => "dead-lettered by RabbitMQ, without the reason",
+        _ => "",
     }
 }
 
 /// Determines the reason for a message that RabbitMQ dead-lettered on behalf of a router, which has no header for it.
 pub fn infer_rejection(message: &Message, types: &EventTypes, event_bytes_max: usize) -> Option<Rejection> {
-    is_dead_lettered(message).then(|| match event::decode(&message.as_published(), types, event_bytes_max) {
+    is_dead_lettered(message).then(|| match message.decode(types, event_bytes_max) {
         Err(rejection) => rejection,
         Ok(_) => RejectReason::StoreError.with_detail("the store refused the event; the log has the error".to_owned()),
     })
@@ -127,8 +230,30 @@ pub fn infer_rejection(message: &Message, types: &EventTypes, event_bytes_max: u
 
 /// Whether RabbitMQ dead-lettered the message on behalf of a router.
 fn is_dead_lettered(message: &Message) -> bool {
-    message.header(REASON_HEADER) == Header::Absent
-        && message.header(DEATH_REASON_HEADER) == Header::Text(DEATH_REJECTED)
+    death_reason(message) == Some(DEATH_REJECTED)
+}
+
+/// Why RabbitMQ moved the message to [`REJECTED`], if it did. The latest reason counts: a platform may have delayed the
+/// message by letting it expire in a queue of its own.
+fn death_reason(message: &Message) -> Option<&str> {
+    let headers = &message.properties.headers;
+    if headers.contains_key(REASON_HEADER) {
+        return None;
+    }
+    let latest = || {
+        let FieldValue::Array(deaths) = headers.get(DEATHS_HEADER)? else { return None };
+        let FieldValue::Table(death) = deaths.first()? else { return None };
+        death.get("reason")
+    };
+    latest().or_else(|| headers.get(DEATH_REASON_HEADER))?.as_text()
+}
+
+fn workspace(message: &Message) -> Option<String> {
+    match message.header(WORKSPACE_HEADER) {
+        Header::Text(text) => Some(text.to_owned()),
+        Header::Integer(number) => Some(number.to_string()),
+        Header::Absent | Header::Other => None,
+    }
 }
 
 impl Message {
@@ -141,6 +266,9 @@ impl Message {
     /// A `CC` header stays, because a fanout exchange ignores routing keys. RabbitMQ never passes on a `BCC` header.
     pub fn to_rejected(&self, rejection: &Rejection) -> OutgoingMessage {
         let mut properties = self.properties.clone();
+        for name in READER_HEADERS.into_iter().chain([USER_HEADER, EXPIRATION_HEADER]) {
+            properties.headers.remove(name);
+        }
         let added = [
             (REASON_HEADER, Some(rejection.reason.as_str())),
             (DETAIL_HEADER, Some(rejection.detail.as_str())),
@@ -164,8 +292,9 @@ pub fn restore(message: &Message, exchange: &str) -> OutgoingMessage {
     let mut properties = message.properties.clone();
     properties.headers.retain(|name, _| !ADDED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
     properties.user_id = None;
+    // Anyone can set this header, and a value that RabbitMQ refuses would end every replay at this message.
     properties.expiration = match message.header(EXPIRATION_HEADER) {
-        Header::Text(expiration) => Some(expiration.to_owned()),
+        Header::Text(text) => text.parse().ok().filter(|ms| *ms <= EXPIRATION_MS_MAX).map(|ms: u64| ms.to_string()),
         _ => None,
     };
     OutgoingMessage {
@@ -178,101 +307,4 @@ pub fn restore(message: &Message, exchange: &str) -> OutgoingMessage {
 }
 
 #[cfg(test)]
-mod tests {
-    use std::collections::BTreeMap;
-
-    use bytes::Bytes;
-
-    use super::*;
-    use crate::message::{Properties, Tag};
-    use crate::publisher::PERSISTENT;
-
-    fn published_message(body: &'static [u8]) -> Message {
-        let properties = Properties {
-            headers: BTreeMap::from([("workspace_id".to_owned(), "acme".into())]),
-            message_id: Some("e1".to_owned()),
-            expiration: Some("60000".to_owned()),
-            priority: Some(3),
-            ..Properties::default()
-        };
-        Message {
-            tag: Tag(1),
-            routing_key: "message.sent".to_owned(),
-            properties,
-            body: Bytes::from_static(body),
-            redelivered: false,
-        }
-    }
-
-    fn rejected_message(message: &Message) -> Message {
-        let OutgoingMessage { routing_key, properties, body, .. } =
-            message.to_rejected(&RejectReason::NotJson.with_detail("why"));
-        Message { tag: Tag(2), routing_key, properties, body, redelivered: false }
-    }
-
-    #[test]
-    fn a_rejected_message_keeps_its_properties_and_carries_two_of_them_as_headers() {
-        let text = |text: &str| Some(text.to_owned());
-        let properties = Properties {
-            content_type: text("text/plain"),
-            content_encoding: text("gzip"),
-            headers: BTreeMap::from([("n".to_owned(), FieldValue::Int8(7))]),
-            delivery_mode: Some(PERSISTENT),
-            priority: Some(3),
-            correlation_id: text("c"),
-            reply_to: text("r"),
-            expiration: None,
-            message_id: text("m"),
-            timestamp: Some(7),
-            kind: text("t"),
-            user_id: None,
-            app_id: text("a"),
-            cluster_id: text("k"),
-        };
-        let mut message = published_message(b"{");
-        message.properties = Properties { user_id: text("upstream"), expiration: text("60000"), ..properties.clone() };
-        let mut rejected = message.to_rejected(&RejectReason::NotJson.with_detail("unexpected end"));
-        let mut remove_header = |name| rejected.properties.headers.remove(name);
-        assert_eq!(remove_header(USER_HEADER), Some("upstream".into()));
-        assert_eq!(remove_header(EXPIRATION_HEADER), Some("60000".into()));
-        assert_eq!(remove_header(REASON_HEADER), Some("not_json".into()));
-        assert_eq!(remove_header(DETAIL_HEADER), Some("unexpected end".into()));
-        assert_eq!(rejected.properties, properties);
-    }
-
-    #[test]
-    fn a_message_is_restored_as_it_was_published() {
-        let message = published_message(b"{");
-        let rejected = rejected_message(&message);
-        assert_eq!((reason(&rejected), detail(&rejected)), ("not_json".to_owned(), "why".to_owned()));
-        let again = restore(&rejected, "events");
-        assert_eq!((again.exchange.as_str(), again.mandatory), ("events", true));
-        assert_eq!(
-            (again.routing_key, again.properties, again.body),
-            (message.routing_key, message.properties, message.body)
-        );
-    }
-
-    #[test]
-    fn the_reason_of_a_dead_lettered_message_is_recovered() {
-        let types = EventTypes::new([]);
-        let dead_lettered = |body| {
-            let mut message = published_message(body);
-            message.properties.headers.insert(DEATH_REASON_HEADER.to_owned(), DEATH_REJECTED.into());
-            message
-        };
-        let recovered = |message: &Message| infer_rejection(message, &types, 100).map(|rejection| rejection.reason);
-        assert_eq!(recovered(&dead_lettered(b"{")), Some(RejectReason::NotJson));
-        assert_eq!(recovered(&dead_lettered(b"{}")), Some(RejectReason::StoreError));
-        assert_eq!(recovered(&rejected_message(&dead_lettered(b"{"))), None, "the reason is in its header");
-        assert_eq!(recovered(&published_message(b"{")), None, "dead-lettered for another reason");
-    }
-
-    #[test]
-    fn different_messages_have_different_ids() {
-        let one = id(&rejected_message(&published_message(b"{")));
-        assert_eq!((one.len(), &one), (ID_DIGITS, &id(&rejected_message(&published_message(b"{")))));
-        assert_ne!(one, id(&rejected_message(&published_message(b"["))));
-        assert_ne!(one, id(&published_message(b"{")));
-    }
-}
+mod tests;

@@ -16,6 +16,27 @@ pub fn digest(slices: &[&[u8]]) -> Digest {
     to_array(context.finish().as_ref())
 }
 
+/// The hash of data that arrives in parts.
+pub struct Hasher(digest::Context);
+
+impl Default for Hasher {
+    fn default() -> Self {
+        Self(digest::Context::new(&digest::SHA256))
+    }
+}
+
+impl Hasher {
+    /// Adds the next part.
+    pub fn update(&mut self, part: &[u8]) {
+        self.0.update(part);
+    }
+
+    /// The hash of all parts.
+    pub fn finish(self) -> Digest {
+        to_array(self.0.finish().as_ref())
+    }
+}
+
 /// Joins texts, each with its length in front. Different lists therefore never give the same bytes.
 pub fn with_lengths(texts: &[&str]) -> Vec<u8> {
     texts.iter().flat_map(|text| (text.len() as u64).to_be_bytes().into_iter().chain(text.bytes())).collect()

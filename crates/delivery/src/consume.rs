@@ -17,6 +17,7 @@ mod rejecter;
 pub mod router;
 mod routings;
 mod session;
+mod topology_monitor;
 mod unacked;
 
 use async_trait::async_trait;
@@ -44,6 +45,34 @@ pub trait Broker: Send + Sync {
     async fn queue_depth(&self, _queue: usize) -> Result<Option<QueueDepth>, BrokerError> {
         Ok(None)
     }
+
+    /// The state of [`REJECTED`]. `None` if the broker does not show it.
+    async fn rejected_queue(&self) -> Result<Option<RejectedQueue>, BrokerError> {
+        Ok(None)
+    }
+
+    /// Restores lost exchanges, queues and bindings if it may. `None` if the broker cannot lose them.
+    async fn check_topology(&self) -> Result<Option<TopologyStatus>, BrokerError> {
+        Ok(None)
+    }
+}
+
+/// What is in [`REJECTED`].
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct RejectedQueue {
+    /// The number of messages.
+    pub messages: u64,
+    /// The number of expired messages that no earlier call has reported.
+    pub newly_expired: u64,
+}
+
+/// The result of [`Broker::check_topology`].
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct TopologyStatus {
+    /// What was lost and has been declared again since the last check.
+    pub restored: Vec<String>,
+    /// What is still missing, and what to do.
+    pub missing: Option<String>,
 }
 
 /// How full a queue is.

@@ -7,7 +7,7 @@ use anyhow::bail;
 use crate::config::{Amqp, AmqpOptions};
 use crate::consume::amqp::{AmqpPublisher, AmqpRejectedMessages};
 use crate::decide::text::escape_invisible;
-use crate::rejects::{self, LIST_MAX, RejectedMessages, replay_all};
+use crate::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
 /// List rejected messages, or publish them again
 #[derive(clap::Args, Clone)]
@@ -50,17 +50,11 @@ struct Replay {
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::List(options) => with_rejects(&options.amqp.check("rejected")?, async |rejects, _| {
-            for message in rejects.list(0, options.limit as usize).await? {
-                let workspace = message.workspace().unwrap_or_else(|| "-".to_owned());
-                let message_id = message.properties.message_id.as_deref().unwrap_or("-");
-                let cells = [
-                    &rejects::id(&message),
-                    &rejects::reason(&message),
-                    &message.routing_key,
-                    &workspace,
-                    message_id,
-                    &rejects::detail(&message),
-                ];
+            for summary in rejects.summaries(0, options.limit as usize, &|message| Summary::of(message, None)).await? {
+                let workspace = summary.workspace.as_deref().unwrap_or("-");
+                let message_id = summary.message_id.as_deref().unwrap_or("-");
+                let cells =
+                    [&summary.id, &summary.reason, &summary.routing_key, workspace, message_id, &summary.detail];
                 println!("{}", cells.map(printable).join("\t"));
             }
             Ok(())

@@ -2,43 +2,59 @@
 //!
 //! - `url`: address, credentials and TLS settings
 //! - `transport`: opens a connection, over TCP or TLS
+//! - `split_stream`, `frames`, `content_header`: read messages in front of lapin, whatever their bytes are
+//! - `inbox`: where messages wait for their consumers, within a limit on memory
 //! - `link`: a connection that is opened on demand and reopened after a loss
 //! - `subscription`: one consumer on its own channel
 //! - `publisher`: publishing with confirms
-//! - `rejects`: lists and replays rejected messages
-//! - `properties`: converts the properties of messages
+//! - `topology`, `entity`, `keeper`: declare exchanges, queues and bindings, and restore lost ones
+//! - `rejects`, `expired`, `held`: list, replay and count rejected messages
+//! - `properties`: converts the properties of messages to publish
 //! - `fit`: makes headers fit into a frame
 //! - `error`: errors of lapin, and the time limit of its operations
 //! - `inspect`, `policies`: the checks of `recadero doctor`
 //!
 //! Consuming and publishing use separate connections. During a memory or disk alarm RabbitMQ stops reading from
-//! connections that publish, which would also block acknowledgements. lapin's automatic recovery is off: it would keep
+//! connections that publish, which would also block acknowledgements. Periodic checks have a third connection, because
+//! the one for consuming is not read while its messages wait for memory. lapin's automatic recovery is off: it would keep
 //! the delivery tags of a lost connection, although RabbitMQ has already requeued their messages. See
 //! `docs/adr/0008-single-active-consumer.md`.
 
+mod content_header;
+mod entity;
 mod error;
+mod expired;
 mod fit;
+mod frames;
+mod held;
+mod inbox;
 mod inspect;
+mod keeper;
 mod link;
 mod policies;
 mod properties;
 mod publisher;
 mod rejects;
+mod split_stream;
 mod subscription;
+#[cfg(feature = "testing")]
+pub mod testing;
 pub mod topology;
 mod transport;
 mod url;
 
-use std::sync::Arc;
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
-use lapin::options::QueueDeclareOptions;
-use lapin::types::{FieldTable, ShortString};
+use lapin::types::ShortString;
 
-use self::error::with_timeout;
+use self::expired::ExpiredMessages;
+use self::inbox::{BODY_BYTES_MAX, MEMORY_BYTES_MAX};
 pub use self::inspect::inspect;
-use self::link::{Link, RequiredTopology, close_connection};
+use self::keeper::TopologyKeeper;
+use self::link::{Link, QueueSize, RequiredTopology, close_connection};
 pub use self::policies::inspect_policies;
 pub use self::properties::to_amqp;
 pub use self::publisher::AmqpPublisher;
@@ -47,12 +63,23 @@ use self::subscription::AmqpSubscription;
 use self::topology::{Report, Topology};
 pub use self::transport::connect;
 pub use self::url::AmqpUrl;
-use super::{Broker, QueueDepth, Subscription};
+use super::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
 use crate::publisher::{BrokerError, OutgoingMessage, Publisher};
+use crate::rejects::REJECTED;
+
+/// The memory for the messages of each queue, if that is more than [`MEMORY_BYTES_MAX`] for all of them. It has room for
+/// the default prefetch of ordinary events.
+const QUEUE_MEMORY_BYTES: usize = 4 << 20;
 
 /// RabbitMQ as a [`Broker`].
 pub struct AmqpBroker {
     link: Link,
+    /// For the periodic checks.
+    monitor: Link,
+    keeper: Arc<TopologyKeeper>,
+    expired: ExpiredMessages,
+    /// The queues whose size RabbitMQ has refused to tell. It logs an error each time, so it is not asked again.
+    hidden_sizes: Mutex<BTreeSet<String>>,
     topology: Topology,
     publisher: Arc<AmqpPublisher>,
     /// Set when an exchange or queue turns out to be missing. The topology is then declared or checked again before the
@@ -65,8 +92,13 @@ impl AmqpBroker {
     /// to be missing, it declares the topology, or only checks it if `declare` is false (`RECADERO_DECLARE`). Rejected
     /// messages are sent through `publisher`.
     pub fn new(url: &AmqpUrl, topology: Topology, declare: bool, publisher: Arc<AmqpPublisher>) -> Self {
-        let link = Link::new(url, "consume").requiring(RequiredTopology::All(topology.clone()), declare);
-        Self { link, topology, publisher, topology_missing: AtomicBool::default() }
+        let keeper = Arc::new(TopologyKeeper::new(topology.clone(), declare, Arc::clone(&publisher.unroutable)));
+        let link = Link::new(url, "consume")
+            .requiring(RequiredTopology::All(Arc::clone(&keeper)))
+            .with_memory_bytes_max(MEMORY_BYTES_MAX.max(usize::from(topology.queues) * QUEUE_MEMORY_BYTES));
+        let (monitor, expired) = (Link::new(url, "monitor").with_small_frames(), ExpiredMessages::new(url));
+        let (hidden_sizes, topology_missing) = Default::default();
+        Self { link, monitor, keeper, expired, hidden_sizes, topology, publisher, topology_missing }
     }
 
     /// Declares or checks the topology again if part of it was missing.
@@ -81,6 +113,20 @@ impl AmqpBroker {
     /// Closes the connection and all its subscriptions. The next subscription opens a new one.
     pub async fn close(&self) {
         self.link.close().await;
+        self.monitor.close().await;
+    }
+
+    async fn queue_size(&self, queue: &str) -> Result<Option<QueueSize>, BrokerError> {
+        let hidden = || self.hidden_sizes.lock().unwrap_or_else(PoisonError::into_inner);
+        if hidden().contains(queue) {
+            return Ok(None);
+        }
+        let size = self.monitor.queue_size(queue).await?;
+        if size.is_none() && hidden().insert(queue.to_owned()) {
+            let advice = "give the user the permission to read it, or on RabbitMQ 4.2.6 and 4.3.0 to configure it";
+            tracing::warn!(queue, advice, "RabbitMQ does not tell the size of a queue; its metrics are missing");
+        }
+        Ok(size)
     }
 }
 
@@ -92,7 +138,7 @@ impl Broker for AmqpBroker {
 
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         let queue = self.topology.queue(queue);
-        let channel = self.link.channel().await?;
+        let channel = self.link.consumer_channel(BODY_BYTES_MAX).await?;
         self.ensure_topology().await?;
         let subscription = AmqpSubscription::open(channel, &queue, prefetch, self.link.address()).await;
         if matches!(subscription, Err(BrokerError::Refused(_))) {
@@ -103,7 +149,9 @@ impl Broker for AmqpBroker {
 
     async fn reject(&self, rejected: Vec<OutgoingMessage>) -> Result<(), BrokerError> {
         self.ensure_topology().await?;
+        let count = rejected.len();
         let published = self.publisher.publish(rejected).await;
+        self.expired.note_rejected(if published.is_ok() { count } else { 0 });
         if matches!(published, Err(BrokerError::Unroutable(_) | BrokerError::Refused(_))) {
             self.topology_missing.store(true, Ordering::Relaxed);
         }
@@ -112,15 +160,16 @@ impl Broker for AmqpBroker {
 
     async fn queue_depth(&self, queue: usize) -> Result<Option<QueueDepth>, BrokerError> {
         let name = self.topology.queue(queue);
-        let channel = self.link.channel().await?;
-        let declaring = async {
-            let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
-            let declared = channel.queue_declare(name.as_str().into(), passive, FieldTable::default()).await?;
-            let _ = channel.close(200, "OK".into()).await;
-            Ok(declared.message_count())
-        };
-        let ready = with_timeout(declaring).await?.into();
-        Ok(Some(QueueDepth { name, ready }))
+        Ok(self.queue_size(&name).await?.map(|size| QueueDepth { name, ready: size.ready as u64 }))
+    }
+
+    async fn rejected_queue(&self) -> Result<Option<RejectedQueue>, BrokerError> {
+        let Some(QueueSize { ready, consumers }) = self.queue_size(REJECTED).await? else { return Ok(None) };
+        Ok(self.expired.check(ready, consumers).await)
+    }
+
+    async fn check_topology(&self) -> Result<Option<TopologyStatus>, BrokerError> {
+        Ok(Some(self.keeper.check(&self.monitor.connected().await?.connection).await?))
     }
 }
 

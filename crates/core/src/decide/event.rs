@@ -93,7 +93,7 @@ pub struct Rejection {
     pub detail: String,
 }
 
-/// The reasons for rejecting a message, in the order of the checks (contract, section 2).
+/// The reasons for rejecting a message (contract, section 2).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum RejectReason {
     /// The body is larger than `RECADERO_MAX_EVENT_BYTES`.
@@ -118,11 +118,14 @@ pub enum RejectReason {
     UnknownEventType,
     /// The store keeps refusing the event while it accepts others. This is detected after validation.
     StoreError,
+    /// The AMQP properties cannot be read: a header is nested too deeply, or they are too large or malformed.
+    InvalidProperties,
 }
 
 impl RejectReason {
     /// All values, in the order of the contract.
-    pub const ALL: [Self; 11] = [
+    pub const ALL: [Self; 12] = [
+        Self::InvalidProperties,
         Self::TooLarge,
         Self::NotJson,
         Self::NotAnObject,
@@ -150,6 +153,7 @@ impl RejectReason {
             Self::EventTypeMismatch => "event_type_mismatch",
             Self::UnknownEventType => "unknown_event_type",
             Self::StoreError => "store_error",
+            Self::InvalidProperties => "invalid_properties",
         }
     }
 
@@ -175,7 +179,7 @@ impl fmt::Display for RejectReason {
 pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
     let size = published.body.len();
     if size > max_bytes {
-        return Err(RejectReason::TooLarge.with_detail(format!("the body has {size} bytes, the limit is {max_bytes}")));
+        return Err(reject_too_large(size, max_bytes));
     }
     let document =
         json::compact(published.body).map_err(|error| reject_invalid_json(error, published.content_encoding))?;
@@ -189,6 +193,11 @@ pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: u
     let traceparent = published.traceparent.and_then(Traceparent::parse).map(|trace| trace.to_string().into());
     let body = Bytes::from(document.complete(event_type.as_str(), id.as_str()));
     Ok(Event { id, event_type, workspace, contact, traceparent, body })
+}
+
+/// The rejection for a body of `size` bytes that exceeds the limit.
+pub fn reject_too_large(size: usize, max_bytes: usize) -> Rejection {
+    RejectReason::TooLarge.with_detail(format!("the body has {size} bytes, the limit is {max_bytes}"))
 }
 
 /// The rejection for an invalid body. If the declared `content_encoding` explains the error, the detail says so.

@@ -58,7 +58,31 @@ pub enum FieldValue {
     Void,
 }
 
+impl Properties {
+    /// About how much memory the headers take. The other properties are short.
+    pub fn memory_bytes(&self) -> usize {
+        table_memory_bytes(&self.headers)
+    }
+}
+
+fn table_memory_bytes(table: &BTreeMap<String, FieldValue>) -> usize {
+    // A map allocates room for about a dozen entries at a time.
+    const NODE_BYTES: usize = 12 * size_of::<(String, FieldValue)>();
+    let entries = table.iter().map(|(name, value)| size_of::<String>() + name.len() + value.memory_bytes());
+    entries.reduce(|sum, entry| sum + entry).map_or(0, |sum| NODE_BYTES + sum)
+}
+
 impl FieldValue {
+    fn memory_bytes(&self) -> usize {
+        let on_heap = match self {
+            Self::Text(bytes) | Self::Bytes(bytes) => bytes.len(),
+            Self::Array(values) => values.iter().map(Self::memory_bytes).sum(),
+            Self::Table(table) => table_memory_bytes(table),
+            _ => 0,
+        };
+        size_of::<Self>() + on_heap
+    }
+
     /// The text, if the value is one in UTF-8.
     pub fn as_text(&self) -> Option<&str> {
         match self {

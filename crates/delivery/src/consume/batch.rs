@@ -24,7 +24,7 @@ use super::fair::Pause;
 use super::rejecter::Rejected;
 use super::routings::RoutingCache;
 use super::{Message, ReadyNotifier, Tag};
-use crate::decide::event::{self, Event, Rejection};
+use crate::decide::event::{Event, Rejection};
 use crate::decide::event_types::{EventTypes, PlansByType};
 use crate::decide::ids::{Partition, WorkspaceId};
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
@@ -190,6 +190,9 @@ impl Item {
         let (event_type, workspace, event_id) = (&event.event_type, &event.workspace, &event.id);
         let traceparent = event.traceparent.as_deref();
         telemetry.emit(&TelemetryEvent::Received { event });
+        if let Some(priority @ 1..) = self.message.properties.priority {
+            telemetry.emit(&TelemetryEvent::Prioritized { event, priority });
+        }
         let lanes = result.get().map_or(0, |result| result.lanes);
         telemetry.traces().end_append(*span, event.into(), queue, lanes);
         let filtered = filtered.load(Ordering::Relaxed);
@@ -219,7 +222,7 @@ impl Item {
 impl Decoder<'_> {
     /// Decodes a message. If it can never be delivered, adds it to `rejected` and returns `None`.
     pub(super) fn decode(&self, message: Message, rejected: &mut Vec<Rejected>) -> Option<Item> {
-        let mut event = match event::decode(&message.as_published(), self.types, self.event_bytes_max) {
+        let mut event = match message.decode(self.types, self.event_bytes_max) {
             Ok(event) => event,
             Err(rejection) => {
                 rejected.push(Rejected { message, rejection });

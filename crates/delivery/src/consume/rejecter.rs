@@ -8,8 +8,9 @@
 //! - ends a consumer that holds a message for too long (30 minutes by default), and
 //! - frees no disk space behind the oldest message of a quorum queue.
 //!
-//! Beyond [`HELD_MAX`] or [`DEAD_LETTER_AFTER`], the router tells RabbitMQ to dead-letter the messages, which works
-//! during an alarm too. RabbitMQ keeps them until [`REJECTED`](super::REJECTED) exists and has space.
+//! Beyond [`HELD_MAX`], [`HELD_BYTES_MAX`] or [`DEAD_LETTER_AFTER`], the router tells RabbitMQ to dead-letter the
+//! messages, which works during an alarm too. RabbitMQ keeps them until [`REJECTED`](super::REJECTED) exists and has
+//! space. A message whose body was too large to keep is always dead-lettered, because only RabbitMQ has all of it.
 //!
 //! Rejected: always dead-lettering. Such messages lack the headers with the reason.
 
@@ -29,6 +30,8 @@ use crate::publisher::BrokerError;
 /// Maximum number of unpublished messages that stay unacknowledged. A quarter of the prefetch is the limit if it is
 /// lower.
 const HELD_MAX: usize = 128;
+/// Maximum memory of these messages while publishing fails. They must leave room for the events behind them.
+const HELD_BYTES_MAX: usize = 2 << 20;
 /// How long publishing may fail before the messages are dead-lettered instead.
 pub(super) const DEAD_LETTER_AFTER: Duration = Duration::from_secs(120);
 /// How long a confirm usually takes at most. The acknowledgement of a batch waits this long for rejected messages, so
@@ -63,6 +66,8 @@ pub(super) struct Rejecter {
     held_max: usize,
     /// Oldest first. Bounded by the prefetch.
     held: VecDeque<Rejected>,
+    /// Messages that cannot be published, because their bodies are incomplete. Bounded by the prefetch.
+    excerpts: Vec<Rejected>,
     publishing: Option<PendingPublish>,
     backoff: Backoff,
     /// The time of the next attempt after a failure.
@@ -90,6 +95,7 @@ impl Rejecter {
             broker,
             held_max: HELD_MAX.min(usize::from(prefetch) / 4),
             held: VecDeque::new(),
+            excerpts: Vec::new(),
             publishing: None,
             backoff: Backoff::new(BACKOFF_MIN, BACKOFF_MAX).with_jitter(seed),
             retry_at: None,
@@ -98,12 +104,15 @@ impl Rejecter {
     }
 
     pub(super) fn extend(&mut self, rejected: impl IntoIterator<Item = Rejected>) {
-        self.held.extend(rejected);
+        for rejected in rejected {
+            if rejected.message.is_excerpt() { self.excerpts.push(rejected) } else { self.held.push_back(rejected) }
+        }
     }
 
     /// Forgets the messages of a subscription that has ended. RabbitMQ redelivers them.
     pub(super) fn clear(&mut self) {
         self.held.clear();
+        self.excerpts.clear();
         self.publishing = None;
     }
 
@@ -193,13 +202,22 @@ impl Rejecter {
         self.failure.is_some() || self.publishing.as_ref().is_some_and(|publishing| publishing.is_late)
     }
 
-    /// Removes the oldest messages beyond the limit, except those that are being published.
+    /// Removes the excerpts, or else the oldest messages beyond the limits, except those that are being published.
     fn take_excess(&mut self) -> Vec<Rejected> {
-        if !self.is_full() || !self.is_delayed() {
-            return Vec::new();
+        if !self.excerpts.is_empty() || !self.is_delayed() {
+            return std::mem::take(&mut self.excerpts);
+        }
+        let mut kept = self.held_max;
+        if self.failure.is_some() {
+            let mut bytes = 0;
+            let fitting = self.held.iter().rev().take_while(|held| {
+                bytes += held.message.memory_bytes();
+                bytes <= HELD_BYTES_MAX
+            });
+            kept = kept.min(fitting.count());
         }
         let first = self.publishing.as_ref().map_or(0, |publishing| publishing.count);
-        let excess = (self.held.len() - self.held_max).min(self.held.len() - first);
+        let excess = self.held.len().saturating_sub(kept).min(self.held.len() - first);
         self.held.drain(first..first + excess).collect()
     }
 }

@@ -14,12 +14,8 @@ use super::body::{Body, not_null};
 use super::page::{Page, Params};
 use super::{Api, Code, Problem, problem};
 use crate::api::page::PageParams;
-use crate::decide::event::{Header, Rejection};
-use crate::message::{Message, WORKSPACE_HEADER};
-use crate::rejects::{self, LIST_MAX, replay_all};
-
-/// How much of a message's body is shown, in bytes.
-const EXCERPT_BYTES: usize = 1024;
+use crate::message::Message;
+use crate::rejects::{LIST_MAX, Summary, infer_rejection, replay_all};
 
 /// How long one request replays messages. It must end well within the time limit of requests.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(12);
@@ -46,27 +42,10 @@ pub struct RejectedView {
     pub body_excerpt: String,
 }
 
-impl RejectedView {
-    pub(crate) fn of(api: &Api, message: Message) -> Self {
-        let start = &message.body[..message.body.len().min(EXCERPT_BYTES)];
-        let (reason, detail) = match rejects::infer_rejection(&message, &api.event_types, api.event_bytes_max) {
-            Some(Rejection { reason, detail }) => (reason.as_str().to_owned(), detail),
-            None => (rejects::reason(&message), rejects::detail(&message)),
-        };
-        Self {
-            id: rejects::id(&message),
-            reason,
-            detail,
-            workspace: match message.header(WORKSPACE_HEADER) {
-                Header::Text(text) => Some(text.to_owned()),
-                Header::Integer(number) => Some(number.to_string()),
-                Header::Absent | Header::Other => None,
-            },
-            message_id: message.properties.message_id.clone(),
-            body_bytes: message.body.len(),
-            body_excerpt: String::from_utf8_lossy(start).into_owned(),
-            routing_key: message.routing_key,
-        }
+impl From<Summary> for RejectedView {
+    fn from(summary: Summary) -> Self {
+        let Summary { id, reason, detail, routing_key, workspace, message_id, body_bytes, body_excerpt, .. } = summary;
+        Self { id, reason, detail, routing_key, workspace, message_id, body_bytes, body_excerpt }
     }
 }
 
@@ -108,9 +87,9 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
     let limit = params.limit()?;
     // Messages have no numbers, so the cursor is a position in the queue. New messages are added at its end.
     let skip = params.cursor(|text| text.parse().ok().filter(|skip| *skip <= LIST_MAX))?.unwrap_or(0);
-    let messages = api.rejected_messages.list(skip, limit + 1).await?;
+    let messages = api.list_rejected(skip, limit + 1).await?;
     let next = skip + limit;
-    Ok(Json(Page::of(messages, limit, |_| next.to_string(), |message| RejectedView::of(&api, message))))
+    Ok(Json(Page::of(messages, limit, |_| next.to_string(), RejectedView::from)))
 }
 
 /// Replay rejected messages
@@ -143,6 +122,13 @@ pub async fn replay(
 }
 
 impl Api {
+    /// Summarizes at most `limit` rejected messages after the first `skip`.
+    pub(crate) async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
+        let summarize =
+            |message: &Message| Summary::of(message, infer_rejection(message, &self.event_types, self.event_bytes_max));
+        Ok(self.rejected_messages.summaries(skip, limit, &summarize).await?)
+    }
+
     /// Publishes one rejected message again, or all that exist now.
     pub async fn replay(&self, id: Option<&str>) -> Result<Replayed, Problem> {
         if id.is_some() {

@@ -50,12 +50,12 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let texts = page.texts;
     // Messages in RabbitMQ have no ids to continue from, so the cursor is a position, as in the API.
     let skip = params.cursor(|text| text.parse().ok().filter(|skip| *skip <= LIST_MAX))?.unwrap_or(0);
-    let messages = api.rejected_messages.list(skip, PAGE_ROWS + 1).await?;
+    let messages = api.list_rejected(skip, PAGE_ROWS + 1).await?;
     let next = (messages.len() > PAGE_ROWS).then(|| encode_cursor(&(skip + PAGE_ROWS).to_string()));
     let previous = (skip > 0).then(|| encode_cursor(&skip.saturating_sub(PAGE_ROWS).to_string()));
     let href = |cursor: &str| format!("{}/rejected?cursor={cursor}", page.base());
     let links = PageLinks::new(texts, previous.as_deref(), next.as_deref(), href);
-    let rows = messages.into_iter().take(PAGE_ROWS).map(|message| RejectedView::of(&api, message)).collect();
+    let rows = messages.into_iter().take(PAGE_ROWS).map(RejectedView::from).collect();
     let breadcrumbs = vec![Breadcrumb::current(texts.rejected.title)];
     Ok(show(&RejectedEvents { page, breadcrumbs, texts, rows, links }))
 }

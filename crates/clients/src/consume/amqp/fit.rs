@@ -8,7 +8,8 @@
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 
-use crate::rejects::OMITTED_HEADER;
+use crate::message::{CONTACT_HEADER, WORKSPACE_HEADER};
+use crate::rejects::{DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REPAIRED_HEADER, USER_HEADER};
 
 /// Bytes of a frame besides the properties: type, channel, size and end; class, weight, body size and flags.
 const FRAME_BYTES: usize = 8 + 14;
@@ -16,31 +17,38 @@ const FRAME_BYTES: usize = 8 + 14;
 const NAMES_CHARS_MAX: usize = 200;
 /// Maximum encoded size of [`OMITTED_HEADER`].
 const OMITTED_BYTES: usize = 4 * NAMES_CHARS_MAX + 32;
-/// The prefix of Recadero's own headers, which are never removed.
-const OWN_PREFIX: &str = "recadero-";
+/// Bytes that stay free for the headers that RabbitMQ adds to a delivery. Most clients refuse a frame that is too large.
+const RESERVED_BYTES: usize = 128;
+/// Headers that are removed last, unless they have more than [`NEEDED_BYTES_MAX`], which no valid one has.
+const NEEDED: [&str; 5] = [WORKSPACE_HEADER, CONTACT_HEADER, USER_HEADER, EXPIRATION_HEADER, REPAIRED_HEADER];
+const NEEDED_BYTES_MAX: usize = 512;
 
 /// Removes the largest headers until the properties fit into a frame of this size. 0 means no limit.
 pub(super) fn fit_headers(properties: BasicProperties, frame_bytes_max: usize) -> BasicProperties {
-    let available = frame_bytes_max.saturating_sub(FRAME_BYTES);
+    let available = frame_bytes_max.saturating_sub(FRAME_BYTES + RESERVED_BYTES);
     let Some(headers) = properties.headers() else { return properties };
     let needed = other_properties_bytes(&properties) + table_bytes(headers);
     if frame_bytes_max == 0 || needed <= available {
         return properties;
     }
     let mut remaining = headers.inner().clone();
-    let entry =
-        |(name, value): (&ShortString, &AMQPValue)| (1 + name.as_str().len() + value_bytes(value), name.clone());
-    let mut removable: Vec<_> =
-        remaining.iter().map(entry).filter(|(_, name)| !name.as_str().starts_with(OWN_PREFIX)).collect();
+    let entry = |(name, value): (&ShortString, &AMQPValue)| {
+        let bytes = 1 + name.as_str().len() + value_bytes(value);
+        (!NEEDED.contains(&name.as_str()) || bytes > NEEDED_BYTES_MAX, bytes, name.clone())
+    };
+    let mut removable: Vec<_> = remaining.iter().map(entry).collect();
+    removable.retain(|(.., name)| ![REASON_HEADER, DETAIL_HEADER, OMITTED_HEADER].contains(&name.as_str()));
     removable.sort_unstable();
-    let mut excess = needed + OMITTED_BYTES - available;
-    let mut omitted = String::new();
-    while let Some((bytes, name)) = removable.pop_if(|_| excess > 0) {
+    let earlier = remaining.remove(OMITTED_HEADER);
+    let earlier_bytes = earlier.as_ref().map_or(0, value_bytes);
+    let mut excess = (needed + OMITTED_BYTES - available).saturating_sub(earlier_bytes);
+    let mut omitted = Vec::from_iter(earlier.as_ref().and_then(AMQPValue::as_long_string).map(ToString::to_string));
+    while let Some((_, bytes, name)) = removable.pop_if(|_| excess > 0) {
         excess = excess.saturating_sub(bytes);
         remaining.remove(&name);
-        omitted = if omitted.is_empty() { name.to_string() } else { format!("{omitted}, {name}") };
+        omitted.push(name.to_string());
     }
-    let omitted: String = omitted.chars().take(NAMES_CHARS_MAX).collect();
+    let omitted: String = omitted.join(", ").chars().take(NAMES_CHARS_MAX).collect();
     remaining.insert(OMITTED_HEADER.into(), AMQPValue::LongString(omitted.into()));
     properties.with_headers(FieldTable::from(remaining))
 }

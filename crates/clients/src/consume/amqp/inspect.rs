@@ -12,13 +12,14 @@
 
 use std::time::Duration;
 
-use lapin::options::{BasicConsumeOptions, BasicPublishOptions, ExchangeUnbindOptions};
-use lapin::types::{AMQPValue, FieldTable};
+use lapin::options::{BasicPublishOptions, ExchangeUnbindOptions};
+use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
 
 use super::AmqpUrl;
+use super::entity::{try_consuming, with_channel};
 use super::link::{Link, close_connection};
-use super::topology::{EntityState, Topology, with_channel};
+use super::topology::{EntityState, Topology};
 use crate::observe::finding::{Finding, Severity};
 use crate::observe::health::Roles;
 use crate::publisher::{BrokerError, OUTCOMES};
@@ -80,18 +81,24 @@ impl Inspector<'_> {
             Err(error) => return vec![problem(error.to_string())],
         };
         let mut findings = Vec::new();
-        let mut missing = Vec::new();
+        let (mut missing, mut hidden) = (Vec::new(), Vec::new());
         for (name, state) in states {
             match state {
                 EntityState::AsExpected => {}
                 EntityState::NotConfigurable if !self.declare => {}
-                EntityState::NotConfigurable => findings.push(problem(format!(
+                EntityState::Hidden if !self.declare => hidden.push(name),
+                EntityState::NotConfigurable | EntityState::Hidden => findings.push(problem(format!(
                     "the user {} may not configure {name}; allow it, or set RECADERO_DECLARE=false",
                     self.url.username()
                 ))),
                 EntityState::Missing => missing.push(name),
                 EntityState::Different(text) => findings.push(problem(text)),
             }
+        }
+        if !hidden.is_empty() {
+            let (user, names) = (self.url.username(), hidden.join(", "));
+            let text = format!("the user {user} may not check {names}; run `recadero topology --check` as one who may");
+            findings.push(Finding::new(Severity::Skipped, SUBJECT, text));
         }
         if !missing.is_empty() {
             let names = missing.join(", ");
@@ -158,14 +165,7 @@ impl Inspector<'_> {
     }
 
     async fn may_not_read(&self, queue: &str) -> bool {
-        let consume = with_channel(self.connection, async |channel| {
-            let mut arguments = FieldTable::default();
-            arguments.insert("x-priority".into(), AMQPValue::LongString("invalid".into()));
-            let options = BasicConsumeOptions::default();
-            channel.basic_consume(queue.into(), "".into(), options, arguments).await?;
-            Ok(())
-        });
-        is_refused(consume.await, &format!("queue '{queue}'"))
+        is_refused(try_consuming(self.connection, queue).await, &format!("queue '{queue}'"))
     }
 }
 

@@ -1,49 +1,94 @@
 //! A connection to RabbitMQ that is opened on first use and reopened after a loss.
 
+use std::sync::Arc;
+use std::time::Duration;
+
+use lapin::options::QueueDeclareOptions;
+use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
 use tokio::sync::Mutex;
+use tokio::time::Instant;
 
 use super::error::with_timeout;
-use super::{AmqpUrl, transport};
-use crate::consume::amqp::topology::{self, Topology};
+use super::inbox::{Inbox, Inboxes, MEMORY_BYTES_MAX};
+use super::keeper::TopologyKeeper;
+use super::{AmqpUrl, topology, transport};
 use crate::publisher::BrokerError;
 
 /// The heartbeat interval, unless the URL sets another. A peer that is silent for twice as long counts as lost.
 const HEARTBEAT_SECONDS: u16 = 10;
+/// The smallest frames that RabbitMQ allows. lapin's buffers have room for 64 frames.
+const SMALL_FRAME_BYTES: u32 = 8192;
+/// RabbitMQ reports a quorum queue as empty if it does not answer within this time. It is then asked again.
+const BUSY_AFTER: Duration = Duration::from_millis(250);
+const SIZE_ATTEMPTS_MAX: usize = 4;
 
 pub(super) struct Link {
     url: AmqpUrl,
     /// What the connection is used for. It is part of the connection's name.
     purpose: &'static str,
     required: RequiredTopology,
-    /// Whether to declare missing entities or only check them.
-    declare: bool,
-    connection: Mutex<Option<Connection>>,
+    /// The limit on the memory of received messages.
+    memory_bytes_max: usize,
+    connection: Mutex<Option<Arc<Connected>>>,
+}
+
+/// An open connection, and where its messages arrive.
+pub(super) struct Connected {
+    pub(super) connection: Connection,
+    inboxes: Arc<Inboxes>,
+}
+
+/// How many messages of a queue are not delivered to a consumer, and how many consumers it has.
+#[derive(Clone, Copy)]
+pub(super) struct QueueSize {
+    pub(super) ready: usize,
+    pub(super) consumers: usize,
 }
 
 /// What must exist in RabbitMQ before a connection can be used.
 pub(super) enum RequiredTopology {
     Nothing,
-    Outcomes,
-    All(Topology),
+    /// The exchange for outcomes, which is declared or only checked.
+    Outcomes {
+        declare: bool,
+    },
+    All(Arc<TopologyKeeper>),
 }
 
 impl Link {
     pub(super) fn new(url: &AmqpUrl, purpose: &'static str) -> Self {
         let mut url = url.clone();
         url.uri.query.heartbeat.get_or_insert(HEARTBEAT_SECONDS);
-        Self { url, purpose, required: RequiredTopology::Nothing, declare: false, connection: Mutex::default() }
+        let (required, connection) = (RequiredTopology::Nothing, Mutex::default());
+        Self { url, purpose, required, memory_bytes_max: MEMORY_BYTES_MAX, connection }
     }
 
     /// Declares or checks this topology on every new connection before it is used.
-    pub(super) fn requiring(mut self, required: RequiredTopology, declare: bool) -> Self {
-        (self.required, self.declare) = (required, declare);
+    pub(super) fn requiring(self, required: RequiredTopology) -> Self {
+        Self { required, ..self }
+    }
+
+    pub(super) fn with_memory_bytes_max(self, memory_bytes_max: usize) -> Self {
+        Self { memory_bytes_max, ..self }
+    }
+
+    /// Saves memory on a connection that carries no messages.
+    pub(super) fn with_small_frames(mut self) -> Self {
+        self.url.uri.query.frame_max = Some(SMALL_FRAME_BYTES);
         self
     }
 
+    /// Opens a separate connection, on which no messages are received.
     pub(super) async fn connect(&self) -> Result<Connection, BrokerError> {
-        let connecting = async { Ok(transport::connect(&self.url, self.purpose).await?) };
-        with_timeout(connecting).await.map_err(|error| self.add_address(error))
+        Ok(self.open().await?.connection)
+    }
+
+    async fn open(&self) -> Result<Connected, BrokerError> {
+        let inboxes = Inboxes::new(self.memory_bytes_max);
+        let connecting = transport::connect_with(&self.url, self.purpose, Some(Arc::clone(&inboxes)));
+        let connection = with_timeout(async { Ok(connecting.await?) }).await;
+        Ok(Connected { connection: connection.map_err(|error| self.add_address(error))?, inboxes })
     }
 
     /// Adds the server's address to an error and, for known causes, what to do about it.
@@ -56,43 +101,81 @@ impl Link {
         self.url.to_string()
     }
 
-    /// Opens a channel, and a connection if there is none.
-    pub(super) async fn channel(&self) -> Result<Channel, BrokerError> {
+    /// The connection. Opens one if there is none.
+    pub(super) async fn connected(&self) -> Result<Arc<Connected>, BrokerError> {
         let mut current = self.connection.lock().await;
-        if let Some(connection) = current.as_ref().filter(|connection| connection.status().connected()) {
-            let channel = with_timeout(async { Ok(connection.create_channel().await?) }).await;
-            return channel.map_err(|error| self.add_address(error));
+        if let Some(connected) = current.as_ref().filter(|current| current.connection.status().connected()) {
+            return Ok(Arc::clone(connected));
         }
         *current = None;
-        let connection = self.connect().await?;
-        self.prepare_on(&connection).await?;
-        let channel = with_timeout(async { Ok(connection.create_channel().await?) }).await;
-        *current = Some(connection);
+        let connected = Arc::new(self.open().await?);
+        self.prepare_on(&connected.connection).await?;
+        Ok(Arc::clone(current.insert(connected)))
+    }
+
+    /// Opens a channel, and a connection if there is none.
+    pub(super) async fn channel(&self) -> Result<Channel, BrokerError> {
+        self.channel_on(&*self.connected().await?).await
+    }
+
+    /// Opens a channel for a consumer, with the inbox for its messages.
+    pub(super) async fn consumer_channel(&self, body_bytes_max: usize) -> Result<(Channel, Arc<Inbox>), BrokerError> {
+        let connected = self.connected().await?;
+        let channel = self.channel_on(&connected).await?;
+        let inbox = connected.inboxes.open(channel.id(), body_bytes_max);
+        Ok((channel, inbox))
+    }
+
+    async fn channel_on(&self, connected: &Connected) -> Result<Channel, BrokerError> {
+        let channel = with_timeout(async { Ok(connected.connection.create_channel().await?) }).await;
         channel.map_err(|error| self.add_address(error))
+    }
+
+    /// The size of a queue. `None` if the user may not ask: RabbitMQ 4.2.6 and 4.3.0 require the permission `configure`.
+    pub(super) async fn queue_size(&self, queue: &str) -> Result<Option<QueueSize>, BrokerError> {
+        let channel = self.channel().await?;
+        let declaring = async {
+            let passive = QueueDeclareOptions { passive: true, ..QueueDeclareOptions::default() };
+            let mut size = QueueSize { ready: 0, consumers: 0 };
+            for _ in 0..SIZE_ATTEMPTS_MAX {
+                let asked_at = Instant::now();
+                let declared = channel.queue_declare(queue.into(), passive, FieldTable::default()).await?;
+                (size.ready, size.consumers) = (declared.message_count() as usize, declared.consumer_count() as usize);
+                if size.ready + size.consumers > 0 || asked_at.elapsed() < BUSY_AFTER {
+                    break;
+                }
+            }
+            let _ = channel.close(200, "OK".into()).await;
+            Ok(size)
+        };
+        match with_timeout(declaring).await {
+            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(None),
+            size => size.map(Some),
+        }
     }
 
     /// Whether RabbitMQ currently reads nothing from this connection because of an alarm.
     pub(super) async fn is_blocked(&self) -> bool {
-        self.connection.lock().await.as_ref().is_some_and(|connection| connection.status().blocked())
+        self.connection.lock().await.as_ref().is_some_and(|current| current.connection.status().blocked())
     }
 
     /// The maximum frame size of this connection in bytes. 0 means no limit.
     pub(super) async fn frame_bytes_max(&self) -> usize {
         let current = self.connection.lock().await;
-        current.as_ref().map_or(0, |connection| connection.configuration().frame_max() as usize)
+        current.as_ref().map_or(0, |current| current.connection.configuration().frame_max() as usize)
     }
 
     /// Closes the connection properly. RabbitMQ logs a warning if a client just disconnects.
     pub(super) async fn close(&self) {
-        if let Some(connection) = self.connection.lock().await.take() {
-            close_connection(&connection).await;
+        if let Some(connected) = self.connection.lock().await.take() {
+            close_connection(&connected.connection).await;
         }
     }
 
     /// Declares or checks the required topology again if there is a connection.
     pub(super) async fn prepare(&self) -> Result<(), BrokerError> {
         match self.connection.lock().await.as_ref() {
-            Some(connection) => self.prepare_on(connection).await,
+            Some(connected) => self.prepare_on(&connected.connection).await,
             None => Ok(()),
         }
     }
@@ -100,8 +183,8 @@ impl Link {
     async fn prepare_on(&self, connection: &Connection) -> Result<(), BrokerError> {
         let result = match &self.required {
             RequiredTopology::Nothing => Ok(()),
-            RequiredTopology::Outcomes => topology::prepare_outcomes(connection, self.declare).await,
-            RequiredTopology::All(topology) => topology.prepare(connection, self.declare).await.map(drop),
+            RequiredTopology::Outcomes { declare } => topology::prepare_outcomes(connection, *declare).await,
+            RequiredTopology::All(keeper) => keeper.prepare(connection).await,
         };
         result.map_err(|error| self.add_address(error))
     }

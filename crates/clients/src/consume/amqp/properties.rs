@@ -1,4 +1,4 @@
-//! Converts the properties of messages between lapin's types and [`Properties`].
+//! Converts [`Properties`] to lapin's types.
 
 use std::collections::BTreeMap;
 
@@ -8,55 +8,6 @@ use lapin::types::{AMQPValue, DecimalValue, FieldTable, ShortString};
 use super::short_string;
 use crate::message::{FieldValue, Properties};
 use crate::publisher::BrokerError;
-
-/// The properties of a message that RabbitMQ delivered.
-pub(super) fn from_amqp(properties: &BasicProperties) -> Properties {
-    let text = |text: &Option<ShortString>| text.as_ref().map(ToString::to_string);
-    Properties {
-        content_type: text(properties.content_type()),
-        content_encoding: text(properties.content_encoding()),
-        headers: properties.headers().as_ref().map(table_from_amqp).unwrap_or_default(),
-        delivery_mode: *properties.delivery_mode(),
-        priority: *properties.priority(),
-        correlation_id: text(properties.correlation_id()),
-        reply_to: text(properties.reply_to()),
-        expiration: text(properties.expiration()),
-        message_id: text(properties.message_id()),
-        timestamp: *properties.timestamp(),
-        kind: text(properties.kind()),
-        user_id: text(properties.user_id()),
-        app_id: text(properties.app_id()),
-        cluster_id: text(properties.cluster_id()),
-    }
-}
-
-fn table_from_amqp(table: &FieldTable) -> BTreeMap<String, FieldValue> {
-    table.into_iter().map(|(name, value)| (name.to_string(), value_from_amqp(value))).collect()
-}
-
-fn value_from_amqp(value: &AMQPValue) -> FieldValue {
-    match value {
-        AMQPValue::Boolean(value) => FieldValue::Boolean(*value),
-        AMQPValue::ShortShortInt(value) => FieldValue::Int8(*value),
-        AMQPValue::ShortShortUInt(value) => FieldValue::UInt8(*value),
-        AMQPValue::ShortInt(value) => FieldValue::Int16(*value),
-        AMQPValue::ShortUInt(value) => FieldValue::UInt16(*value),
-        AMQPValue::LongInt(value) => FieldValue::Int32(*value),
-        AMQPValue::LongUInt(value) => FieldValue::UInt32(*value),
-        AMQPValue::LongLongInt(value) => FieldValue::Int64(*value),
-        AMQPValue::Float(value) => FieldValue::Float(*value),
-        AMQPValue::Double(value) => FieldValue::Double(*value),
-        AMQPValue::DecimalValue(DecimalValue { scale, value }) => FieldValue::Decimal { scale: *scale, value: *value },
-        // RabbitMQ has no short strings in headers.
-        AMQPValue::ShortString(text) => text.as_str().into(),
-        AMQPValue::LongString(text) => FieldValue::Text(text.as_bytes().to_vec()),
-        AMQPValue::FieldArray(values) => FieldValue::Array(values.as_slice().iter().map(value_from_amqp).collect()),
-        AMQPValue::Timestamp(value) => FieldValue::Timestamp(*value),
-        AMQPValue::FieldTable(table) => FieldValue::Table(table_from_amqp(table)),
-        AMQPValue::ByteArray(bytes) => FieldValue::Bytes(bytes.as_slice().to_vec()),
-        AMQPValue::Void => FieldValue::Void,
-    }
-}
 
 /// The properties of a message to publish.
 ///
@@ -129,7 +80,15 @@ fn value_to_amqp(value: &FieldValue) -> Result<AMQPValue, BrokerError> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::content_header;
     use super::*;
+
+    /// What a consumer reads when lapin has published these properties.
+    fn from_amqp(properties: &BasicProperties) -> Properties {
+        let written = lapin::protocol::basic::gen_properties(properties)(vec![0; 12].into()).unwrap();
+        let (header, _) = written.into_inner();
+        content_header::read(&header, header.len(), b"").unwrap().properties
+    }
 
     #[test]
     fn all_properties_survive_both_conversions() {

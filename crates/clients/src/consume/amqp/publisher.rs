@@ -16,6 +16,7 @@ use tokio::time::timeout;
 
 use super::error::{AmqpError, timed_out, with_timeout};
 use super::fit::fit_headers;
+use super::keeper::Unroutable;
 use super::link::{Link, RequiredTopology};
 use super::properties::to_amqp;
 use super::{AmqpUrl, short_string};
@@ -38,13 +39,15 @@ pub struct AmqpPublisher {
     idle_channels: Mutex<Vec<Channel>>,
     /// Set when the exchange turns out to be missing. It is then declared or checked again before the next message.
     topology_missing: AtomicBool,
+    pub(super) unroutable: Unroutable,
 }
 
 impl AmqpPublisher {
     /// Creates a publisher that connects on first use.
     pub fn new(url: &AmqpUrl) -> Self {
         let (link, channel_permits) = (Link::new(url, "publish"), Semaphore::new(CHANNELS_MAX));
-        Self { link, channel_permits, idle_channels: Mutex::default(), topology_missing: AtomicBool::default() }
+        let (idle_channels, topology_missing, unroutable) = Default::default();
+        Self { link, channel_permits, idle_channels, topology_missing, unroutable }
     }
 
     /// Also declares the exchange for outcomes, or only checks it (`RECADERO_DECLARE`): on each new connection and
@@ -52,7 +55,7 @@ impl AmqpPublisher {
     /// the exchange.
     #[must_use]
     pub fn declaring_outcomes(self, declare: bool) -> Self {
-        Self { link: self.link.requiring(RequiredTopology::Outcomes, declare), ..self }
+        Self { link: self.link.requiring(RequiredTopology::Outcomes { declare }), ..self }
     }
 
     /// Closes the connection. The next publish opens a new one.
@@ -68,6 +71,16 @@ impl AmqpPublisher {
                 Err(self.link.add_address(alarm))
             }
             false => Ok(()),
+        }
+    }
+
+    /// Remembers which exchanges return messages, because that shows a lost binding.
+    fn note_routing(&self, chunk: &[OutgoingMessage], result: &Result<(), BrokerError>) {
+        let mut unroutable = self.unroutable.lock().unwrap_or_else(PoisonError::into_inner);
+        match result {
+            Ok(()) => unroutable.retain(|exchange| chunk.iter().all(|message| message.exchange != *exchange)),
+            Err(BrokerError::Unroutable(exchange)) => _ = unroutable.insert(exchange.clone()),
+            Err(_) => {}
         }
     }
 
@@ -107,6 +120,7 @@ impl Publisher for AmqpPublisher {
             if matches!(result, Err(BrokerError::Refused(_))) {
                 self.topology_missing.store(true, Ordering::Relaxed);
             }
+            self.note_routing(chunk, &result);
             result.map_err(|error| self.link.add_address(error))?;
             remaining = next;
         }

@@ -5,9 +5,9 @@
 //! order. lapin cancels a consumer that is dropped on an open channel, so the channel is closed first.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 
 use async_trait::async_trait;
-use bytes::Bytes;
 use futures_util::future::try_join_all;
 use futures_util::{FutureExt, StreamExt};
 use lapin::message::Delivery;
@@ -16,13 +16,15 @@ use lapin::types::FieldTable;
 use lapin::{Acker, Channel, Consumer};
 
 use super::error::{AmqpError, with_timeout};
-use super::properties::from_amqp;
+use super::inbox::Inbox;
 use crate::consume::Subscription;
 use crate::message::{Message, Tag};
 use crate::publisher::BrokerError;
 
 pub(super) struct AmqpSubscription {
     channel: Channel,
+    /// The contents of the deliveries.
+    inbox: Arc<Inbox>,
     /// RabbitMQ's address, for error messages.
     address: String,
     /// `None` once the consumer was moved to the task that closes the channel.
@@ -35,7 +37,7 @@ pub(super) struct AmqpSubscription {
 
 impl AmqpSubscription {
     pub(super) async fn open(
-        channel: Channel,
+        (channel, inbox): (Channel, Arc<Inbox>),
         queue: &str,
         prefetch: u16,
         address: String,
@@ -47,7 +49,7 @@ impl AmqpSubscription {
         })
         .await?;
         let (buffered, unacked) = (VecDeque::new(), VecDeque::new());
-        Ok(Self { channel, address, consumer: Some(consumer), buffered, unacked })
+        Ok(Self { channel, inbox, address, consumer: Some(consumer), buffered, unacked })
     }
 
     async fn next_delivery(&mut self) -> Result<Delivery, BrokerError> {
@@ -69,16 +71,9 @@ impl AmqpSubscription {
         taken
     }
 
-    fn track(&mut self, delivery: Delivery) -> Message {
-        let tag = Tag(delivery.delivery_tag);
-        self.unacked.push_back((tag, delivery.acker));
-        Message {
-            tag,
-            routing_key: delivery.routing_key.to_string(),
-            properties: from_amqp(&delivery.properties),
-            body: Bytes::from(delivery.data),
-            redelivered: delivery.redelivered,
-        }
+    fn track(&mut self, delivery: Delivery) -> Result<Message, BrokerError> {
+        self.unacked.push_back((Tag(delivery.delivery_tag), delivery.acker));
+        self.inbox.take(delivery.delivery_tag)
     }
 }
 
@@ -96,7 +91,7 @@ impl Subscription for AmqpSubscription {
         }
         let count = self.buffered.len().min(limit);
         let taken: Vec<Delivery> = self.buffered.drain(..count).collect();
-        Ok(taken.into_iter().map(|delivery| self.track(delivery)).collect())
+        taken.into_iter().map(|delivery| self.track(delivery)).collect()
     }
 
     async fn closed(&mut self) -> BrokerError {
@@ -125,7 +120,10 @@ impl Subscription for AmqpSubscription {
     }
 
     async fn close(mut self: Box<Self>) {
-        close_channel(self.channel.clone(), self.consumer.take()).await;
+        let (channel, consumer) = (self.channel.clone(), self.consumer.take());
+        // RabbitMQ's reply is behind the messages that wait for room in the inbox.
+        drop(self);
+        close_channel(channel, consumer).await;
     }
 }
 

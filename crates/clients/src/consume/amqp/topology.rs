@@ -20,22 +20,17 @@
 
 use std::fmt;
 
-use lapin::options::{
-    ExchangeBindOptions, ExchangeDeclareOptions, ExchangeDeleteOptions, QueueBindOptions, QueueDeclareOptions,
-    QueueDeleteOptions,
-};
+use lapin::options::{ExchangeDeleteOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use lapin::{Channel, Connection, ExchangeKind};
+use lapin::{Connection, ExchangeKind};
 
-use super::error::{AmqpError, with_timeout};
+use super::entity::{Entity, HASH_TYPE, Presence, with_channel};
 use crate::message::WORKSPACE_HEADER;
 use crate::publisher::{BrokerError, OUTCOMES};
 use crate::rejects::REJECTED;
 
 /// How often a message may be redelivered. Each loss of a router that held it counts.
 const DELIVERY_LIMIT: i32 = 1_000_000;
-/// The type of RabbitMQ's consistent-hash exchange, which is a plugin.
-const HASH_TYPE: &str = "x-consistent-hash";
 /// The binding key of each queue at the hash exchange: its relative share of the workspaces.
 const HASH_WEIGHT: &str = "1";
 
@@ -73,16 +68,11 @@ pub(super) enum EntityState {
     AsExpected,
     /// It exists. The user lacks the permission to compare its settings.
     NotConfigurable,
+    /// The user lacks the permission to ask whether it exists.
+    Hidden,
     Missing,
     /// What is different, and what to do.
     Different(String),
-}
-
-enum Entity {
-    Exchange { name: String, kind: ExchangeKind, arguments: FieldTable },
-    Queue { name: String, arguments: FieldTable },
-    QueueBinding { queue: String, exchange: String, key: &'static str },
-    ExchangeBinding { to: String, from: String, key: &'static str },
 }
 
 impl Topology {
@@ -96,12 +86,34 @@ impl Topology {
     /// # Errors
     /// [`BrokerError::Refused`] says what is missing, different or in conflict, and what to do.
     pub async fn prepare(&self, connection: &Connection, declare: bool) -> Result<Report, BrokerError> {
-        self.check_queue_count(connection).await?;
+        self.prepare_again(connection, declare, false).await
+    }
+
+    /// Like [`Topology::prepare`]. `was_complete` says that this process has seen all of its queues before.
+    pub(super) async fn prepare_again(
+        &self,
+        connection: &Connection,
+        declare: bool,
+        was_complete: bool,
+    ) -> Result<Report, BrokerError> {
+        self.check_queue_count(connection, was_complete).await?;
         let mut report = Vec::new();
         for entity in self.entities() {
             let checked = if declare { entity.declare(connection).await } else { entity.check(connection).await };
-            let note = if checked? { "" } else { " (AMQP cannot check bindings)" };
+            let note = match checked? {
+                true => "",
+                false if entity.is_binding() => " (AMQP cannot check bindings)",
+                false => " (the user may not check it)",
+            };
             report.push(format!("{entity}{note}"));
+        }
+        // Events do not need the canary, so a user who may not declare it is no error.
+        for entity in if declare { Vec::from(self.canary()) } else { Vec::new() } {
+            match entity.declare(connection).await {
+                Ok(_) => report.push(entity.to_string()),
+                Err(BrokerError::Refused(_)) => break,
+                Err(error) => return Err(error),
+            }
         }
         Ok(Report(report))
     }
@@ -111,15 +123,16 @@ impl Topology {
     /// # Errors
     /// The queues were declared for another number of queues, or RabbitMQ is unavailable.
     pub(super) async fn inspect(&self, connection: &Connection) -> Result<Vec<(String, EntityState)>, BrokerError> {
-        self.check_queue_count(connection).await?;
+        self.check_queue_count(connection, false).await?;
         let mut states = Vec::new();
         for entity in self.entities() {
-            if matches!(entity, Entity::QueueBinding { .. } | Entity::ExchangeBinding { .. }) {
+            if entity.is_binding() {
                 continue;
             }
-            let state = match exists(connection, &entity).await? {
-                false => EntityState::Missing,
-                true => match entity.declare(connection).await {
+            let state = match entity.presence(connection).await? {
+                Presence::Missing => EntityState::Missing,
+                Presence::Hidden => EntityState::Hidden,
+                Presence::Present => match entity.declare(connection).await {
                     Ok(_) => EntityState::AsExpected,
                     Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => EntityState::NotConfigurable,
                     Err(BrokerError::Refused(text)) => EntityState::Different(text),
@@ -153,9 +166,19 @@ impl Topology {
         format!("{}.hash", self.exchange)
     }
 
+    /// An exchange that shows whether the exchange for events has been deleted, and its binding to that exchange.
+    /// RabbitMQ removes both together with it. No message passes through them.
+    pub(super) fn canary(&self) -> [Entity; 2] {
+        let name = format!("{}.canary", self.exchange);
+        [
+            Entity::Canary { name: name.clone() },
+            Entity::ExchangeBinding { to: self.exchange.clone(), from: name, key: "" },
+        ]
+    }
+
     /// All entities in the order of declaration. The hash exchange receives events only after its queues are bound.
     /// Queue 0 is declared last of all queues: if it exists, all of them have been declared.
-    fn entities(&self) -> Vec<Entity> {
+    pub(super) fn entities(&self) -> Vec<Entity> {
         let mut entities = vec![
             Entity::exchange(REJECTED, ExchangeKind::Fanout),
             Entity::Queue { name: REJECTED.to_owned(), arguments: quorum_queue_arguments() },
@@ -184,18 +207,20 @@ impl Topology {
     }
 
     /// Fails if RabbitMQ has entities that were declared for another number of queues.
-    async fn check_queue_count(&self, connection: &Connection) -> Result<(), BrokerError> {
-        let hash_exchange_exists = exists(connection, &Entity::exchange(&self.hash(), ExchangeKind::default())).await?;
+    async fn check_queue_count(&self, connection: &Connection, was_complete: bool) -> Result<(), BrokerError> {
+        let hash = Entity::exchange(&self.hash(), ExchangeKind::default()).presence(connection).await?;
         let queue = async |index: usize| {
-            let entity = Entity::Queue { name: self.queue(index), arguments: FieldTable::default() };
-            exists(connection, &entity).await
+            Entity::Queue { name: self.queue(index), arguments: FieldTable::default() }.presence(connection).await
         };
         let queues = usize::from(self.queues);
-        let mut conflict = queue(queues).await?.then(|| format!("the queue {} exists", self.queue(queues)));
-        if queues == 1 && hash_exchange_exists {
+        let has_more = queue(queues).await? == Presence::Present;
+        let mut conflict = has_more.then(|| format!("the queue {} exists", self.queue(queues)));
+        if queues == 1 && hash == Presence::Present {
             conflict = Some(format!("the exchange {} exists", self.hash()));
         }
-        if queues > 1 && queue(0).await? && !(hash_exchange_exists && queue(queues - 1).await?) {
+        // Only a process that has seen the last queue can tell its loss from a topology with one queue less.
+        let may_be_fewer = queues > 1 && (!was_complete || hash == Presence::Missing);
+        if may_be_fewer && queue(0).await? == Presence::Present && queue(queues - 1).await? == Presence::Missing {
             conflict = Some(format!("the queue {} was declared for fewer queues", self.queue(0)));
         }
         match conflict {
@@ -224,112 +249,4 @@ fn event_queue_arguments() -> FieldTable {
     arguments.insert("x-dead-letter-strategy".into(), AMQPValue::LongString("at-least-once".into()));
     arguments.insert("x-overflow".into(), AMQPValue::LongString("reject-publish".into()));
     arguments
-}
-
-impl Entity {
-    fn exchange(name: &str, kind: ExchangeKind) -> Self {
-        Self::Exchange { name: name.to_owned(), kind, arguments: FieldTable::default() }
-    }
-
-    /// Declares the entity. If it already exists with the same settings, nothing changes. Always returns `true`.
-    async fn declare(&self, connection: &Connection) -> Result<bool, BrokerError> {
-        with_channel(connection, async |channel| self.declare_on(channel, false).await)
-            .await
-            .map_err(|e| self.explain(e))?;
-        Ok(true)
-    }
-
-    /// Compares the entity with the existing one. Returns `false` if AMQP cannot show it.
-    async fn check(&self, connection: &Connection) -> Result<bool, BrokerError> {
-        if matches!(self, Self::QueueBinding { .. } | Self::ExchangeBinding { .. }) {
-            return Ok(false);
-        }
-        if !exists(connection, self).await? {
-            let advice = "`recadero topology` declares it";
-            return Err(BrokerError::Refused(format!("{self} does not exist; {advice}")));
-        }
-        // An active declaration of an existing entity changes nothing and compares all settings, unlike a passive one.
-        // It requires the `configure` permission. Without that permission, it is enough that the entity exists.
-        match self.declare(connection).await {
-            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(true),
-            result => result,
-        }
-    }
-
-    async fn declare_on(&self, channel: &Channel, passive: bool) -> Result<(), AmqpError> {
-        let no_arguments = FieldTable::default;
-        match self {
-            Self::Exchange { name, kind, arguments } => {
-                let options = ExchangeDeclareOptions { passive, durable: true, ..Default::default() };
-                channel.exchange_declare(name.as_str().into(), kind.clone(), options, arguments.clone()).await?;
-            }
-            Self::Queue { name, arguments } => {
-                let options = QueueDeclareOptions { passive, durable: true, ..Default::default() };
-                channel.queue_declare(name.as_str().into(), options, arguments.clone()).await?;
-            }
-            Self::QueueBinding { queue, exchange, key } => {
-                let (queue, exchange) = (queue.as_str().into(), exchange.as_str().into());
-                channel.queue_bind(queue, exchange, (*key).into(), QueueBindOptions::default(), no_arguments()).await?;
-            }
-            Self::ExchangeBinding { to, from, key } => {
-                let (to, from) = (to.as_str().into(), from.as_str().into());
-                channel.exchange_bind(to, from, (*key).into(), ExchangeBindOptions::default(), no_arguments()).await?;
-            }
-        }
-        Ok(())
-    }
-
-    fn explain(&self, error: BrokerError) -> BrokerError {
-        let BrokerError::Refused(text) = error else { return error };
-        BrokerError::Refused(if text.contains(HASH_TYPE) && text.contains("unknown exchange type") {
-            format!(
-                "more than one queue requires the consistent-hash exchange plugin, which is not enabled: run \
-                 `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on every node ({text})"
-            )
-        } else if text.contains("PRECONDITION_FAILED") {
-            format!(
-                "{self} exists with different settings: {text}. Delete it once it is empty, and Recadero will declare \
-                 it again"
-            )
-        } else {
-            format!("{self}: {text}")
-        })
-    }
-}
-
-impl fmt::Display for Entity {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Self::Exchange { name, .. } => write!(f, "the exchange {name}"),
-            Self::Queue { name, .. } => write!(f, "the queue {name}"),
-            Self::QueueBinding { queue, exchange, .. } => {
-                write!(f, "the binding of the queue {queue} to the exchange {exchange}")
-            }
-            Self::ExchangeBinding { to, from, .. } => {
-                write!(f, "the binding of the exchange {to} to the exchange {from}")
-            }
-        }
-    }
-}
-
-async fn exists(connection: &Connection, entity: &Entity) -> Result<bool, BrokerError> {
-    match with_channel(connection, async |channel| entity.declare_on(channel, true).await).await {
-        Ok(()) => Ok(true),
-        Err(BrokerError::Refused(text)) if text.contains("NOT_FOUND") => Ok(false),
-        Err(error) => Err(error),
-    }
-}
-
-/// Runs an operation on its own channel, because RabbitMQ reports a refusal by closing the channel.
-pub(super) async fn with_channel(
-    connection: &Connection,
-    operation: impl AsyncFnOnce(&Channel) -> Result<(), AmqpError>,
-) -> Result<(), BrokerError> {
-    with_timeout(async {
-        let channel = connection.create_channel().await?;
-        operation(&channel).await?;
-        let _ = channel.close(200, "OK".into()).await;
-        Ok(())
-    })
-    .await
 }

@@ -23,28 +23,49 @@ use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
 use super::AmqpUrl;
+use super::frames::Splitter;
+use super::inbox::Inboxes;
+use super::split_stream::SplitStream;
 
-type Transport = Compat<Either<TcpStream, TlsStream<TcpStream>>>;
+type Socket = Either<TcpStream, TlsStream<TcpStream>>;
+type Transport = Compat<Either<Socket, SplitStream<Socket>>>;
 
-/// Opens a connection, without a time limit. `purpose` becomes part of its name.
+/// Opens a connection on which lapin reads the messages, without a time limit. `purpose` becomes part of its name.
+/// It is only for messages of publishers that are trusted.
 pub async fn connect(url: &AmqpUrl, purpose: &str) -> lapin::Result<Connection> {
+    connect_with(url, purpose, None).await
+}
+
+/// Opens a connection like [`connect`]. With `inboxes`, its messages go there and not to lapin.
+pub(super) async fn connect_with(
+    url: &AmqpUrl,
+    purpose: &str,
+    inboxes: Option<Arc<Inboxes>>,
+) -> lapin::Result<Connection> {
     let properties = ConnectionProperties::default().with_connection_name(url.connection_name(purpose).into());
     let runtime = Runtime::new(RuntimeParts::new(Tokio::current(), TransportReactor(Tokio::current())));
     let (uri, url) = (url.uri.clone(), url.clone());
     // lapin calls this on the connection's own thread. It treats the stream as plain TCP, even if it is encrypted.
-    let open = async move |_, _| Ok(AsyncTcpStream::Plain(open_transport(&url).await?));
+    let open = async move |_, _| {
+        let socket = open_socket(&url).await?;
+        let transport = match &inboxes {
+            Some(inboxes) => Either::Right(SplitStream::new(socket, Splitter::new(Arc::clone(inboxes)))),
+            None => Either::Left(socket),
+        };
+        Ok(AsyncTcpStream::Plain(transport.compat()))
+    };
     Connection::connector(uri, runtime, open, properties).await
 }
 
-async fn open_transport(url: &AmqpUrl) -> io::Result<Transport> {
+async fn open_socket(url: &AmqpUrl) -> io::Result<Socket> {
     let (host, port) = (url.uri.authority.host.as_str(), url.uri.authority.port);
     let tcp = connect_tcp((host, port)).await?;
     if !url.is_encrypted() {
-        return Ok(Either::Left(tcp).compat());
+        return Ok(Either::Left(tcp));
     }
     let config = url.tls.client_config().map_err(io::Error::other)?;
     let name = ServerName::try_from(host.to_owned()).map_err(io::Error::other)?;
-    Ok(Either::Right(TlsConnector::from(Arc::new(config)).connect(name, tcp).await?).compat())
+    Ok(Either::Right(TlsConnector::from(Arc::new(config)).connect(name, tcp).await?))
 }
 
 async fn connect_tcp(address: impl ToSocketAddrs) -> io::Result<TcpStream> {
@@ -77,6 +98,6 @@ impl Reactor for TransportReactor {
     }
 
     fn tcp_connect_addr(&self, address: SocketAddr) -> impl Future<Output = io::Result<Transport>> + Send + 'static {
-        connect_tcp(address).map_ok(|tcp| Either::Left(tcp).compat())
+        connect_tcp(address).map_ok(|tcp| Either::Left(Either::Left(tcp)).compat())
     }
 }

@@ -188,6 +188,7 @@ pub fn failure(cause: FailureCause, time_limit: &str) -> String {
 /// Why an event was rejected.
 pub fn rejection(reason: RejectReason) -> Text {
     match reason {
+        RejectReason::InvalidProperties => "Unreadable message properties",
         RejectReason::TooLarge => "Too large",
         RejectReason::NotJson => "Invalid JSON",
         RejectReason::NotAnObject => "Not a JSON object",

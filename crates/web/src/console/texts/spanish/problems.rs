@@ -203,6 +203,7 @@ pub fn failure(cause: FailureCause, time_limit: &str) -> String {
 /// Why an event was rejected.
 pub fn rejection(reason: RejectReason) -> Text {
     match reason {
+        RejectReason::InvalidProperties => "Propiedades del mensaje ilegibles",
         RejectReason::TooLarge => "Demasiado grande",
         RejectReason::NotJson => "JSON no válido",
         RejectReason::NotAnObject => "No es un objeto JSON",

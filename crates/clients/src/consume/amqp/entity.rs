@@ -1,0 +1,198 @@
+//! Declares or checks one exchange, queue or binding.
+
+use std::fmt;
+
+use lapin::options::{
+    BasicConsumeOptions, ExchangeBindOptions, ExchangeDeclareOptions, QueueBindOptions, QueueDeclareOptions,
+};
+use lapin::types::{AMQPValue, FieldTable};
+use lapin::{Channel, Connection, ExchangeKind};
+
+use super::error::{AmqpError, with_timeout};
+use crate::publisher::BrokerError;
+
+/// The type of RabbitMQ's consistent-hash exchange, which is a plugin.
+pub(super) const HASH_TYPE: &str = "x-consistent-hash";
+
+pub(super) enum Entity {
+    Exchange {
+        name: String,
+        kind: ExchangeKind,
+        arguments: FieldTable,
+    },
+    /// An exchange that RabbitMQ deletes when its last binding is removed.
+    Canary {
+        name: String,
+    },
+    Queue {
+        name: String,
+        arguments: FieldTable,
+    },
+    QueueBinding {
+        queue: String,
+        exchange: String,
+        key: &'static str,
+    },
+    ExchangeBinding {
+        to: String,
+        from: String,
+        key: &'static str,
+    },
+}
+
+/// Whether an exchange or queue exists.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum Presence {
+    Present,
+    Missing,
+    /// RabbitMQ does not tell this user. From 4.2.6 on, it requires a permission for the name.
+    Hidden,
+}
+
+impl Presence {
+    /// Interprets the result of a passive declaration.
+    pub(super) fn of(result: Result<(), BrokerError>) -> Result<Self, BrokerError> {
+        match result {
+            Ok(()) => Ok(Self::Present),
+            Err(BrokerError::Refused(text)) if text.contains("NOT_FOUND") => Ok(Self::Missing),
+            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(Self::Hidden),
+            Err(error) => Err(error),
+        }
+    }
+}
+
+impl Entity {
+    pub(super) fn exchange(name: &str, kind: ExchangeKind) -> Self {
+        Self::Exchange { name: name.to_owned(), kind, arguments: FieldTable::default() }
+    }
+
+    /// Declares the entity. If it already exists with the same settings, nothing changes. Always returns `true`.
+    pub(super) async fn declare(&self, connection: &Connection) -> Result<bool, BrokerError> {
+        with_channel(connection, async |channel| self.declare_on(channel, false).await)
+            .await
+            .map_err(|e| self.explain(e))?;
+        Ok(true)
+    }
+
+    /// Compares the entity with the existing one. Returns `false` if RabbitMQ does not show it.
+    pub(super) async fn check(&self, connection: &Connection) -> Result<bool, BrokerError> {
+        match self.presence(connection).await? {
+            Presence::Present => {}
+            Presence::Hidden => return Ok(false),
+            Presence::Missing => {
+                let advice = "`recadero topology` declares it";
+                return Err(BrokerError::Refused(format!("{self} does not exist; {advice}")));
+            }
+        }
+        // An active declaration of an existing entity changes nothing and compares all settings, unlike a passive one.
+        // It requires the `configure` permission. Without that permission, it is enough that the entity exists.
+        match self.declare(connection).await {
+            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(true),
+            result => result,
+        }
+    }
+
+    pub(super) async fn presence(&self, connection: &Connection) -> Result<Presence, BrokerError> {
+        if self.is_binding() {
+            return Ok(Presence::Hidden);
+        }
+        let declared = with_channel(connection, async |channel| self.declare_on(channel, true).await).await;
+        match (Presence::of(declared)?, self) {
+            (Presence::Hidden, Self::Queue { name, .. }) => Presence::of(try_consuming(connection, name).await),
+            (presence, _) => Ok(presence),
+        }
+    }
+
+    pub(super) fn is_binding(&self) -> bool {
+        matches!(self, Self::QueueBinding { .. } | Self::ExchangeBinding { .. })
+    }
+
+    pub(super) async fn declare_on(&self, channel: &Channel, passive: bool) -> Result<(), AmqpError> {
+        let no_arguments = FieldTable::default;
+        match self {
+            Self::Exchange { name, kind, arguments } => {
+                let options = ExchangeDeclareOptions { passive, durable: true, ..Default::default() };
+                channel.exchange_declare(name.as_str().into(), kind.clone(), options, arguments.clone()).await?;
+            }
+            Self::Canary { name } => {
+                let options =
+                    ExchangeDeclareOptions { passive, durable: true, auto_delete: true, internal: true, nowait: false };
+                channel.exchange_declare(name.as_str().into(), ExchangeKind::Fanout, options, no_arguments()).await?;
+            }
+            Self::Queue { name, arguments } => {
+                let options = QueueDeclareOptions { passive, durable: true, ..Default::default() };
+                channel.queue_declare(name.as_str().into(), options, arguments.clone()).await?;
+            }
+            Self::QueueBinding { queue, exchange, key } => {
+                let (queue, exchange) = (queue.as_str().into(), exchange.as_str().into());
+                channel.queue_bind(queue, exchange, (*key).into(), QueueBindOptions::default(), no_arguments()).await?;
+            }
+            Self::ExchangeBinding { to, from, key } => {
+                let (to, from) = (to.as_str().into(), from.as_str().into());
+                channel.exchange_bind(to, from, (*key).into(), ExchangeBindOptions::default(), no_arguments()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    fn explain(&self, error: BrokerError) -> BrokerError {
+        let BrokerError::Refused(text) = error else { return error };
+        BrokerError::Refused(if text.contains(HASH_TYPE) && text.contains("unknown exchange type") {
+            format!(
+                "more than one queue requires the consistent-hash exchange plugin, which is not enabled: run \
+                 `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on every node ({text})"
+            )
+        } else if text.contains("PRECONDITION_FAILED") {
+            format!(
+                "{self} exists with different settings: {text}. Delete it once it is empty, and Recadero will declare \
+                 it again"
+            )
+        } else {
+            format!("{self}: {text}")
+        })
+    }
+}
+
+impl fmt::Display for Entity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Exchange { name, .. } | Self::Canary { name } => write!(f, "the exchange {name}"),
+            Self::Queue { name, .. } => write!(f, "the queue {name}"),
+            Self::QueueBinding { queue, exchange, .. } => {
+                write!(f, "the binding of the queue {queue} to the exchange {exchange}")
+            }
+            Self::ExchangeBinding { to, from, .. } => {
+                write!(f, "the binding of the exchange {to} to the exchange {from}")
+            }
+        }
+    }
+}
+
+/// Tries to consume with an invalid argument. RabbitMQ checks the permission and looks for the queue before it refuses
+/// that.
+pub(super) async fn try_consuming(connection: &Connection, queue: &str) -> Result<(), BrokerError> {
+    let consumed = with_channel(connection, async |channel| {
+        let mut arguments = FieldTable::default();
+        arguments.insert("x-priority".into(), AMQPValue::LongString("invalid".into()));
+        channel.basic_consume(queue.into(), "".into(), BasicConsumeOptions::default(), arguments).await?;
+        Ok(())
+    });
+    match consumed.await {
+        Err(BrokerError::Refused(text)) if text.contains("PRECONDITION_FAILED") => Ok(()),
+        result => result,
+    }
+}
+
+/// Runs an operation on its own channel, because RabbitMQ reports a refusal by closing the channel.
+pub(super) async fn with_channel(
+    connection: &Connection,
+    operation: impl AsyncFnOnce(&Channel) -> Result<(), AmqpError>,
+) -> Result<(), BrokerError> {
+    with_timeout(async {
+        let channel = connection.create_channel().await?;
+        operation(&channel).await?;
+        let _ = channel.close(200, "OK".into()).await;
+        Ok(())
+    })
+    .await
+}

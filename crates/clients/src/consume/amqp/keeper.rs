@@ -1,0 +1,196 @@
+//! Finds lost exchanges, queues and bindings while the service runs, and declares them again.
+//!
+//! AMQP shows whether an exchange or queue exists, but not a binding. Every check therefore declares all bindings, which
+//! changes nothing if they exist. That a binding was lost is known in two cases:
+//!
+//! - The exchange for events was deleted, even if somebody declared it again at once: the [canary](Topology::canary) is
+//!   gone.
+//! - RabbitMQ returned a message of this process, because no queue took it.
+//!
+//! Rejected: publishing a probe. The platform's own queues would receive it, and routers of older releases reject it.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use lapin::{Channel, Connection};
+use tokio::sync::Mutex;
+
+use super::entity::{Entity, Presence};
+use super::error::with_timeout;
+use super::topology::Topology;
+use crate::consume::TopologyStatus;
+use crate::publisher::BrokerError;
+
+/// After this many checks, those are tried again that RabbitMQ has refused. It logs an error for each refusal.
+const RETRY_AFTER_CHECKS: u64 = 100;
+
+/// The exchanges that have returned the last mandatory message of this process.
+pub(super) type Unroutable = Arc<std::sync::Mutex<BTreeSet<String>>>;
+
+pub(super) struct TopologyKeeper {
+    topology: Topology,
+    /// Whether to declare missing entities or only report them.
+    declare: bool,
+    unroutable: Unroutable,
+    state: Mutex<State>,
+}
+
+#[derive(Default)]
+struct State {
+    /// Whether the topology has been complete. Only then is a missing entity a lost one.
+    was_complete: bool,
+    has_seen_canary: bool,
+    checks: u64,
+    /// Entities that RabbitMQ does not show to this user, and a canary that has never existed.
+    skipped: BTreeSet<String>,
+    /// Entities that were found missing and have not been declared since.
+    lost: BTreeSet<String>,
+    /// Entities that were declared again and are not reported yet.
+    restored: BTreeSet<String>,
+}
+
+impl TopologyKeeper {
+    pub(super) fn new(topology: Topology, declare: bool, unroutable: Unroutable) -> Self {
+        Self { topology, declare, unroutable, state: Mutex::default() }
+    }
+
+    /// Declares or compares the whole topology, before a connection is used.
+    pub(super) async fn prepare(&self, connection: &Connection) -> Result<(), BrokerError> {
+        let mut state = self.state.lock().await;
+        let mut channel = ReusedChannel { connection, channel: None };
+        let preparing = async {
+            if self.declare && state.was_complete {
+                self.find_lost(&mut channel, &mut state).await?;
+            }
+            self.prepare_all(&mut channel, &mut state).await
+        };
+        let prepared = preparing.await;
+        channel.close().await;
+        prepared
+    }
+
+    /// Restores or reports what is missing.
+    pub(super) async fn check(&self, connection: &Connection) -> Result<TopologyStatus, BrokerError> {
+        let mut state = self.state.lock().await;
+        state.checks += 1;
+        if state.checks.is_multiple_of(RETRY_AFTER_CHECKS) {
+            state.skipped.clear();
+            // A process that declares nothing cannot see that a binding is back, unless it publishes again.
+            self.unroutable().retain(|_| self.declare);
+        }
+        let mut channel = ReusedChannel { connection, channel: None };
+        let missing = match (self.declare, state.was_complete) {
+            (false, _) => self.report(&mut channel, &mut state).await,
+            (true, true) => self.restore(&mut channel, &mut state).await.map(|()| None),
+            // The routers are declaring it, and report why they cannot.
+            (true, false) => Ok(None),
+        };
+        channel.close().await;
+        let missing = match missing {
+            Err(BrokerError::Refused(text)) => Some(text),
+            missing => missing?,
+        };
+        Ok(TopologyStatus { restored: std::mem::take(&mut state.restored).into_iter().collect(), missing })
+    }
+
+    async fn report(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<Option<String>, BrokerError> {
+        state.lost.clear();
+        self.find_lost(channel, state).await?;
+        let names = Vec::from_iter(state.lost.iter().map(String::as_str)).join(", ");
+        Ok((!names.is_empty())
+            .then(|| format!("missing: {names}; run `recadero topology` with a user that may configure")))
+    }
+
+    async fn restore(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<(), BrokerError> {
+        self.find_lost(channel, state).await?;
+        let [_, canary_binding] = self.topology.canary();
+        let mut bindings = self.topology.entities();
+        bindings.retain(Entity::is_binding);
+        bindings.extend(state.has_seen_canary.then_some(canary_binding));
+        for binding in bindings {
+            if !state.lost.is_empty() {
+                break;
+            }
+            match channel.declare(&binding, false).await {
+                Err(BrokerError::Refused(text)) if text.contains("NOT_FOUND") => {
+                    _ = state.lost.insert(binding.to_string())
+                }
+                result => result?,
+            }
+        }
+        if state.lost.is_empty() { Ok(()) } else { self.prepare_all(channel, state).await }
+    }
+
+    async fn prepare_all(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<(), BrokerError> {
+        self.topology.prepare_again(channel.connection, self.declare, state.was_complete).await?;
+        state.was_complete = true;
+        let [canary, _] = self.topology.canary();
+        let has_canary = Presence::of(channel.declare(&canary, true).await)? == Presence::Present;
+        if self.declare {
+            state.restored.append(&mut state.lost);
+            self.unroutable().clear();
+        }
+        state.has_seen_canary = has_canary || state.has_seen_canary && !self.declare;
+        Ok(())
+    }
+
+    /// Adds what is known to be missing to `state.lost`.
+    async fn find_lost(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<(), BrokerError> {
+        let [canary, _] = self.topology.canary();
+        let mut entities = self.topology.entities();
+        entities.retain(|entity| !entity.is_binding());
+        let bindings_of = |exchange: &str| format!("the bindings of the exchange {exchange}");
+        for (entity, is_canary) in
+            entities.iter().map(|entity| (entity, false)).chain([(&canary, true)]).collect::<Vec<_>>()
+        {
+            let name = entity.to_string();
+            if state.skipped.contains(&name) {
+                continue;
+            }
+            match Presence::of(channel.declare(entity, true).await)? {
+                Presence::Present => state.has_seen_canary |= is_canary,
+                Presence::Missing if !is_canary => _ = state.lost.insert(name),
+                Presence::Missing if state.has_seen_canary => {
+                    _ = state.lost.insert(bindings_of(&self.topology.exchange))
+                }
+                Presence::Missing | Presence::Hidden => _ = state.skipped.insert(name),
+            }
+        }
+        // Otherwise the loss that was found explains the returned messages.
+        if state.lost.is_empty() {
+            state.lost.extend(self.unroutable().iter().map(|exchange| bindings_of(exchange)));
+        }
+        Ok(())
+    }
+
+    fn unroutable(&self) -> std::sync::MutexGuard<'_, BTreeSet<String>> {
+        self.unroutable.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
+    }
+}
+
+/// One channel for all declarations of a check. It is replaced after a refusal, because RabbitMQ closes it.
+struct ReusedChannel<'a> {
+    connection: &'a Connection,
+    channel: Option<Channel>,
+}
+
+impl ReusedChannel<'_> {
+    async fn declare(&mut self, entity: &Entity, passive: bool) -> Result<(), BrokerError> {
+        with_timeout(async {
+            let channel = match self.channel.take() {
+                Some(channel) => channel,
+                None => self.connection.create_channel().await?,
+            };
+            entity.declare_on(&channel, passive).await?;
+            self.channel = Some(channel);
+            Ok(())
+        })
+        .await
+    }
+
+    async fn close(self) {
+        if let Some(channel) = self.channel {
+            let _ = with_timeout(async { Ok(channel.close(200, "OK".into()).await?) }).await;
+        }
+    }
+}
