@@ -143,6 +143,10 @@ cases:
     set: {'recadero_intake_stopped{S,instance="a",reason="durability"}': 0x20 1x60}
     at: 25m
     fires: [RecaderoIntakeStopped]
+  - name: a router holds no events for a moment while the store refuses them
+    set: {'recadero_intake_stopped{S,instance="a",reason="durability"}': 0x20 1x3 0 1x60}
+    at: 25m
+    fires: [RecaderoIntakeStopped]
   - name: the store fails over
     set: {'recadero_intake_stopped{S,instance="a",reason="durability"}': 0x20 1 0x60}
     at: 22m

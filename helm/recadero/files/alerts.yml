@@ -96,8 +96,11 @@ groups:
   - name: recadero-intake
     rules:
       - alert: RecaderoIntakeStopped
-        # A router reports 1 while it holds events that Redis does not accept. It retries every few seconds.
-        expr: max by (namespace, job, reason) (recadero_intake_stopped{job="recadero"}) > 0
+        # A router reports 1 while it holds events that Redis does not accept. It retries every few seconds. The average
+        # bridges the moments in which it reconnects to RabbitMQ and holds none.
+        expr: |
+          max by (namespace, job, reason) (recadero_intake_stopped{job="recadero"}) > 0
+          or max by (namespace, job, reason) (avg_over_time(recadero_intake_stopped{job="recadero"}[3m])) > 0.5
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -208,7 +211,8 @@ groups:
             replayed.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderorejectedeventswaiting
       - alert: RecaderoEventsExpiredInQueue
-        expr: sum by (namespace, job) (increase(recadero_events_expired_total{job="recadero"}[15m])) > 0
+        # Each router counts the same messages.
+        expr: max by (namespace, job) (increase(recadero_events_expired_total{job="recadero"}[15m])) > 0
         labels: {severity: warning}
         annotations:
           summary: Events have expired in RabbitMQ.
