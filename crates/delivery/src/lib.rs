@@ -1,11 +1,96 @@
-//! Moves events from the broker to the store ([`consume`]) and from the store to endpoints ([`deliver`]), and sends
-//! notices ([`notify`]).
+//! Delivers events: leases lanes, sends their heads over HTTP and commits the outcomes.
+//!
+//! ```text
+//!   notifications, polls ─▶ scheduler ── claim ──▶ worker: send ─▶ evaluate ─▶ commit ─▶ next event of the lane
+//!                            │    ▲                  │                             │
+//!                            │    └── free permit ◀──┴── turn over, idle, waiting ◀┘
+//!                            └ permits: healthy | suspect | slow
+//! ```
+//!
+//! - One scheduler task decides which lanes get a permit. A router in the same process can reserve permits for an
+//!   append. It then hands the lanes that the append leased to the scheduler.
+//! - A worker task exists only while its lane is leased. There is no thread, task or timer per lane.
+//! - Correctness depends only on the store's fencing tokens. Which deliverer polls a partition or is woken only affects
+//!   efficiency.
+//!
+//! Invariants:
+//!
+//! - A lane is claimed only after a permit was acquired for it.
+//! - An attempt starts only well within its lease.
+//! - The rules are in `decide`: what counts as delivered, and what follows a failure.
 
-pub mod consume;
-pub mod deliver;
-pub mod notify;
+pub mod announce;
+mod claims;
+mod cold_starts;
+mod commits;
+mod components;
+mod descriptors;
+mod maintenance;
+pub mod members;
+mod options;
+mod per_pool;
+mod permits;
+mod predecessors;
+mod ready;
+mod replays;
+pub mod resolve;
+mod scheduler;
+pub mod send;
+pub mod shortage;
+mod turns;
+mod worker;
 
-use recadero_core::{
-    backoff, batching, clock, decide, failures, keyed_permits, message, observe, publisher, rate_limiter, rejects,
-    store, testing, webhook, wording,
-};
+use std::sync::Arc;
+
+use tokio_util::sync::CancellationToken;
+
+use crate::webhook::PreparedEndpoints;
+
+use commits::CommitQueue;
+pub use components::Components;
+use members::Members;
+pub use options::Options;
+use scheduler::Scheduler;
+pub use scheduler::Waker;
+
+/// A deliverer that is ready to run.
+pub struct Deliverer {
+    options: Options,
+    components: Components,
+    members: Arc<Members>,
+    scheduler: Scheduler,
+    waker: Waker,
+}
+
+impl Deliverer {
+    /// Creates a deliverer. It does nothing until [`Deliverer::run`].
+    pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
+        let commits = CommitQueue::new(options.partitions, components.clone());
+        let endpoints = PreparedEndpoints::new(components.sender.clone());
+        let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
+        Self { options, components, members, scheduler, waker }
+    }
+
+    /// A handle through which this process reports lanes that became ready.
+    pub fn waker(&self) -> Waker {
+        self.waker.clone()
+    }
+
+    /// Delivers until `stop`. Attempts in progress may then finish within the grace period.
+    pub async fn run(self, stop: CancellationToken) {
+        let ended = CancellationToken::new();
+        let maintenance = tokio::spawn(maintenance::run(
+            self.options.partitions,
+            self.components.clone(),
+            self.members.clone(),
+            self.waker.clone(),
+            ended.clone(),
+        ));
+        let member = self.options.member.clone();
+        let listener = tokio::spawn(self.waker.clone().listen(member, self.components.store.clone(), ended.clone()));
+        self.scheduler.run(stop).await;
+        ended.cancel();
+        // Both tasks end at their next await. A panic in one of them was already printed, and the process is stopping.
+        let _ = tokio::join!(maintenance, listener);
+    }
+}

@@ -1,5 +1,55 @@
-//! The [store](recadero_core::store) with its reference implementation.
+//! The store in the memory of one process, for `recadero dev`, the simulation and tests.
+//!
+//! It is also the reference implementation: tests compare the Redis store with it, operation by operation. It is therefore
+//! written to be read next to the documentation of [`store`](super). Each trait is implemented in the file with its name,
+//! and `state` has the data that the operations share.
+//!
+//! - One lock protects all data, so each operation is atomic. The lock is never held across an `await`.
+//! - All collections are ordered, so the same operations at the same times have the same results. The simulation needs
+//!   this.
+//! - Most values are calculated when they are needed, such as the lanes that are due. This is slow with many lanes, but
+//!   nothing can get out of step.
+//! - The data ends with the process, so there is nothing to wait for after an append.
+//!
+//! Rejected: a task for each workspace. It would be faster, but an operation could no longer be read from top to bottom.
 
-pub use recadero_core::store::*;
+mod admin;
+mod append;
+mod audit;
+mod ephemeral;
+mod erasure;
+mod lease;
+mod maintenance;
+mod membership;
+mod outbox;
+mod queries;
+mod replays;
+mod state;
 
-pub mod memory;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use self::state::State;
+use crate::clock::Clock;
+use crate::decide::policy::Policy;
+
+/// A store in memory. Clones share their data.
+#[derive(Clone)]
+pub struct MemoryStore {
+    state: Arc<Mutex<State>>,
+    clock: Clock,
+}
+
+impl MemoryStore {
+    /// Creates an empty store. Its time is the Unix time of `clock`.
+    pub fn new(policy: Policy, partitions: u16, clock: Clock) -> Self {
+        Self { state: Arc::new(Mutex::new(State::new(policy, partitions))), clock }
+    }
+
+    /// Starts an operation. It has the store to itself until the guard is dropped.
+    fn lock(&self) -> MutexGuard<'_, State> {
+        // After a panic the data is still usable, and the other callers must not fail because of it.
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.now_ms = self.clock.unix_ms();
+        state
+    }
+}
