@@ -3,28 +3,27 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::broker::Broker;
+use recadero_core::clock::Clock;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::decide::notice::Channel;
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::publisher::Publisher;
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, PermitReservation, ReadyNotifier};
+use recadero_core::webhook::Sender;
+use recadero_delivery::Deliverer;
+use recadero_delivery::announce::Announcer;
+use recadero_delivery::members::Members;
+use recadero_intake::intake_health::IntakeHealth;
+use recadero_intake::router::Router;
+use recadero_intake::{queue_monitor, router};
+use recadero_notify::outcome::OutcomeChannel;
+use recadero_notify::{NotificationChannel, NotificationChannels};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-
-use crate::clock::Clock;
-use crate::consume::intake_health::IntakeHealth;
-use crate::consume::queue_monitor;
-use crate::consume::router::{self, Router};
-use crate::consume::{Broker, ReadyNotifier};
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::{LaneId, Partition};
-use crate::decide::notice::Channel;
-use crate::decide::policy::Policy;
-use crate::deliver::announce::Announcer;
-use crate::deliver::members::Members;
-use crate::deliver::{self, Deliverer};
-use crate::notify::outcome::OutcomeChannel;
-use crate::notify::{self, NotificationChannel, NotificationChannels};
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-use crate::publisher::Publisher;
-use crate::store::Store;
-use crate::store::append::{Append, PermitReservation};
-use crate::webhook::Sender;
 
 /// How often a process without a router checks the connection to RabbitMQ.
 const BROKER_CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -146,7 +145,7 @@ pub async fn run(options: Options, components: Components, stop: CancellationTok
             urls: components.notice_urls.clone(),
         };
         let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
-        background.spawn(notify::run(options.partitions, store, channels, telemetry, background_stop.clone()));
+        background.spawn(recadero_notify::run(options.partitions, store, channels, telemetry, background_stop.clone()));
     }
     if let Some(deliverer) = deliverer {
         tasks.spawn(deliverer.run(stop.clone()));
@@ -192,13 +191,13 @@ async fn watch_broker(publisher: Arc<dyn Publisher>, telemetry: Telemetry, stop:
 }
 
 fn deliverer(options: &Options, components: &Components, members: Arc<Members>) -> Deliverer {
-    let components = deliver::Components {
+    let components = recadero_delivery::Components {
         store: components.store.clone(),
         sender: components.sender.clone(),
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     };
-    let options = deliver::Options {
+    let options = recadero_delivery::Options {
         member: options.name.clone(),
         partitions: options.partitions,
         policy: options.policy.clone(),

@@ -10,20 +10,19 @@
 //! Rejected: an AsyncAPI crate. The existing ones only know version 2, and `serde_json` is enough to write the
 //! document.
 
-use serde_json::{Map, Value, json};
-use utoipa::PartialSchema;
-
-use crate::decide::audit::AuditAction;
-use crate::decide::event::RejectReason;
-use crate::decide::event_types::{Description, EventTypes, relocate_references};
-use crate::decide::ids::{EVENT_ID_PATTERN, WORKSPACE_PATTERN};
-use crate::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
-use crate::message::{CONTACT_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
-use crate::notify::outcome::{AuditMessage, Outcome, example_audit_message, example_message, routing_key};
-use crate::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
-use crate::rejects::{
+use recadero_core::decide::audit::AuditAction;
+use recadero_core::decide::event::RejectReason;
+use recadero_core::decide::event_types::{Description, EventTypes, relocate_references};
+use recadero_core::decide::ids::{EVENT_ID_PATTERN, WORKSPACE_PATTERN};
+use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
+use recadero_core::message::{CONTACT_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
+use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
+use recadero_core::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REPAIRED_HEADER, USER_HEADER,
 };
+use recadero_notify::outcome::{AuditMessage, Outcome, example_audit_message, example_message, routing_key};
+use serde_json::{Map, Value, json};
+use utoipa::PartialSchema;
 
 /// The version of the AsyncAPI bindings for AMQP 0-9-1.
 const BINDING: &str = "0.3.0";

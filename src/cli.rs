@@ -20,12 +20,12 @@ mod unreachable;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use recadero_api::swagger_ui;
+use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;
-use crate::command;
 use crate::config::ConfigError;
-use crate::deliver::send::install_crypto;
-use crate::{dev, swagger_ui};
+use crate::{command, dev};
 
 /// Deliver a platform's events as webhooks, in order
 ///

@@ -18,24 +18,22 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use ipnet::IpNet;
-use url::Url;
-
 pub use raw_options::{ConfigError, RawOptions};
-
-use crate::api::ConsoleOptions;
-use crate::consume::amqp::AmqpUrl;
-use crate::consume::amqp::topology::Topology;
-use crate::decide::event_types::{Description, EventTypes};
-use crate::decide::policy::{Limits, Plans, Policy, Quota};
-use crate::deliver::send::EgressProxy;
-use crate::notify::smtp::{Sender, SmtpRelay};
-use crate::observe::health::Roles;
-use crate::observe::log::Log;
-use crate::observe::otlp::TracingSettings;
-use crate::sensitive::Sensitive;
-use crate::store::redis::{Access, Address, Durability, Encryption};
-use crate::tls::client_name;
-use crate::webhook::guard::Guard;
+use recadero_amqp::AmqpUrl;
+use recadero_amqp::topology::Topology;
+use recadero_api::ConsoleOptions;
+use recadero_core::decide::event_types::{Description, EventTypes};
+use recadero_core::decide::policy::{Limits, Plans, Policy, Quota};
+use recadero_core::roles::Roles;
+use recadero_core::sensitive::Sensitive;
+use recadero_core::tls::client_name;
+use recadero_core::webhook::guard::Guard;
+use recadero_notify::smtp::{Sender, SmtpRelay};
+use recadero_redis::{Access, Address, Durability, Encryption};
+use recadero_sender::EgressProxy;
+use recadero_telemetry::log::Log;
+use recadero_telemetry::otlp::TracingSettings;
+use url::Url;
 
 /// The maximum number of retry delays.
 const RETRY_DELAYS_MAX: usize = 16;

@@ -1,31 +1,71 @@
 //! Recadero consumes events from RabbitMQ and delivers them, in order, as webhooks.
 //!
-//! This package has the programs `recadero` and `recadero-bench`. The code is in the packages in `crates`, whose modules
-//! are exported here. In the order of the data flow:
+//! This package is the program: [`cli`] has its commands, [`config`] its options, [`app`] connects the components, and
+//! [`dev`] runs them without other servers. The components are the crates in `crates`. They are exported here, and only
+//! here, in the order in which an event passes them:
 //!
-//! | module | purpose | folder in `crates` |
+//! | module | purpose | crates |
 //! |---|---|---|
-//! | [`consume`] | moves events from RabbitMQ's ordered queues to lanes | `delivery`, `clients` |
+//! | [`consume`] | moves events from RabbitMQ's ordered queues to lanes | `amqp`, `intake` |
 //! | [`decide`] | the rules: validation, routing, outcomes, retries and the error quota | `core` |
-//! | [`store`] | lanes, leases and all other state, in memory and on Redis | `core`, `memory`, `clients` |
-//! | [`deliver`] | claims lanes, sends their events, commits the outcomes | `delivery` |
-//! | [`notify`] | sends the notices in the outbox by e-mail and over RabbitMQ | `delivery`, `cli` |
-//! | [`observe`] | log, metrics, health checks and traces | `core`, `clients`, `cli` |
-//! | [`api`] | the HTTP API; the web console is next to it | `web` |
-//! | [`app`] | creates the components and connects them | `dev` |
-//! | [`cli`], [`config`] | commands and options | `cli` |
+//! | [`store`] | lanes, leases and all other state | `redis`, `memory` |
+//! | [`deliver`] | claims lanes, sends their events, commits the outcomes | `delivery`, `sender` |
+//! | [`notify`] | sends the notices in the outbox | `notify` |
+//! | [`observe`] | log, metrics, health checks and traces | `telemetry` |
+//! | [`api`], [`public_port`] | the HTTP API and the web console | `api`, `console` |
 //!
 //! `docs/contract.md` defines the behaviour. `ARCHITECTURE.md` has the invariants and a map of the code.
 
-pub use recadero_cli::{cli, config, dns};
-pub use recadero_clients::{consume, observe, tls};
-pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, webhook};
-pub use recadero_delivery::{deliver, notify};
-pub use recadero_dev::{app, command, dev};
-pub use recadero_web::{api, public_port};
+pub mod app;
+mod asyncapi;
+pub mod cli;
+pub mod command;
+pub mod config;
+pub mod dev;
+pub mod public_port;
+
+pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, tls, webhook};
+pub use recadero_notify as notify;
+pub use recadero_sender::dns;
+
+/// The [HTTP API](recadero_api).
+pub mod api {
+    pub use recadero_api::{
+        AccentColor, AdminTokens, Api, CODE_TTL, Caller, Code, ConsoleOptions, Grant, INVALID_TOKENS_MAX, Problem,
+        SignedGrant, Spanish, Theme, WorkspaceTokens, demo, openapi, operations, scopes, serve, verify,
+    };
+}
+
+/// The [intake](recadero_intake) with the interface of brokers, and both brokers.
+pub mod consume {
+    pub use recadero_amqp as amqp;
+    pub use recadero_core::broker::*;
+    pub use recadero_core::store::append::ReadyNotifier;
+    pub use recadero_intake::*;
+    pub use recadero_memory::broker as local;
+}
+
+/// The [deliverer](recadero_delivery) with its sender.
+pub mod deliver {
+    pub use recadero_delivery::*;
+    pub use recadero_sender::{self as send, resolve, shortage};
+}
+
+/// [Telemetry events](recadero_core::observe) with their sinks.
+pub mod observe {
+    pub use recadero_core::observe::*;
+    pub use recadero_telemetry::{log, metrics};
+
+    /// The [health](recadero_telemetry::health) of a process, which depends on its roles.
+    pub mod health {
+        pub use recadero_core::roles::Roles;
+        pub use recadero_telemetry::health::*;
+    }
+}
 
 /// The [store](recadero_core::store) with both implementations.
 pub mod store {
-    pub use recadero_clients::store::*;
-    pub use recadero_memory::store::memory;
+    pub use recadero_core::store::*;
+    pub use recadero_memory::store as memory;
+    pub use recadero_redis as redis;
 }

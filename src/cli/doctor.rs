@@ -4,15 +4,13 @@ mod network;
 
 use std::io::Write;
 
+use recadero_core::clock::Clock;
+use recadero_core::observe::finding::{Finding, Severity};
 use url::Url;
 
 use super::serve::{startup, store_options};
 use super::unknown_variables::{UnknownVariable, unknown_variables};
-use crate::clock::Clock;
 use crate::config::{ConfigError, ServeOptions, Settings};
-use crate::consume::amqp;
-use crate::observe::finding::{Finding, Severity};
-use crate::store::redis;
 
 /// The maximum number of invalid options that are found.
 const INVALID_OPTIONS_MAX: usize = 64;
@@ -136,15 +134,15 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
         if !is_valid("amqp-") {
             return Vec::new();
         }
-        let mut findings = amqp::inspect(url, topology, settings.roles, settings.declare).await;
+        let mut findings = recadero_amqp::inspect(url, topology, settings.roles, settings.declare).await;
         if findings.iter().any(|finding| finding.severity == Severity::Ok) {
-            findings.extend(amqp::inspect_policies(url, topology, options.management_url.as_ref()).await);
+            findings.extend(recadero_amqp::inspect_policies(url, topology, options.management_url.as_ref()).await);
         }
         findings
     };
     let redis = async {
         if is_valid("redis-") {
-            redis::inspect(store_options(&settings.store, &settings.policy), &clock).await
+            recadero_redis::inspect(store_options(&settings.store, &settings.policy), &clock).await
         } else {
             Vec::new()
         }

@@ -194,7 +194,7 @@ mod tests {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");
         }
-        let guide = include_str!("../../../../docs/api.md");
+        let guide = include_str!("../../docs/api.md");
         assert!(guide.contains(&format!("```yaml\n{EXAMPLE}```")), "docs/api.md has another example");
     }
 }

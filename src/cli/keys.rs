@@ -1,10 +1,11 @@
 //! `recadero keys`: changes the keys that encrypt data in Redis. It only needs Redis.
 
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::StoreError;
+use recadero_redis::{RedisStore, Rotation};
+
 use crate::config::{ConfigError, StoreOptions};
-use crate::decide::policy::Policy;
-use crate::observe::telemetry::Telemetry;
-use crate::store::StoreError;
-use crate::store::redis::{RedisStore, Rotation};
 
 /// Manage the keys that encrypt data in Redis
 #[derive(clap::Args, Clone)]

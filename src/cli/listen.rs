@@ -14,15 +14,15 @@ use axum::body::Bytes;
 use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
+use recadero_core::clock::Clock;
+use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose};
+use recadero_core::webhook::{challenge, sign};
 use tokio::net::TcpListener;
 use url::Url;
 
 use self::forward::Forwarder;
 use self::output::{Format, Received};
-use crate::clock::Clock;
 use crate::command::{Style, UsageError};
-use crate::webhook::challenge;
-use crate::webhook::sign::{self, Diagnosis, Secret, TOLERANCE, diagnose};
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`.
 const BODY_BYTES_MAX: usize = 16 << 20;

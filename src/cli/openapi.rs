@@ -1,6 +1,7 @@
 //! `recadero openapi`: prints the OpenAPI document for generators and gateways.
 
-use crate::api::openapi::document;
+use recadero_api::openapi::document;
+
 use crate::config::CatalogueOptions;
 
 /// Print the OpenAPI document of the HTTP API and of the webhooks

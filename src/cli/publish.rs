@@ -7,15 +7,15 @@ mod source;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use recadero_core::clock::Clock;
+use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::decide::ids::{EventType, WorkspaceId};
 use tokio::time::interval;
 use url::Url;
 
 use self::destination::Destination;
 use self::source::Source;
-use crate::clock::Clock;
 use crate::config::AmqpOptions;
-use crate::decide::event_types::KNOWN_EVENT_TYPES;
-use crate::decide::ids::{EventType, WorkspaceId};
 
 /// The maximum number of events in a batch. The next batch is sent when all of them are confirmed.
 const BATCH_EVENTS_MAX: usize = 256;

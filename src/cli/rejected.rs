@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use anyhow::bail;
+use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
+use recadero_core::decide::text::escape_invisible;
+use recadero_core::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
 use crate::config::{Amqp, AmqpOptions};
-use crate::consume::amqp::{AmqpPublisher, AmqpRejectedMessages};
-use crate::decide::text::escape_invisible;
-use crate::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
 /// List rejected messages, or publish them again
 #[derive(clap::Args, Clone)]

@@ -8,36 +8,37 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Context;
+use recadero_amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
+use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
+use recadero_api::{AdminTokens, Api, WorkspaceTokens, serve, swagger_ui};
+use recadero_core::backoff::Backoff;
+use recadero_core::clock::Clock;
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::store::StoreError;
+use recadero_core::webhook::Sender;
+use recadero_intake::router::WHOLE_LANES_MAX;
+use recadero_notify::NotificationChannel;
+use recadero_notify::mail::EmailWriter;
+use recadero_notify::smtp::EmailChannel;
+use recadero_notify::urls::UrlChannel;
+use recadero_redis::RedisStore;
+use recadero_sender::dns::system::SystemLookup;
+use recadero_sender::{HttpOptions, HttpSender};
+use recadero_telemetry::event_schemas::SchemaChecks;
+use recadero_telemetry::health::{Health, ops_routes};
+use recadero_telemetry::log;
+use recadero_telemetry::log::LogSink;
+use recadero_telemetry::metrics::Metrics;
+use recadero_telemetry::otlp::OtlpTraces;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
 
 use self::api_threads::ApiThreads;
-use crate::api::serve::{self, OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
-use crate::api::{AdminTokens, Api, WorkspaceTokens};
 use crate::app::{self, Components};
-use crate::backoff::Backoff;
-use crate::clock::Clock;
 use crate::command::stop_on_signals_with;
 use crate::config::{ConfigError, Mail, Settings, StoreSettings};
-use crate::consume::amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
-use crate::consume::router::WHOLE_LANES_MAX;
-use crate::decide::policy::Policy;
-use crate::deliver::send::{HttpOptions, HttpSender};
-use crate::dns::system::SystemLookup;
-use crate::notify::NotificationChannel;
-use crate::notify::mail::EmailWriter;
-use crate::notify::smtp::EmailChannel;
-use crate::notify::urls::UrlChannel;
-use crate::observe::event_schemas::SchemaChecks;
-use crate::observe::health::{Health, ops_routes};
-use crate::observe::log::{self, LogSink};
-use crate::observe::metrics::Metrics;
-use crate::observe::otlp::OtlpTraces;
-use crate::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
-use crate::store::StoreError;
-use crate::store::redis::{self, RedisStore};
-use crate::webhook::Sender;
-use crate::{public_port, swagger_ui};
+use crate::public_port;
 
 /// The first and the longest delay between attempts to connect to the store at startup.
 const CONNECT_DELAY: Duration = Duration::from_millis(250);
@@ -93,7 +94,7 @@ async fn run_service(
     log_startup: impl FnOnce(&Settings),
 ) -> anyhow::Result<()> {
     let (metrics, health) = (Arc::new(Metrics::new(&settings.event_types)), Arc::new(Health::new(settings.roles)));
-    metrics.set_schema_version(redis::SCHEMA_VERSION);
+    metrics.set_schema_version(recadero_redis::SCHEMA_VERSION);
     let stop = stop_on_signals_with({
         let (metrics, grace) = (metrics.clone(), humantime::format_duration(settings.shutdown_grace).to_string());
         move |signal| {
@@ -216,7 +217,7 @@ async fn connect_store(
 }
 
 /// Opens the store and tries its durability. A missing replica stops only the intake, and only until it is back.
-async fn open_store(options: redis::Options, telemetry: Telemetry) -> Result<RedisStore, StoreError> {
+async fn open_store(options: recadero_redis::Options, telemetry: Telemetry) -> Result<RedisStore, StoreError> {
     let store = RedisStore::open(options, telemetry).await?;
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),
@@ -226,8 +227,8 @@ async fn open_store(options: redis::Options, telemetry: Telemetry) -> Result<Red
 }
 
 /// The options of the store.
-pub fn store_options(store: &StoreSettings, policy: &Policy) -> redis::Options {
-    redis::Options {
+pub fn store_options(store: &StoreSettings, policy: &Policy) -> recadero_redis::Options {
+    recadero_redis::Options {
         url: store.urls.iter().map(|url| url.reveal()).collect::<Vec<_>>().join(","),
         prefix: store.prefix.clone(),
         partitions: store.partitions,

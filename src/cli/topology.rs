@@ -1,7 +1,6 @@
 //! `recadero topology`: declares or checks the exchanges and queues, without running the service.
 
 use crate::config::AmqpOptions;
-use crate::consume::amqp;
 
 /// Declare or check the exchanges and queues in RabbitMQ
 ///
@@ -20,7 +19,7 @@ pub struct Options {
 pub fn run(options: Options) -> anyhow::Result<()> {
     let amqp = options.amqp.check("topology")?;
     super::block_on(async {
-        let report = amqp::prepare(&amqp.url, &amqp.topology, !options.check).await?;
+        let report = recadero_amqp::prepare(&amqp.url, &amqp.topology, !options.check).await?;
         print!("{report}");
         Ok(())
     })

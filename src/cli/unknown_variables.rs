@@ -2,8 +2,9 @@
 
 use std::collections::BTreeSet;
 
-use super::Cli;
 use clap::CommandFactory;
+
+use super::Cli;
 
 /// The beginning of the names of all variables of Recadero.
 const PREFIX: &str = "RECADERO_";

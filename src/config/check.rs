@@ -5,17 +5,17 @@ use std::io::Read;
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::text::check_name;
+use recadero_core::sensitive::Sensitive;
+use recadero_notify::smtp::Sender;
+use recadero_telemetry::log::check_filter;
 use rustls::RootCertStore;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
 use url::Url;
 
 use super::parse::invalid;
-use crate::decide::ids::EventType;
-use crate::decide::text::check_name;
-use crate::notify::smtp::Sender;
-use crate::observe::log::check_filter;
-use crate::sensitive::Sensitive;
 
 /// The minimum length of an admin token or token key (contract, section 1).
 pub const SECRET_CHARS_MIN: usize = 32;

@@ -8,16 +8,17 @@ use std::fmt;
 use std::fs::File;
 use std::io::Read;
 
+use recadero_core::decide::event;
+use recadero_core::decide::event::{Header, PublishedMessage};
+use recadero_core::decide::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::policy::Plans;
+use recadero_telemetry::event_schemas::EventSchema;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::check;
-use crate::decide::event::{self, Header, PublishedMessage};
-use crate::decide::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
-use crate::decide::ids::EventType;
-use crate::decide::policy::Plans;
-use crate::observe::event_schemas::EventSchema;
 
 /// The maximum size of the file. A ConfigMap of Kubernetes cannot be larger.
 const FILE_BYTES_MAX: u64 = 1 << 20;

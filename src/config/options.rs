@@ -8,19 +8,19 @@ use std::time::Duration;
 
 use clap::{ArgAction, Args};
 use ipnet::IpNet;
+use recadero_amqp::AmqpUrl;
+use recadero_core::decide::attempt::SuccessRule;
+use recadero_core::decide::event_types::Description;
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::policy::{GoneRule, Plans, QuotaScope};
+use recadero_core::sensitive::Sensitive;
+use recadero_redis::{Durability, EncryptionKey};
+use recadero_sender::EgressProxy;
+use recadero_telemetry::log::LogFormat;
 use url::Url;
 
 use super::parse::{choice, count, duration, size};
 use super::{check, event_types_file};
-use crate::consume::amqp::AmqpUrl;
-use crate::decide::attempt::SuccessRule;
-use crate::decide::event_types::Description;
-use crate::decide::ids::EventType;
-use crate::decide::policy::{GoneRule, Plans, QuotaScope};
-use crate::deliver::send::EgressProxy;
-use crate::observe::log::LogFormat;
-use crate::sensitive::Sensitive;
-use crate::store::redis::{Durability, EncryptionKey};
 
 mod console;
 mod mail;

@@ -5,11 +5,12 @@
 
 use std::time::Duration;
 
+use recadero_core::sensitive::Sensitive;
+use recadero_telemetry::otlp::{Sampler, TracingSettings};
+
 use super::check::{certificates, collector_url};
 use super::parse::invalid;
 use super::raw_options::ConfigError;
-use crate::observe::otlp::{Sampler, TracingSettings};
-use crate::sensitive::Sensitive;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -126,8 +127,9 @@ fn headers(text: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
+    use recadero_core::decide::trace::Traceparent;
+
     use super::*;
-    use crate::decide::trace::Traceparent;
 
     const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
 

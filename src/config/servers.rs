@@ -3,15 +3,16 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use recadero_amqp::AmqpUrl;
+use recadero_amqp::topology::Topology;
+use recadero_core::sensitive::Sensitive;
+use recadero_core::tls::{ClientIdentity, ServerTls};
+use recadero_notify::smtp::SmtpRelay;
+use recadero_redis::{Access, Address, Encryption, EncryptionKey};
+
 use super::options::{Mail, Pem, RabbitMq, Store};
 use super::raw_options::ConfigError;
 use super::{Amqp, StoreSettings, credentials};
-use crate::consume::amqp::AmqpUrl;
-use crate::consume::amqp::topology::Topology;
-use crate::notify::smtp::SmtpRelay;
-use crate::sensitive::Sensitive;
-use crate::store::redis::{Access, Address, Encryption, EncryptionKey};
-use crate::tls::{ClientIdentity, ServerTls};
 
 /// Validates the settings for RabbitMQ.
 pub fn amqp(options: RabbitMq, client_name: &str) -> Result<Amqp, ConfigError> {

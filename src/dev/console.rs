@@ -1,10 +1,11 @@
 //! The demo's implementation of [`Demo`], through which its console shows and changes the receivers.
 
+use recadero_api::demo::{CaughtEmail, Demo, Receiver};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::sensitive::Sensitive;
+
 use super::emails::EmailCapture;
 use super::receivers::{Behaviour, Receivers};
-use crate::api::demo::{CaughtEmail, Demo, Receiver};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::sensitive::Sensitive;
 
 /// The parts of the demo that its console uses.
 pub struct DemoState {

@@ -5,12 +5,12 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
+use recadero_api::demo::CaughtEmail;
+use recadero_core::decide::notice::Notice;
+use recadero_notify::mail::EmailWriter;
+use recadero_notify::{NotificationChannel, SendFailure, SendResult};
 
 use super::terminal::TerminalSink;
-use crate::api::demo::CaughtEmail;
-use crate::decide::notice::Notice;
-use crate::notify::mail::EmailWriter;
-use crate::notify::{NotificationChannel, SendFailure, SendResult};
 
 /// The maximum number of e-mails that are kept for the console.
 const EMAILS_MAX: usize = 20;

@@ -10,8 +10,7 @@ use axum::http::uri::Authority;
 use axum::http::{HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-
-use crate::api::{Code, Problem};
+use recadero_api::{Code, Problem};
 
 /// Middleware that refuses requests to a host other than loopback, and changes requested by pages of other origins.
 pub async fn guard(request: Request, next: Next) -> Response {

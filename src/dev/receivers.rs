@@ -13,10 +13,10 @@ use axum::body::Bytes;
 use axum::extract::{Path, State};
 use axum::http::{HeaderMap, StatusCode};
 use axum::routing::{post, put};
+use recadero_core::webhook::challenge;
 use tokio::net::TcpListener;
 
 use super::origin_guard;
-use crate::webhook::challenge;
 
 /// How a receiver behaves.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,18 +6,18 @@ use std::io::Write;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
+use recadero_core::clock::{Clock, TimeUnit, in_whole_unit, rfc3339};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::store::Store;
+use recadero_notify::mail::EmailBody;
 use tokio::sync::mpsc;
 use tokio::time::interval;
 
 use super::curl::Curl;
-use crate::clock::{Clock, TimeUnit, in_whole_unit, rfc3339};
 use crate::command::{Colour, Style};
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::policy::Policy;
-use crate::notify::mail::EmailBody;
-use crate::observe::telemetry::{Sink, TelemetryEvent};
-use crate::store::Store;
 
 /// The maximum number of lines in the queue. Further lines are dropped, so a slow terminal does not slow the service
 /// down.

@@ -2,12 +2,11 @@
 
 use std::time::Duration;
 
+use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::decide::ids::{EventId, EventType, WorkspaceId};
+use recadero_core::publisher::{DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
+use recadero_memory::broker::LocalBroker;
 use tokio_util::sync::CancellationToken;
-
-use crate::consume::local::LocalBroker;
-use crate::decide::event_types::KNOWN_EVENT_TYPES;
-use crate::decide::ids::{EventId, EventType, WorkspaceId};
-use crate::publisher::{DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
 
 /// Publishes a sample event at each `interval`, with the event types in turn, until `stop` is cancelled.
 pub async fn publish_samples(broker: LocalBroker, workspace: WorkspaceId, interval: Duration, stop: CancellationToken) {

@@ -28,7 +28,7 @@ SCRAPE_FIELDS = {
     "port", "path", "interval", "scrapeTimeout", "scheme", "tlsConfig", "relabelings", "metricRelabelings",
 }
 REGISTRY = "crates/core/src/webhook/guard/registry.rs"
-# A process shuts down within RECADERO_SHUTDOWN_GRACE and the time that crates/dev/src/app.rs adds for closing connections.
+# A process shuts down within RECADERO_SHUTDOWN_GRACE and the time that src/app.rs adds for closing connections.
 CLOSE_SECONDS = 5
 SECONDS = {"s": 1, "m": 60, "h": 3600}
 

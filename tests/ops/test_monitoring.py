@@ -142,7 +142,7 @@ class Queries(unittest.TestCase):
 
 
     def test_queries_of_the_log_use_its_messages_and_fields(self):
-        source, text = read("crates/core/src/observe/log.rs"), " ".join(log_queries())
+        source, text = read("crates/telemetry/src/log.rs"), " ".join(log_queries())
         messages = {part for found in re.findall(r'message=~?"([^"]+)"', text) for part in re.split(r"[()|]|\.\*", found)}
         self.assertLessEqual({"attempt failed", "message rejected", "disabled", "enabled"}, messages)
         for message in messages:

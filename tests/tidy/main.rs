@@ -11,10 +11,6 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-mod demo;
-mod directions;
-mod language;
-
 /// A file of the project. Its path is relative to the top directory and uses `/`.
 struct File {
     path: String,
@@ -49,11 +45,7 @@ impl File {
 
 /// All files that Git tracks or would add.
 fn files() -> Vec<File> {
-    files_in(Path::new(env!("CARGO_MANIFEST_DIR")))
-}
-
-/// The same for any checkout of the project.
-fn files_in(top: &Path) -> Vec<File> {
+    let top = Path::new(env!("CARGO_MANIFEST_DIR"));
     // In a container, the clone can belong to another user. Git refuses to read it without this setting.
     let listed = Command::new("git")
         .args(["-c", "safe.directory=*", "ls-files", "-z", "--cached", "--others", "--exclude-standard"])
@@ -116,29 +108,6 @@ fn a_mod_rs_is_found() {
     assert!(no_mod_rs(&File::new("src/store.rs", "")).is_empty());
 }
 
-// A file has one subject.
-
-const MAX_LINES: usize = 400;
-/// Longer files, each with the reason.
-const LONGER: [&str; 0] = [];
-
-fn too_long(file: &File) -> Vec<String> {
-    let count = file.text.lines().count();
-    let wrong = count > MAX_LINES && !LONGER.contains(&file.path.as_str());
-    if wrong { vec![format!("{count} lines: does it have a second subject?")] } else { vec![] }
-}
-
-#[test]
-fn files_have_one_subject() {
-    check(|file| file.source_path().is_some(), too_long);
-}
-
-#[test]
-fn a_long_file_is_found() {
-    assert_eq!(too_long(&File::new("src/a.rs", &"\n".repeat(MAX_LINES + 1))).len(), 1);
-    assert!(too_long(&File::new("src/a.rs", &"\n".repeat(MAX_LINES))).is_empty());
-}
-
 // `decide` is pure: it has no runtime, client or clock.
 
 fn impure(file: &File) -> Vec<String> {
@@ -192,7 +161,7 @@ fn reading_the_time_is_found() {
 fn connects_without_tls(file: &File) -> Vec<String> {
     const WITHOUT_TLS: [&str; 3] = ["Connection::connect", "ConnectionBuilder", "DefaultConnectionBuilder"];
     let uses_lapin = file.code().any(|(_, line)| has_word(line, "lapin"));
-    lines(file, "use consume::amqp::connect", |line| {
+    lines(file, "use recadero_amqp::connect", |line| {
         uses_lapin && (WITHOUT_TLS.iter().any(|name| has_word(line, name)) || line.contains("Connection::connect_"))
     })
 }

@@ -7,9 +7,9 @@ use lapin::options::{
 };
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Connection, ExchangeKind};
+use recadero_core::publisher::BrokerError;
 
-use super::error::{AmqpError, with_timeout};
-use crate::publisher::BrokerError;
+use crate::error::{AmqpError, with_timeout};
 
 /// The type of RabbitMQ's consistent-hash exchange, which is a plugin.
 pub(super) const HASH_TYPE: &str = "x-consistent-hash";

@@ -4,9 +4,8 @@ use std::time::Duration;
 
 use lapin::ErrorKind;
 use lapin::protocol::{AMQPErrorKind, AMQPHardError, AMQPSoftError};
+use recadero_core::publisher::BrokerError;
 use tokio::time::timeout;
-
-use crate::publisher::BrokerError;
 
 /// Time limit for opening a connection or channel, or for a declaration.
 const SETUP_WAIT_MAX: Duration = Duration::from_secs(10);

@@ -13,15 +13,15 @@
 use std::collections::HashMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
+use recadero_core::broker::RejectedQueue;
+use recadero_core::publisher::BrokerError;
+use recadero_core::rejects::{DEATH_EXPIRED, LIST_MAX, id, reason};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
 
-use super::AmqpUrl;
-use super::held::{HeldMessages, READERS_WAIT_MAX};
-use super::link::Link;
-use crate::consume::RejectedQueue;
-use crate::publisher::BrokerError;
-use crate::rejects::{DEATH_EXPIRED, LIST_MAX, id, reason};
+use crate::AmqpUrl;
+use crate::held::{HeldMessages, READERS_WAIT_MAX};
+use crate::link::Link;
 
 /// After the queue was read, it is left alone for this many times as long as that took.
 const PAUSE_FACTOR: u32 = 20;

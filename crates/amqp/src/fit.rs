@@ -7,9 +7,10 @@
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-
-use crate::message::{CONTACT_HEADER, WORKSPACE_HEADER};
-use crate::rejects::{DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REPAIRED_HEADER, USER_HEADER};
+use recadero_core::message::{CONTACT_HEADER, WORKSPACE_HEADER};
+use recadero_core::rejects::{
+    DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REPAIRED_HEADER, USER_HEADER,
+};
 
 /// Bytes of a frame besides the properties: type, channel, size and end; class, weight, body size and flags.
 const FRAME_BYTES: usize = 8 + 14;

@@ -18,11 +18,12 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use lapin::protocol::constants::{FRAME_BODY, FRAME_END, FRAME_HEADER, FRAME_HEARTBEAT, FRAME_METHOD};
+use recadero_core::message::{BODY_BYTES_HEADER, FieldValue, ID_HEADER, Message, Tag};
+use recadero_core::rejects::{EXCERPT_BYTES, IdHasher};
 
-use super::content_header::{self, ContentHeader, Fault, HEADER_BYTES_MAX, Input};
-use super::inbox::{Inbox, Inboxes, Reservation};
-use crate::message::{BODY_BYTES_HEADER, FieldValue, ID_HEADER, Message, Tag};
-use crate::rejects::{EXCERPT_BYTES, IdHasher};
+use crate::content_header;
+use crate::content_header::{ContentHeader, Fault, HEADER_BYTES_MAX, Input};
+use crate::inbox::{Inbox, Inboxes, Reservation};
 
 /// The type, the channel and the size of the payload.
 const HEAD_BYTES: usize = 7;

@@ -15,14 +15,14 @@ use futures_util::StreamExt;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions};
 use lapin::types::FieldTable;
 use lapin::{Acker, Channel, Consumer};
+use recadero_core::message::Message;
+use recadero_core::publisher::BrokerError;
+use recadero_core::rejects::{LIST_MAX, REJECTED};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::error::{AmqpError, with_timeout};
-use super::inbox::Inbox;
-use super::link::{Link, QueueSize};
-use crate::message::Message;
-use crate::publisher::BrokerError;
-use crate::rejects::{LIST_MAX, REJECTED};
+use crate::error::{AmqpError, with_timeout};
+use crate::inbox::Inbox;
+use crate::link::{Link, QueueSize};
 
 /// How long to wait for any part of the next message that the queue reported. RabbitMQ needs seconds to encode a header
 /// that is nested thousands of levels deep.

@@ -13,9 +13,8 @@ use std::task::Waker;
 
 use bytes::Bytes;
 use futures_util::task::AtomicWaker;
-
-use crate::message::{Message, Tag};
-use crate::publisher::BrokerError;
+use recadero_core::message::{Message, Tag};
+use recadero_core::publisher::BrokerError;
 
 /// Maximum memory of the messages of a connection. The largest event leaves room for others.
 pub(super) const MEMORY_BYTES_MAX: usize = 20 << 20;

@@ -15,15 +15,15 @@ use std::time::Duration;
 use lapin::options::{BasicPublishOptions, ExchangeUnbindOptions};
 use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
+use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::publisher::{BrokerError, OUTCOMES};
+use recadero_core::rejects::REJECTED;
+use recadero_core::roles::Roles;
 
-use super::AmqpUrl;
-use super::entity::{try_consuming, with_channel};
-use super::link::{Link, close_connection};
-use super::topology::{EntityState, Topology};
-use crate::observe::finding::{Finding, Severity};
-use crate::observe::health::Roles;
-use crate::publisher::{BrokerError, OUTCOMES};
-use crate::rejects::REJECTED;
+use crate::AmqpUrl;
+use crate::entity::{try_consuming, with_channel};
+use crate::link::{Link, close_connection};
+use crate::topology::{EntityState, Topology};
 
 const SUBJECT: &str = "rabbitmq";
 

@@ -13,13 +13,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use lapin::{Channel, Connection};
+use recadero_core::broker::TopologyStatus;
+use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 
-use super::entity::{Entity, Presence};
-use super::error::with_timeout;
-use super::topology::Topology;
-use crate::consume::TopologyStatus;
-use crate::publisher::BrokerError;
+use crate::entity::{Entity, Presence};
+use crate::error::with_timeout;
+use crate::topology::Topology;
 
 /// After this many checks, those are tried again that RabbitMQ has refused. It logs an error for each refusal.
 const RETRY_AFTER_CHECKS: u64 = 100;

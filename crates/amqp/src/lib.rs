@@ -49,6 +49,9 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 use lapin::types::ShortString;
+use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
+use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::rejects::REJECTED;
 
 use self::expired::ExpiredMessages;
 use self::inbox::{BODY_BYTES_MAX, MEMORY_BYTES_MAX};
@@ -63,9 +66,6 @@ use self::subscription::AmqpSubscription;
 use self::topology::{Report, Topology};
 pub use self::transport::connect;
 pub use self::url::AmqpUrl;
-use super::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
-use crate::publisher::{BrokerError, OutgoingMessage, Publisher};
-use crate::rejects::REJECTED;
 
 /// The memory for the messages of each queue, if that is more than [`MEMORY_BYTES_MAX`] for all of them. It has room for
 /// the default prefetch of ordinary events.

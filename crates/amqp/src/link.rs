@@ -6,14 +6,14 @@ use std::time::Duration;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
+use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::error::with_timeout;
-use super::inbox::{Inbox, Inboxes, MEMORY_BYTES_MAX};
-use super::keeper::TopologyKeeper;
-use super::{AmqpUrl, topology, transport};
-use crate::publisher::BrokerError;
+use crate::error::with_timeout;
+use crate::inbox::{Inbox, Inboxes, MEMORY_BYTES_MAX};
+use crate::keeper::TopologyKeeper;
+use crate::{AmqpUrl, topology, transport};
 
 /// The heartbeat interval, unless the URL sets another. A peer that is silent for twice as long counts as lost.
 const HEARTBEAT_SECONDS: u16 = 10;

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
+use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::rejects::REJECTED;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use url::Url;
 
-use super::AmqpUrl;
-use super::topology::Topology;
-use crate::observe::finding::{Finding, Severity};
-use crate::rejects::REJECTED;
+use crate::AmqpUrl;
+use crate::topology::Topology;
 
 const SUBJECT: &str = "rabbitmq";
 

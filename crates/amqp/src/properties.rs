@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, DecimalValue, FieldTable, ShortString};
+use recadero_core::message::{FieldValue, Properties};
+use recadero_core::publisher::BrokerError;
 
-use super::short_string;
-use crate::message::{FieldValue, Properties};
-use crate::publisher::BrokerError;
+use crate::short_string;
 
 /// The properties of a message to publish.
 ///
@@ -80,8 +80,8 @@ fn value_to_amqp(value: &FieldValue) -> Result<AMQPValue, BrokerError> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::content_header;
     use super::*;
+    use crate::content_header;
 
     /// What a consumer reads when lapin has published these properties.
     fn from_amqp(properties: &BasicProperties) -> Properties {

@@ -11,17 +11,17 @@ use std::time::Duration;
 use async_trait::async_trait;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{Channel, Confirmation};
+use recadero_core::batching::fitting_prefix;
+use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::error::{AmqpError, timed_out, with_timeout};
-use super::fit::fit_headers;
-use super::keeper::Unroutable;
-use super::link::{Link, RequiredTopology};
-use super::properties::to_amqp;
-use super::{AmqpUrl, short_string};
-use crate::batching::fitting_prefix;
-use crate::publisher::{BrokerError, OutgoingMessage, Publisher};
+use crate::error::{AmqpError, timed_out, with_timeout};
+use crate::fit::fit_headers;
+use crate::keeper::Unroutable;
+use crate::link::{Link, RequiredTopology};
+use crate::properties::to_amqp;
+use crate::{AmqpUrl, short_string};
 
 /// Maximum number of concurrent publish calls, each on its own channel. Further calls wait.
 const CHANNELS_MAX: usize = 8;

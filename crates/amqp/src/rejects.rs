@@ -7,16 +7,16 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use recadero_core::message::Message;
+use recadero_core::publisher::{BrokerError, Publisher};
+use recadero_core::rejects::{RejectedMessages, ReplayResult, Summarize, Summary, id, restore};
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use super::AmqpUrl;
-use super::held::HeldMessages;
-use super::inbox::{BODY_BYTES_MAX, MEMORY_BYTES_MAX};
-use super::link::Link;
-use crate::message::Message;
-use crate::publisher::{BrokerError, Publisher};
-use crate::rejects::{RejectedMessages, ReplayResult, Summarize, Summary, id, restore};
+use crate::AmqpUrl;
+use crate::held::HeldMessages;
+use crate::inbox::{BODY_BYTES_MAX, MEMORY_BYTES_MAX};
+use crate::link::Link;
 
 /// Maximum number of messages that are published again before they are removed from the queue, and their memory.
 const CHUNK_MESSAGES_MAX: usize = 100;

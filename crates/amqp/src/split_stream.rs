@@ -11,7 +11,7 @@ use std::task::{Context, Poll, Waker, ready};
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use super::frames::{Splitter, write_heartbeat};
+use crate::frames::{Splitter, write_heartbeat};
 
 /// Maximum number of bytes in one read from the socket.
 const READ_BYTES_MAX: usize = 128 << 10;

@@ -14,12 +14,12 @@ use lapin::message::Delivery;
 use lapin::options::{BasicAckOptions, BasicConsumeOptions, BasicQosOptions, BasicRejectOptions};
 use lapin::types::FieldTable;
 use lapin::{Acker, Channel, Consumer};
+use recadero_core::broker::Subscription;
+use recadero_core::message::{Message, Tag};
+use recadero_core::publisher::BrokerError;
 
-use super::error::{AmqpError, with_timeout};
-use super::inbox::Inbox;
-use crate::consume::Subscription;
-use crate::message::{Message, Tag};
-use crate::publisher::BrokerError;
+use crate::error::{AmqpError, with_timeout};
+use crate::inbox::Inbox;
 
 pub(super) struct AmqpSubscription {
     channel: Channel,

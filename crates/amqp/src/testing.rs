@@ -4,13 +4,13 @@ use std::io;
 use std::task::Waker;
 
 use lapin::BasicProperties;
+use recadero_core::message::{Message, Properties};
+use recadero_core::publisher::BrokerError;
 
-use super::fit::fit_headers;
-use super::frames::Splitter;
-use super::inbox::Inboxes;
-use super::properties::to_amqp;
-use crate::message::{Message, Properties};
-use crate::publisher::BrokerError;
+use crate::fit::fit_headers;
+use crate::frames::Splitter;
+use crate::inbox::Inboxes;
+use crate::properties::to_amqp;
 
 /// Splits what RabbitMQ sends to a consumer on channel 1, in reads of `read_bytes`. Returns the frames for lapin and
 /// the messages, whose delivery tags must count from 1.

@@ -23,11 +23,11 @@ use std::fmt;
 use lapin::options::{ExchangeDeleteOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Connection, ExchangeKind};
+use recadero_core::message::WORKSPACE_HEADER;
+use recadero_core::publisher::{BrokerError, OUTCOMES};
+use recadero_core::rejects::REJECTED;
 
-use super::entity::{Entity, HASH_TYPE, Presence, with_channel};
-use crate::message::WORKSPACE_HEADER;
-use crate::publisher::{BrokerError, OUTCOMES};
-use crate::rejects::REJECTED;
+use crate::entity::{Entity, HASH_TYPE, Presence, with_channel};
 
 /// How often a message may be redelivered. Each loss of a router that held it counts.
 const DELIVERY_LIMIT: i32 = 1_000_000;

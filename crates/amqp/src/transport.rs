@@ -22,10 +22,10 @@ use tokio_rustls::TlsConnector;
 use tokio_rustls::client::TlsStream;
 use tokio_util::either::Either;
 
-use super::AmqpUrl;
-use super::frames::Splitter;
-use super::inbox::Inboxes;
-use super::split_stream::SplitStream;
+use crate::AmqpUrl;
+use crate::frames::Splitter;
+use crate::inbox::Inboxes;
+use crate::split_stream::SplitStream;
 
 type Socket = Either<TcpStream, TlsStream<TcpStream>>;
 type Transport = Compat<Either<Socket, SplitStream<Socket>>>;

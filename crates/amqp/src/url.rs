@@ -5,8 +5,8 @@ use std::str::FromStr;
 
 use lapin::uri::{AMQPScheme, AMQPUri};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
-
-use crate::tls::{self, ServerTls};
+use recadero_core::tls;
+use recadero_core::tls::ServerTls;
 
 /// Advice for a URL whose password is not percent-encoded.
 pub(crate) const ENCODE: &str = "encode `@`, `/`, `#` and `%` in the password (%40, %2F, %23 and %25)";

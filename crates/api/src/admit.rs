@@ -18,12 +18,12 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http_body_util::BodyExt;
+use recadero_core::keyed_permits::Exhausted;
 
 use self::share::{Client, Permit, Shares};
 use self::turns::Turns;
-use super::serve::{CHUNK_BYTES_MAX, with_guard};
-use super::{Api, Caller, Code, Problem, ProblemReason, auth, body};
-use crate::keyed_permits::Exhausted;
+use crate::serve::{CHUNK_BYTES_MAX, with_guard};
+use crate::{Api, Caller, Code, Problem, ProblemReason, auth, body};
 
 mod share;
 mod turns;
@@ -36,10 +36,10 @@ const ANONYMOUS_BODY_TIME_MAX: Duration = Duration::from_secs(5);
 
 /// The caller who is signed in to the console. It is an extension of requests for the console's pages.
 #[derive(Clone)]
-pub(crate) struct SessionCaller(pub Caller);
+pub struct SessionCaller(pub Caller);
 
 /// The limits that requests are admitted by.
-pub(crate) struct Admission {
+pub struct Admission {
     event_bytes_max: usize,
     /// Request bodies that are being received.
     uploads: Shares,
@@ -54,7 +54,7 @@ pub(crate) struct Admission {
 }
 
 impl Admission {
-    pub(crate) fn new(event_bytes_max: usize) -> Arc<Self> {
+    pub fn new(event_bytes_max: usize) -> Arc<Self> {
         Arc::new(Self {
             event_bytes_max,
             uploads: share::UPLOADS.shares(1),
@@ -146,7 +146,7 @@ impl Admission {
 }
 
 /// Middleware that applies the limits to a request before the routes behind it.
-pub(crate) async fn admit(
+pub async fn admit(
     State((api, admission)): State<(Arc<Api>, Arc<Admission>)>,
     request: Request,
     next: Next,

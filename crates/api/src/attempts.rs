@@ -6,18 +6,17 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::Attempt;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 pub use self::filter::{FILTER_PARAMS, Filter, OUTCOMES, StatusFilter, time_span};
-use super::page::{Page, Params};
-use super::path::EndpointPath;
-use super::{Api, Problem};
-use crate::api::page::{PageParams, TimeSpanParams};
-use crate::clock::rfc3339;
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::records::Attempt;
+use crate::page::{Page, PageParams, Params, TimeSpanParams};
+use crate::path::EndpointPath;
+use crate::{Api, Problem};
 
 /// An attempt to deliver an event, or an event that was skipped.
 ///

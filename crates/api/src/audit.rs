@@ -1,6 +1,6 @@
 //! Records who did what, for the API and the console.
 //!
-//! - [`record`] runs every operation, and adds the entry that [`operations`](super::operations) names. The handler only
+//! - [`record`] runs every operation, and adds the entry that [`operations`](crate::operations) names. The handler only
 //!   contributes what the request does not tell, such as the fields that have changed.
 //! - The entry follows the change, so it exists only if something was done. If the client disconnects or the store fails
 //!   in between, the change may have happened, so there is an entry as well.
@@ -14,14 +14,14 @@ use std::sync::{Arc, Mutex, PoisonError};
 use axum::extract::{FromRequestParts, RawPathParams, Request};
 use axum::middleware::Next;
 use axum::response::Response;
+use recadero_core::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::store::records::{Config, Workspace};
 use tokio::runtime::Handle;
 use uuid::Uuid;
 
-use super::operations::Operation;
-use super::{Api, Caller, Code, Problem};
-use crate::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::store::records::{Config, Workspace};
+use crate::operations::Operation;
+use crate::{Api, Caller, Code, Problem};
 
 tokio::task_local! {
     static DETAILS: Arc<Mutex<Details>>;
@@ -183,7 +183,7 @@ impl Drop for Pending {
 
 impl Api {
     /// Records that someone signed in to the console.
-    pub(crate) async fn record_sign_in(&self, caller: &Caller) {
+    pub async fn record_sign_in(&self, caller: &Caller) {
         self.record_audit(caller.workspace(), &new_entry(caller, true, AuditAction::SignedIn)).await;
     }
 

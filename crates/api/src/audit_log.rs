@@ -4,19 +4,18 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::audit::{ActorKind, AuditAction};
+use recadero_core::decide::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::audit::AuditRow;
+use recadero_core::store::seek::Seek;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::attempts::time_span;
-use super::page::{Page, Params};
-use super::{Api, Caller, Code, Problem, ProblemReason};
-use crate::api::page::{PageParams, TimeSpanParams};
-use crate::clock::rfc3339;
-use crate::decide::audit::{ActorKind, AuditAction};
-use crate::decide::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::audit::AuditRow;
-use crate::store::seek::Seek;
+use crate::attempts::time_span;
+use crate::page::{Page, PageParams, Params, TimeSpanParams};
+use crate::{Api, Caller, Code, Problem, ProblemReason};
 
 /// An entry of the audit log.
 #[derive(Serialize, ToSchema)]

@@ -8,18 +8,18 @@ use axum::http::request::Parts;
 use axum::http::{Extensions, HeaderMap, header};
 use axum::middleware::Next;
 use axum::response::Response;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::sensitive::Sensitive;
+use recadero_core::sha256;
 use subtle::ConstantTimeEq;
 
-use super::auth_rate_limiter::AuthRateLimiter;
-use super::operations::Operation;
-use super::scopes::Scopes;
-use super::serve::ClientAddress;
-use super::signing_keys::{KeyIndex, SigningKeys};
-use super::{Api, Code, Problem, ProblemReason, audit};
-use crate::api::grant::Grant;
-use crate::decide::ids::WorkspaceId;
-use crate::sensitive::Sensitive;
-use crate::sha256;
+use crate::auth_rate_limiter::AuthRateLimiter;
+use crate::grant::Grant;
+use crate::operations::Operation;
+use crate::scopes::Scopes;
+use crate::serve::ClientAddress;
+use crate::signing_keys::{KeyIndex, SigningKeys};
+use crate::{Api, Code, Problem, ProblemReason, audit};
 
 /// The authenticated caller. Every request behind `authenticate` has one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -77,7 +77,7 @@ impl Api {
 pub struct AdminTokens {
     digests: Vec<[u8; 32]>,
     /// The digests as keys, in the same order. They sign the sessions of administrators.
-    pub(crate) keys: SigningKeys,
+    pub keys: SigningKeys,
 }
 
 impl AdminTokens {
@@ -93,7 +93,7 @@ impl AdminTokens {
     }
 
     /// The key that belongs to an admin token. `None` if this is not one.
-    pub(crate) fn key_of(&self, token: &str) -> Option<KeyIndex> {
+    pub fn key_of(&self, token: &str) -> Option<KeyIndex> {
         let token = digest(token);
         let mut matching = None;
         for (known, key) in self.digests.iter().zip(self.keys.indexes()) {
@@ -111,7 +111,7 @@ fn digest(token: &str) -> [u8; 32] {
 
 /// The state of [`authenticate`].
 #[derive(Clone)]
-pub(crate) struct Gate {
+pub struct Gate {
     pub api: Arc<Api>,
     pub auth_rate_limiter: Arc<AuthRateLimiter>,
 }
@@ -119,7 +119,7 @@ pub(crate) struct Gate {
 /// Adds the [`Caller`] to a request and records what it does, or responds with an error: 401 without a valid token, and
 /// 403 if the token may not use the operation. This is done here, and not in the handlers, so that no route can forget
 /// it.
-pub(crate) async fn authenticate(
+pub async fn authenticate(
     State(Gate { api, auth_rate_limiter }): State<Gate>,
     path: MatchedPath,
     mut request: Request,
@@ -148,7 +148,7 @@ fn unknown_operation() -> Problem {
 }
 
 /// The error for an invalid token or one-time code. Counts it against the client's address.
-pub(crate) fn invalid_token(auth_rate_limiter: &AuthRateLimiter, extensions: &Extensions, api: &Api) -> Problem {
+pub fn invalid_token(auth_rate_limiter: &AuthRateLimiter, extensions: &Extensions, api: &Api) -> Problem {
     if auth_rate_limiter.count(client_address(extensions), api.clock.monotonic()) {
         let detail = "too many invalid tokens from this address; try again in a minute";
         return Problem::new(Code::RateLimited, detail);
@@ -157,12 +157,12 @@ pub(crate) fn invalid_token(auth_rate_limiter: &AuthRateLimiter, extensions: &Ex
 }
 
 /// The address against which the invalid tokens of a request are counted.
-pub(crate) fn client_address(extensions: &Extensions) -> IpAddr {
+pub fn client_address(extensions: &Extensions) -> IpAddr {
     extensions.get::<ClientAddress>().map_or(IpAddr::V4(Ipv4Addr::UNSPECIFIED), |client| client.0)
 }
 
 /// The bearer token of a request.
-pub(crate) fn bearer(headers: &HeaderMap) -> Option<&str> {
+pub fn bearer(headers: &HeaderMap) -> Option<&str> {
     let (scheme, token) = headers.get(header::AUTHORIZATION)?.to_str().ok()?.split_once(' ')?;
     scheme.eq_ignore_ascii_case("bearer").then(|| token.trim())
 }

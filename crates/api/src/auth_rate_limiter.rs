@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use lru::LruCache;
 
-use super::serve::client_prefix;
+use crate::serve::client_prefix;
 
 /// The maximum number of invalid tokens from one address within a minute.
 pub const INVALID_TOKENS_MAX: u32 = 60;

@@ -13,7 +13,7 @@ use axum::http::StatusCode;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Unexpected, Visitor};
 
-use super::{Code, Problem};
+use crate::{Code, Problem};
 
 /// The largest request body, in bytes. It leaves room for a field that is far too long, so that the error can name it.
 pub const BODY_BYTES_MAX: usize = 512 << 10;

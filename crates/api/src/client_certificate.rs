@@ -1,14 +1,14 @@
 //! The client certificate for an endpoint's receiver, in requests and responses.
 
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::store::records::Config;
+use recadero_core::webhook::client_certificate::{CertificateProblem, PEM_CHARS_MAX, check};
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use super::body::{not_null, object};
-use super::{Code, Problem, ProblemReason};
-use crate::clock::rfc3339;
-use crate::decide::client_certificate::ClientCertificate;
-use crate::store::records::Config;
-use crate::webhook::client_certificate::{CertificateProblem, PEM_CHARS_MAX, check};
+use crate::body::{not_null, object};
+use crate::{Code, Problem, ProblemReason};
 
 /// The field of an endpoint.
 pub const FIELD: &str = "client_certificate";

@@ -12,7 +12,7 @@ use axum::response::{IntoResponse, Response};
 use serde::Serialize;
 use utoipa::IntoParams;
 
-use super::{Code, Problem, ProblemReason};
+use crate::{Code, Problem, ProblemReason};
 
 /// The versions that the client expects. Without the header, every version matches.
 #[derive(IntoParams)]

@@ -5,24 +5,23 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::ResendFrom;
+use recadero_core::store::replays::ResendableEvent;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::body::Body;
-use super::events::Resent;
-use super::page::{Page, Params};
-use super::path::{EndpointPath, EventPath};
-use super::{Api, Code, Problem, audit, schemas, time};
-use crate::api::attempts::time_span;
-use crate::api::page::{PageParams, TimeSpanParams};
-use crate::clock::rfc3339;
-use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::records::ResendFrom;
-use crate::store::replays::ResendableEvent;
+use crate::attempts::time_span;
+use crate::body::Body;
+use crate::events::Resent;
+use crate::page::{Page, PageParams, Params, TimeSpanParams};
+use crate::path::{EndpointPath, EventPath};
+use crate::{Api, Code, Problem, audit, schemas, time};
 
 /// The number of dropped events that are resent in one step of a recovery.
 const STEP_EVENTS: usize = 200;
@@ -256,7 +255,7 @@ impl Api {
     }
 
     /// Moves dropped events into their lanes, in this order. Returns how many of them were still in the dropped list.
-    pub(crate) async fn resend_dropped(
+    pub async fn resend_dropped(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,

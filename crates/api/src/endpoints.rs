@@ -6,30 +6,29 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::StoreError;
+use recadero_core::store::records::{Config, Endpoint, PutResult};
+use recadero_core::store::seek::Seek;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use super::body::Body;
-use super::conditional::{IfMatch, Tagged};
-use super::page::{Page, Params};
-use super::path::{EndpointPath, WorkspacePath};
-use super::{Api, Code, Problem, ProblemReason, audit, problem};
-use crate::api::page::PageParams;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::StoreError;
-use crate::store::records::{Config, Endpoint, PutResult};
-use crate::store::seek::Seek;
+use crate::body::Body;
+use crate::conditional::{IfMatch, Tagged};
+use crate::page::{Page, PageParams, Params};
+use crate::path::{EndpointPath, WorkspacePath};
+use crate::{Api, Code, Problem, ProblemReason, audit, problem};
 
-pub(crate) mod across;
-pub(crate) mod create;
-pub(crate) mod health;
-pub(crate) mod matching;
-pub(crate) mod public_key;
+pub mod across;
+pub mod create;
+pub mod health;
+pub mod matching;
+pub mod public_key;
 mod put;
 pub mod rotate;
 mod shown;
 mod switch;
-pub(crate) mod update;
+pub mod update;
 mod verification;
 
 pub use shown::EndpointView;
@@ -229,7 +228,7 @@ impl Api {
     }
 
     /// At most `limit` endpoints of a workspace at a position in the list, which is in the order of their creation.
-    pub(crate) async fn endpoints_at(
+    pub async fn endpoints_at(
         &self,
         workspace: &WorkspaceId,
         seek: &Seek<(u64, EndpointId)>,
@@ -252,11 +251,11 @@ impl Api {
     }
 
     /// Returns an endpoint, or the error `not_found`.
-    pub(crate) async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
+    pub async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
         self.store.endpoint(workspace, id).await?.ok_or_else(Problem::no_endpoint)
     }
 
-    pub(crate) fn now_ms(&self) -> u64 {
+    pub fn now_ms(&self) -> u64 {
         self.clock.unix_ms()
     }
 }

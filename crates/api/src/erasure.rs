@@ -10,17 +10,17 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::replays::{Replay, ReplayState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::page::Params;
-use super::path::ContactPath;
-use super::{Api, Problem};
-use crate::clock::rfc3339;
-use crate::decide::ids::{ContactHash, EndpointId, WorkspaceId};
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::erasure::{ErasedData, ErasurePosition};
-use crate::store::replays::{Replay, ReplayState};
+use crate::page::Params;
+use crate::path::ContactPath;
+use crate::{Api, Problem};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
 pub const STEPS_MAX: usize = 1_000;

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::decide::event_types::{Description, Translations};
+use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use super::page::Page;
-use super::{Api, Code, Problem, ProblemReason};
-use crate::decide::event_types::{Description, Translations};
-use crate::decide::ids::{EndpointId, EventType, WorkspaceId};
+use crate::page::Page;
+use crate::{Api, Code, Problem, ProblemReason};
 
 /// An event type. Types from `RECADERO_EXTRA_EVENT_TYPES` have no description: their name is the type itself.
 #[derive(Serialize, ToSchema)]
@@ -100,7 +100,7 @@ pub async fn list(State(api): State<Arc<Api>>) -> Json<Page<EventTypeView>> {
 impl Api {
     /// Returns an error if the workspace's plan lacks one of the subscribed event types. An endpoint keeps the types that
     /// it already has, so that a form can send them again.
-    pub(crate) async fn require_event_types<'a>(
+    pub async fn require_event_types<'a>(
         &self,
         workspace: &WorkspaceId,
         endpoint: Option<&EndpointId>,
@@ -126,7 +126,7 @@ impl Api {
     }
 
     /// The plan of a workspace, or the default one if it was never set.
-    pub(crate) async fn plan(&self, workspace: &WorkspaceId) -> Result<String, Problem> {
+    pub async fn plan(&self, workspace: &WorkspaceId) -> Result<String, Problem> {
         let record = self.store.workspace(workspace).await?;
         Ok(record.map_or_else(|| self.policy.plans.default.clone(), |record| record.plan))
     }

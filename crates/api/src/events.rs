@@ -1,7 +1,7 @@
 //! A single event at an endpoint: its payload, headers and attempts, and resending it.
 
 mod queue_place;
-pub(crate) mod unblock;
+pub mod unblock;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -9,23 +9,23 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::{Extension, Json};
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, Config, ResendFrom};
+use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
+use recadero_core::webhook::reconstructed_headers;
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
-use super::attempts::{AttemptView, Filter};
-use super::path::EventPath;
-use super::scopes::Scopes;
-use super::{Api, Caller, Code, Problem, ProblemReason, audit, problem};
-use crate::clock::rfc3339;
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::queue_place::LocatedEvent;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, Config, ResendFrom};
-use crate::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
-use crate::webhook::reconstructed_headers;
+use crate::attempts::{AttemptView, Filter};
+use crate::path::EventPath;
+use crate::scopes::Scopes;
+use crate::{Api, Caller, Code, Problem, ProblemReason, audit, problem};
 
 /// The maximum number of attempts that are returned for one event.
 const ATTEMPTS_MAX: usize = 1_000;

@@ -2,19 +2,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use recadero_core::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern};
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::mail_address::is_mail_address;
+use recadero_core::decide::pace::Rate;
+use recadero_core::decide::policy::Plans;
+use recadero_core::decide::signing::OVERLAP_HOURS_MAX;
+use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::webhook::custom_headers::{CUSTOM_HEADERS_MAX, CustomHeaders, HeaderProblem};
+use recadero_core::webhook::guard::{Guard, UrlProblem};
 use serde_json::Value;
 
-use super::{Code, Errors, Problem, ProblemReason};
-use crate::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern};
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::EventType;
-use crate::decide::mail_address::is_mail_address;
-use crate::decide::pace::Rate;
-use crate::decide::policy::Plans;
-use crate::decide::signing::OVERLAP_HOURS_MAX;
-use crate::decide::subscription::ALL_EVENTS;
-use crate::webhook::custom_headers::{CUSTOM_HEADERS_MAX, CustomHeaders, HeaderProblem};
-use crate::webhook::guard::{Guard, UrlProblem};
+use crate::{Code, Errors, Problem, ProblemReason};
 
 /// The longest name of a workspace, in characters.
 pub const NAME_CHARS_MAX: usize = 200;

@@ -1,7 +1,8 @@
 //! The access that a workspace token or a console session gives.
 
-use super::scopes::Scopes;
-use crate::decide::ids::WorkspaceId;
+use recadero_core::decide::ids::WorkspaceId;
+
+use crate::scopes::Scopes;
 
 /// Flags in the first byte of an encoded grant.
 const READ_ONLY: u8 = 1;
@@ -34,7 +35,7 @@ pub struct Grant {
 impl Grant {
     /// Encodes the flags, the end, the generation unless it is 0, the scopes and the name if a flag says so, and the id of
     /// the workspace.
-    pub(crate) fn to_bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         let mut flags = match self.scopes {
             Scopes::ALL => 0,
             Scopes::READ_ONLY => READ_ONLY,
@@ -58,7 +59,8 @@ impl Grant {
         bytes
     }
 
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Self> {
+    /// Reads a grant from its bytes. `None` if they are not one.
+    pub fn from_bytes(bytes: &[u8]) -> Option<Self> {
         let (flags, rest) = bytes.split_first()?;
         let (until_s, mut rest) = rest.split_first_chunk()?;
         let mut generation = 0;

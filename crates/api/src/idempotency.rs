@@ -12,10 +12,10 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderName;
 use axum::http::request::Parts;
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::store::ephemeral::EphemeralKey;
 
-use super::{Api, Code, Problem};
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::store::ephemeral::EphemeralKey;
+use crate::{Api, Code, Problem};
 
 /// How long the store remembers a key.
 pub const KEY_TTL: Duration = Duration::from_secs(24 * 60 * 60);
@@ -84,7 +84,7 @@ impl ClaimedId {
 
 impl Api {
     /// Returns a new id, or the one that the key stands for. Refuses a key that was used with a different `request`.
-    pub(crate) async fn claim_id(
+    pub async fn claim_id(
         &self,
         workspace: &WorkspaceId,
         IdempotencyKey(key): &IdempotencyKey,
@@ -115,7 +115,7 @@ impl Api {
     }
 
     /// Forgets the key of a creation that was refused, so that the client can repeat the request.
-    pub(crate) async fn release_id(&self, claimed: &ClaimedId) -> Result<(), Problem> {
+    pub async fn release_id(&self, claimed: &ClaimedId) -> Result<(), Problem> {
         if let Some(name) = &claimed.key {
             self.store.get_and_delete(name).await?;
         }

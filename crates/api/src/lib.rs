@@ -13,71 +13,99 @@ use std::sync::Arc;
 
 use axum::extract::DefaultBodyLimit;
 use axum::{Extension, Router, middleware};
+use recadero_core::clock::Clock;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::publisher::Publisher;
+use recadero_core::rejects::RejectedMessages;
+use recadero_core::store::Store;
+use recadero_core::webhook::Sender;
+use recadero_core::webhook::guard::Guard;
 use url::Url;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-use crate::clock::Clock;
-use crate::decide::event_types::EventTypes;
-use crate::decide::policy::Policy;
-use crate::observe::telemetry::Telemetry;
-use crate::publisher::Publisher;
-use crate::rejects::RejectedMessages;
-use crate::store::Store;
-use crate::webhook::Sender;
-use crate::webhook::guard::Guard;
-
-pub(crate) mod admit;
-pub(crate) mod attempts;
-pub(crate) mod audit;
-pub(crate) mod audit_log;
-pub(crate) mod auth;
 mod auth_rate_limiter;
-pub(crate) mod body;
-pub(crate) mod client_certificate;
-pub(crate) mod conditional;
 mod console_options;
 pub mod demo;
-pub(crate) mod dropped;
-pub(crate) mod endpoints;
-pub(crate) mod erasure;
 mod event_types;
-pub(crate) mod events;
-pub(crate) mod fields;
 mod grant;
-pub(crate) mod idempotency;
-pub(crate) mod notices;
 pub mod openapi;
 pub mod operations;
-pub(crate) mod page;
-pub(crate) mod path;
-pub(crate) mod problem;
 mod publish;
-pub(crate) mod rate;
-pub(crate) mod receiver_auth;
-pub(crate) mod rejected;
-pub(crate) mod replays;
-pub(crate) mod request_metrics;
-pub(crate) mod sample;
 mod schemas;
 pub mod scopes;
 mod sequence;
 pub mod serve;
 mod sessions;
-pub(crate) mod signing_keys;
 mod stats;
-pub(crate) mod time;
+pub mod swagger_ui;
 mod token_generations;
-pub(crate) mod tokens;
 pub mod verify;
 mod workspaces;
+
+// What the console and the public port need as well. It is not part of the library's interface.
+#[doc(hidden)]
+pub mod admit;
+#[doc(hidden)]
+pub mod attempts;
+#[doc(hidden)]
+pub mod audit;
+#[doc(hidden)]
+pub mod audit_log;
+#[doc(hidden)]
+pub mod auth;
+#[doc(hidden)]
+pub mod body;
+#[doc(hidden)]
+pub mod client_certificate;
+#[doc(hidden)]
+pub mod conditional;
+#[doc(hidden)]
+pub mod dropped;
+#[doc(hidden)]
+pub mod endpoints;
+#[doc(hidden)]
+pub mod erasure;
+#[doc(hidden)]
+pub mod events;
+#[doc(hidden)]
+pub mod fields;
+#[doc(hidden)]
+pub mod idempotency;
+#[doc(hidden)]
+pub mod notices;
+#[doc(hidden)]
+pub mod page;
+#[doc(hidden)]
+pub mod path;
+#[doc(hidden)]
+pub mod problem;
+#[doc(hidden)]
+pub mod rate;
+#[doc(hidden)]
+pub mod receiver_auth;
+#[doc(hidden)]
+pub mod rejected;
+#[doc(hidden)]
+pub mod replays;
+#[doc(hidden)]
+pub mod request_metrics;
+#[doc(hidden)]
+pub mod sample;
+#[doc(hidden)]
+pub mod signing_keys;
+#[doc(hidden)]
+pub mod time;
+#[doc(hidden)]
+pub mod tokens;
 
 pub use auth::{AdminTokens, Caller};
 pub use auth_rate_limiter::INVALID_TOKENS_MAX;
 pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme};
 pub use grant::Grant;
-pub use problem::{Code, Problem};
-pub(crate) use problem::{Errors, ProblemReason};
+pub use problem::{Code, Errors, Problem, ProblemReason};
 pub use sessions::CODE_TTL;
 pub use tokens::{SignedGrant, WorkspaceTokens};
 
@@ -118,7 +146,7 @@ pub struct Api {
 }
 
 /// The routes of the API and of its OpenAPI document. `explorer` is a page to try it.
-pub(crate) fn routes(gate: auth::Gate, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
+pub fn routes(gate: auth::Gate, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
     let api = &gate.api;
     let installation = openapi::Installation { event_types: &api.event_types, allow_http: api.guard.allow_http };
     let pages = openapi::pages(&installation, explorer);

@@ -7,22 +7,22 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::notice_urls::NoticeUrl;
+use recadero_core::webhook::notice_post::{NoticePost, PostFailure};
+use recadero_core::wording::Locale;
 use serde::{Deserialize, Serialize};
 use url::Url;
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-use super::body::Body;
-use super::endpoints::create::new_secret;
-use super::page::Page;
-use super::path::{NoticePath, WorkspacePath};
-use super::{Api, Code, Problem, ProblemReason, audit, fields, sample, schemas};
-use crate::clock::rfc3339;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::Channel;
-use crate::store::notice_urls::NoticeUrl;
-use crate::webhook::notice_post::{NoticePost, PostFailure};
-use crate::wording::Locale;
+use crate::body::Body;
+use crate::endpoints::create::new_secret;
+use crate::page::Page;
+use crate::path::{NoticePath, WorkspacePath};
+use crate::{Api, Code, Problem, ProblemReason, audit, fields, sample, schemas};
 
 /// The URL to set.
 #[derive(Deserialize, ToSchema)]
@@ -158,7 +158,7 @@ impl Api {
     ) -> Result<NoticeUrlView, Problem> {
         let target = NoticeUrl { url: fields::url(&self.guard, url)?, secret: new_secret() };
         if !self.store.put_notice_url(workspace, channel, Some(&target)).await? {
-            return Err(super::workspaces::no_workspace());
+            return Err(crate::workspaces::no_workspace());
         }
         describe_change();
         let secret = (channel == Channel::Webhook).then(|| target.secret.clone());

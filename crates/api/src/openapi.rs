@@ -10,13 +10,13 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
 use utoipa::openapi::path::{Operation, ParameterIn};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
 
-use super::{Api, Code, documented_routes, schemas};
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::EventType;
+use crate::{Api, Code, documented_routes, schemas};
 
 mod webhooks;
 
@@ -53,7 +53,7 @@ pub fn document(event_types: &EventTypes) -> OpenApi {
 }
 
 /// The document of an installation.
-pub(crate) fn document_of(installation: &Installation<'_>) -> OpenApi {
+pub fn document_of(installation: &Installation<'_>) -> OpenApi {
     let mut document = documented_routes(usize::MAX).into_openapi();
     document.info = InfoBuilder::new()
         .title("Recadero")
@@ -155,7 +155,7 @@ fn complete(operation: &mut Operation, optional: &BTreeSet<String>) {
 }
 
 /// Serves the document, and a page that shows it.
-pub(crate) fn pages(installation: &Installation<'_>, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
+pub fn pages(installation: &Installation<'_>, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
     let document = Arc::new(document_of(installation));
     let pages = explorer.route(DOCUMENT, get(async move || Json(document)));
     pages.layer(axum::middleware::map_response(async |mut response: Response| {

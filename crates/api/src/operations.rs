@@ -4,10 +4,11 @@
 //! table is refused. Pages of the console that are not in it need [`Scopes::ENDPOINTS_READ`].
 
 use axum::http::Method;
+use recadero_core::decide::audit::AuditAction;
+use recadero_core::decide::audit::AuditAction::*;
 
-use super::scopes::Scopes;
-use super::{Caller, Code, Problem, ProblemReason};
-use crate::decide::audit::AuditAction::{self, *};
+use crate::scopes::Scopes;
+use crate::{Caller, Code, Problem, ProblemReason};
 
 /// Who may use an operation.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,11 +6,11 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use recadero_core::store::PAGE_ROWS_MAX;
 use serde::Serialize;
 use utoipa::{IntoParams, ToSchema};
 
-use super::{Code, Problem, ProblemReason};
-use crate::store::PAGE_ROWS_MAX;
+use crate::{Code, Problem, ProblemReason};
 
 /// The default number of items on a page.
 pub const LIMIT_DEFAULT: usize = 50;

@@ -4,12 +4,12 @@
 
 use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
+use recadero_core::decide::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::decide::notice::Channel;
 use utoipa::IntoParams;
 
-use super::auth::Caller;
-use super::{Code, Problem, ProblemReason};
-use crate::decide::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
-use crate::decide::notice::Channel;
+use crate::auth::Caller;
+use crate::{Code, Problem, ProblemReason};
 
 /// The workspace in the path. The caller has access to it.
 #[derive(IntoParams)]
@@ -112,7 +112,7 @@ impl<S: Send + Sync> FromRequestParts<S> for EndpointPath {
         // No endpoint has a malformed id, so the store is not asked and never sees odd characters.
         let is_well_formed =
             endpoint.strip_prefix("ep_").is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_alphanumeric()));
-        if !is_well_formed || endpoint.len() > crate::decide::ids::ID_BYTES_MAX {
+        if !is_well_formed || endpoint.len() > recadero_core::decide::ids::ID_BYTES_MAX {
             return Err(Problem::no_endpoint());
         }
         Ok(Self { workspace, endpoint: EndpointId::trusted(endpoint) })

@@ -4,20 +4,20 @@ use std::time::Duration;
 
 use axum::http::{HeaderValue, Method, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
+use recadero_core::publisher::BrokerError;
+use recadero_core::store::StoreError;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::auth_rate_limiter;
-use crate::publisher::BrokerError;
-use crate::store::StoreError;
+use crate::auth_rate_limiter;
 
 mod code;
 mod errors;
 mod reason;
 
 pub use code::Code;
-pub(crate) use errors::Errors;
-pub(crate) use reason::ProblemReason;
+pub use errors::Errors;
+pub use reason::ProblemReason;
 
 /// An error response.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -60,7 +60,7 @@ impl Problem {
 
     /// Adds the reason, which the console translates.
     #[must_use]
-    pub(crate) fn with_reason(self, reason: ProblemReason) -> Self {
+    pub fn with_reason(self, reason: ProblemReason) -> Self {
         Self { reason: Some(Box::new(reason)), ..self }
     }
 
@@ -79,7 +79,7 @@ impl Problem {
     }
 
     /// The error in a field.
-    pub(crate) fn in_field(&self, field: &str) -> Option<&Self> {
+    pub fn in_field(&self, field: &str) -> Option<&Self> {
         self.all().find(|problem| problem.field() == Some(field))
     }
 
@@ -99,7 +99,7 @@ impl Problem {
     }
 
     /// The reason, if it has one that the console translates.
-    pub(crate) fn reason(&self) -> Option<&ProblemReason> {
+    pub fn reason(&self) -> Option<&ProblemReason> {
         self.reason.as_deref()
     }
 
@@ -218,13 +218,13 @@ impl IntoResponse for Problem {
 }
 
 /// The error for a path that has no route.
-pub(crate) async fn no_such_route(uri: Uri) -> Problem {
+pub async fn no_such_route(uri: Uri) -> Problem {
     Problem::new(Code::NotFound, format!("there is no route {}; GET /openapi.json lists all routes", uri.path()))
         .with_reason(ProblemReason::PageNotFound)
 }
 
 /// The error for a method that a route does not support. The `Allow` header lists those that it does.
-pub(crate) async fn no_such_method(method: Method) -> Problem {
+pub async fn no_such_method(method: Method) -> Problem {
     Problem::new(Code::MethodNotAllowed, format!("{method} is not allowed here; use a method from the Allow header"))
         .with_reason(ProblemReason::FormsOnly)
 }

@@ -17,22 +17,23 @@ use axum::extract::{FromRequest, Request, State};
 use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
+use recadero_core::decide::event::{
+    Header, PublishedMessage, RejectReason, Rejection, decode, reject_invalid_json, reject_non_object,
+};
+use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::decide::json;
+use recadero_core::decide::json::Field;
+use recadero_core::decide::trace::Traceparent;
+use recadero_core::message::TRACEPARENT_HEADER;
+use recadero_core::publisher::OutgoingMessage;
 use serde::Serialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
 
 pub use self::limit::PublishLimiter;
-use super::idempotency::IdempotencyKey;
-use super::path::WorkspacePath;
-use super::{Api, Code, Problem, schemas};
-use crate::decide::event::{
-    Header, PublishedMessage, RejectReason, Rejection, decode, reject_invalid_json, reject_non_object,
-};
-use crate::decide::ids::{EventId, WorkspaceId};
-use crate::decide::json::{self, Field};
-use crate::decide::trace::Traceparent;
-use crate::message::TRACEPARENT_HEADER;
-use crate::publisher::OutgoingMessage;
+use crate::idempotency::IdempotencyKey;
+use crate::path::WorkspacePath;
+use crate::{Api, Code, Problem, schemas};
 
 /// How long to wait until RabbitMQ confirms an event. This is less than a request may take.
 const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(15);

@@ -1,11 +1,11 @@
 //! The rate at which events are sent, in requests and responses.
 
+use recadero_core::decide::pace::Rate;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use super::body::{integer, integer_or_null};
-use super::{Problem, fields};
-use crate::decide::pace::Rate;
+use crate::body::{integer, integer_or_null};
+use crate::{Problem, fields};
 
 /// The highest rate at which events are sent.
 #[derive(Serialize, ToSchema)]

@@ -1,15 +1,15 @@
 //! The credentials for an endpoint's receiver, in requests and responses.
 
 use axum::http::header::AUTHORIZATION;
+use recadero_core::decide::receiver_auth::{CREDENTIAL_CHARS_MAX, OAuth2Client, ReceiverAuth};
+use recadero_core::store::records::Config;
+use recadero_core::webhook::custom_headers::HeaderProblem;
+use recadero_core::webhook::guard::Guard;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-use super::body::{not_null, object};
-use super::{Code, Errors, Problem, ProblemReason, fields};
-use crate::decide::receiver_auth::{CREDENTIAL_CHARS_MAX, OAuth2Client, ReceiverAuth};
-use crate::store::records::Config;
-use crate::webhook::custom_headers::HeaderProblem;
-use crate::webhook::guard::Guard;
+use crate::body::{not_null, object};
+use crate::{Code, Errors, Problem, ProblemReason, fields};
 
 /// How Recadero authenticates itself to the receiver. Secrets are left out.
 #[derive(Serialize, ToSchema)]

@@ -5,17 +5,16 @@ use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::message::Message;
+use recadero_core::rejects::{LIST_MAX, Summary, infer_rejection, replay_all};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
-use super::auth::Admin;
-use super::body::{Body, not_null};
-use super::page::{Page, Params};
-use super::{Api, Code, Problem, problem};
-use crate::api::page::PageParams;
-use crate::message::Message;
-use crate::rejects::{LIST_MAX, Summary, infer_rejection, replay_all};
+use crate::auth::Admin;
+use crate::body::{Body, not_null};
+use crate::page::{Page, PageParams, Params};
+use crate::{Api, Code, Problem, problem};
 
 /// How long one request replays messages. It must end well within the time limit of requests.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(12);
@@ -123,7 +122,7 @@ pub async fn replay(
 
 impl Api {
     /// Summarizes at most `limit` rejected messages after the first `skip`.
-    pub(crate) async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
+    pub async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
         let summarize =
             |message: &Message| Summary::of(message, infer_rejection(message, &self.event_types, self.event_bytes_max));
         Ok(self.rejected_messages.summaries(skip, limit, &summarize).await?)

@@ -4,20 +4,20 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-use super::body::{Body, object};
-use super::idempotency::{IdempotencyKey, KEY_TTL};
-use super::path::EndpointPath;
-use super::{Api, Code, Problem, audit, fields, problem, schemas, time};
-use crate::clock::rfc3339;
-use crate::decide::ids::{ContactHash, EndpointId, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::ephemeral::EphemeralKey;
-use crate::store::replays::{Replay, ReplayFilter, ReplayState};
+use crate::body::{Body, object};
+use crate::idempotency::{IdempotencyKey, KEY_TTL};
+use crate::path::EndpointPath;
+use crate::{Api, Code, Problem, audit, fields, problem, schemas, time};
 
 /// How often a change is tried if the replay progresses at the same time.
 const UPDATE_ATTEMPTS_MAX: usize = 8;

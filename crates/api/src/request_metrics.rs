@@ -9,15 +9,15 @@ use axum::extract::{MatchedPath, Request, State};
 use axum::http::Method;
 use axum::middleware::Next;
 use axum::response::Response;
+use recadero_core::observe::telemetry::TelemetryEvent;
 
-use super::Api;
-use crate::observe::telemetry::TelemetryEvent;
+use crate::Api;
 
 /// The route of requests that match none.
 const OTHER: &str = "other";
 
 /// Middleware around all routes.
-pub(crate) async fn measure(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
+pub async fn measure(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
     let method = method_name(request.method());
     let route = request.extensions().get::<MatchedPath>().cloned();
     let started_at = api.clock.monotonic();

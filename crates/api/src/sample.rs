@@ -6,22 +6,22 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use bytes::Bytes;
+use recadero_core::decide::attempt::Postponed;
+use recadero_core::decide::event_types::Description;
+use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::keyed_permits::{Exhausted, KeyedPermits, Permit};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Attempt;
+use recadero_core::webhook::BEGIN_WITHIN;
+use recadero_core::webhook::probe::probe;
 use serde::Deserialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-use super::attempts::AttemptView;
-use super::body::Body;
-use super::path::EndpointPath;
-use super::{Api, Code, Problem, ProblemReason, problem, schemas};
-use crate::decide::attempt::Postponed;
-use crate::decide::event_types::Description;
-use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use crate::keyed_permits::{Exhausted, KeyedPermits, Permit};
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::Attempt;
-use crate::webhook::BEGIN_WITHIN;
-use crate::webhook::probe::probe;
+use crate::attempts::AttemptView;
+use crate::body::Body;
+use crate::path::EndpointPath;
+use crate::{Api, Code, Problem, ProblemReason, problem, schemas};
 
 /// The maximum number of test events in progress at once. More are refused, so that endpoints that hang cannot use up
 /// the API's permits.

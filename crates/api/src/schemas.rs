@@ -1,9 +1,9 @@
-//! JSON schemas of request fields. They are as strict as the checks in [`fields`](super::fields): a request that
+//! JSON schemas of request fields. They are as strict as the checks in [`fields`](crate::fields): a request that
 //! matches the document is refused only for what no document can know, such as the hosts that an installation reaches
 //! or the number of endpoints that a workspace has.
 //!
 //! Three schemas depend on the installation: the event types that it accepts, those of them that have a sample, and
-//! whether it accepts `http`. They are components, which [`openapi`](super::openapi) fills in.
+//! whether it accepts `http`. They are components, which [`openapi`](crate::openapi) fills in.
 //!
 //! Patterns use only syntax that ECMAScript, Python and Rust have in common. Where a complete pattern would be
 //! unreadable, the schema is stricter than the code. It excludes Unicode host names (write them as `xn--…`), IPv6
@@ -14,24 +14,25 @@ mod conditions;
 mod receiver_auth;
 mod token;
 
+use recadero_core::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
+use recadero_core::decide::notice::DropReason;
+use recadero_core::decide::pace::Rate;
+use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::webhook::custom_headers::{
+    CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, reserved_names,
+};
+use recadero_core::webhook::guard::URL_BYTES_MAX;
+use recadero_core::webhook::sign::Mistake;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType};
 use utoipa::openapi::{KnownFormat, Object, Ref, Schema, SchemaFormat, Type};
 
-pub(crate) use self::client_certificate::client_certificate;
-pub use self::conditions::{PATTERN, PATTERN_TEST, pattern_definition, test_definition};
-pub(crate) use self::conditions::{condition_change, conditions, pattern};
-pub(crate) use self::receiver_auth::receiver_auth;
-pub(crate) use self::token::new_token;
-use super::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, NAME_CHARS_MAX, NOTIFY_MAX};
-use crate::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
-use crate::decide::notice::DropReason;
-use crate::decide::pace::Rate;
-use crate::decide::subscription::ALL_EVENTS;
-use crate::webhook::custom_headers::{
-    CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, reserved_names,
+pub use self::client_certificate::client_certificate;
+pub use self::conditions::{
+    PATTERN, PATTERN_TEST, condition_change, conditions, pattern, pattern_definition, test_definition,
 };
-use crate::webhook::guard::URL_BYTES_MAX;
-use crate::webhook::sign::Mistake;
+pub use self::receiver_auth::receiver_auth;
+pub use self::token::new_token;
+use crate::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, NAME_CHARS_MAX, NOTIFY_MAX};
 
 /// The name of the schema for the event types that an installation accepts.
 pub const EVENT_TYPE: &str = "EventTypeName";
@@ -98,20 +99,20 @@ pub fn endpoint_url(allow_http: bool) -> Object {
         .build()
 }
 
-pub(crate) fn url() -> Ref {
+pub fn url() -> Ref {
     Ref::from_schema_name(ENDPOINT_URL)
 }
 
-pub(crate) fn published_type() -> Ref {
+pub fn published_type() -> Ref {
     Ref::from_schema_name(EVENT_TYPE)
 }
 
-pub(crate) fn sample_type() -> Ref {
+pub fn sample_type() -> Ref {
     Ref::from_schema_name(SAMPLE_TYPE)
 }
 
 /// The schema of a subscription: all event types, or some.
-pub(crate) fn events() -> Schema {
+pub fn events() -> Schema {
     let list = |description: &str| {
         let list = ArrayBuilder::new().description(Some(description));
         list.min_items(Some(1)).max_items(Some(EVENTS_MAX))
@@ -137,15 +138,15 @@ fn text(description: &str, chars_max: usize) -> Object {
         .build()
 }
 
-pub(crate) fn description() -> Object {
+pub fn description() -> Object {
     text("A description for display. Null is the same as an empty string.", DESCRIPTION_CHARS_MAX)
 }
 
-pub(crate) fn workspace_name() -> Object {
+pub fn workspace_name() -> Object {
     text("The name of the workspace, for display.", NAME_CHARS_MAX)
 }
 
-pub(crate) fn notify() -> Schema {
+pub fn notify() -> Schema {
     let address = string().max_length(Some(MAIL_ADDRESS_BYTES_MAX)).pattern(Some(MAIL_PATTERN));
     ArrayBuilder::new()
         .schema_type(or_null(Type::Array))
@@ -157,11 +158,11 @@ pub(crate) fn notify() -> Schema {
         .into()
 }
 
-pub(crate) fn rate() -> Object {
+pub fn rate() -> Object {
     rate_of("The highest rate at which events are sent to the endpoint. Null means that the workspace's rate applies.")
 }
 
-pub(crate) fn workspace_rate() -> Object {
+pub fn workspace_rate() -> Object {
     rate_of("The rate for endpoints that have none of their own. Null means no limit.")
 }
 
@@ -185,13 +186,13 @@ fn rate_of(description: &str) -> Object {
         .build()
 }
 
-pub(crate) fn headers() -> Object {
+pub fn headers() -> Object {
     let description = "Custom headers to send with each event, at most 10. Their values are secret and are never \
                        returned. Names are case-insensitive and must be unique.";
     headers_of(description, Type::String.into()).max_properties(Some(CUSTOM_HEADERS_MAX)).build()
 }
 
-pub(crate) fn header_change() -> Object {
+pub fn header_change() -> Object {
     let description = "Custom headers to change, by name. A string sets the header, and null removes it. Headers that \
                        are not listed stay as they are. To remove all custom headers, set the field itself to null. \
                        Names are case-insensitive and must be unique.";
@@ -228,7 +229,7 @@ fn header_name_pattern() -> String {
 }
 
 /// The schema of the event types that are replayed.
-pub(crate) fn replayed_types() -> Schema {
+pub fn replayed_types() -> Schema {
     ArrayBuilder::new()
         .schema_type(or_null(Type::Array))
         .description(Some("Events of these types."))
@@ -238,7 +239,7 @@ pub(crate) fn replayed_types() -> Schema {
 }
 
 /// The schema of a reason for dropping an event.
-pub(crate) fn drop_reason() -> Object {
+pub fn drop_reason() -> Object {
     let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable()).map(DropReason::as_str);
     let values = reasons.map(serde_json::Value::from).chain([serde_json::Value::Null]);
     ObjectBuilder::new()
@@ -249,7 +250,7 @@ pub(crate) fn drop_reason() -> Object {
 }
 
 /// The schema of a time span. Either end may be left out, but not both.
-pub(crate) fn span() -> Schema {
+pub fn span() -> Schema {
     let time = |of: SchemaType, description: &str| {
         let format = SchemaFormat::KnownFormat(KnownFormat::DateTime);
         ObjectBuilder::new().schema_type(of).format(Some(format)).description(Some(description)).build()
@@ -277,7 +278,7 @@ pub(crate) fn span() -> Schema {
 const BASE64_PATTERN: &str = "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 
 /// The schema of a request whose signatures are checked. It has either `body` or `body_base64`.
-pub(crate) fn received_request() -> Schema {
+pub fn received_request() -> Schema {
     let headers = ObjectBuilder::new()
         .description(Some("The headers of the request. Their names are case-insensitive."))
         .additional_properties(Some(AdditionalProperties::from(Schema::from(string().build()))))
@@ -310,7 +311,7 @@ pub(crate) fn received_request() -> Schema {
 }
 
 /// The schema of the mistake that explains an invalid signature.
-pub(crate) fn mistake() -> Object {
+pub fn mistake() -> Object {
     let codes = Mistake::CODES.into_iter().map(Some).chain([None]);
     ObjectBuilder::new()
         .schema_type(or_null(Type::String))

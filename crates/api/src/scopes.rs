@@ -1,6 +1,6 @@
 //! What a workspace token may do in its workspace (contract, section 5, *Workspace tokens*).
 
-use super::{Code, Problem};
+use crate::{Code, Problem};
 
 /// A set of scopes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

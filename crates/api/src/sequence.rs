@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{EventId, EventType};
+use recadero_core::store::history::PastEvent;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::page::{Page, PageParams, Params};
-use super::path::EndpointPath;
-use super::{Api, Code, Problem};
-use crate::clock::rfc3339;
-use crate::decide::ids::{EventId, EventType};
-use crate::store::history::PastEvent;
+use crate::page::{Page, PageParams, Params};
+use crate::path::EndpointPath;
+use crate::{Api, Code, Problem};
 
 /// The highest number of an event. Clients often have signed integers only.
 const SEQUENCE_MAX: u64 = u64::MAX >> 1;

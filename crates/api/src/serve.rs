@@ -46,7 +46,7 @@ pub const OPS_CONNECTIONS_MAX: usize = 128;
 const SHARES: usize = 8;
 
 /// How long a client may take to send the head of a request, and how long a connection may be idle before that.
-pub(crate) const HEAD_TIME_MAX: Duration = Duration::from_secs(30);
+pub const HEAD_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// The largest request head, and the most that is read ahead on a connection, in bytes.
 pub const HEAD_BYTES_MAX: usize = 64 << 10;

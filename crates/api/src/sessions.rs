@@ -6,21 +6,21 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
+use recadero_core::clock::rfc3339;
+use recadero_core::store::ephemeral::EphemeralKey;
 use serde::{Deserialize, Serialize};
 use url::Url;
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::auth::Admin;
-use super::body::{Body, integer_or_null, null_as_default};
-use super::grant::{Grant, TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
-use super::path::WorkspacePath;
-use super::scopes::Scopes;
-use super::signing_keys::Purpose;
-use super::tokens::SignedGrant;
-use super::{Api, Code, Problem, audit, fields, problem, schemas};
-use crate::clock::rfc3339;
-use crate::store::ephemeral::EphemeralKey;
+use crate::auth::Admin;
+use crate::body::{Body, integer_or_null, null_as_default};
+use crate::grant::{Grant, TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
+use crate::path::WorkspacePath;
+use crate::scopes::Scopes;
+use crate::signing_keys::Purpose;
+use crate::tokens::SignedGrant;
+use crate::{Api, Code, Problem, audit, fields, problem, schemas};
 
 /// The default lifetime of a token, in seconds.
 const TTL_DEFAULT_S: u64 = 60 * 60;
@@ -168,7 +168,7 @@ impl Api {
     }
 
     /// Whether a one-time code has a valid signature and has not expired. Only the store knows whether it was used.
-    pub(crate) fn is_code_authentic(&self, code: &str) -> bool {
+    pub fn is_code_authentic(&self, code: &str) -> bool {
         let until_s = self.tokens.keys.verify(LINK, code).and_then(|code| code.bytes.first_chunk().copied());
         until_s.is_some_and(|until_s| self.clock.unix().as_secs() <= u64::from_be_bytes(until_s))
     }
@@ -180,7 +180,7 @@ impl Api {
     }
 
     /// The grant of a one-time code, which can still be redeemed.
-    pub(crate) async fn peek_code(&self, code: &str) -> Result<Option<SignedGrant>, Problem> {
+    pub async fn peek_code(&self, code: &str) -> Result<Option<SignedGrant>, Problem> {
         let signed = self.store.get(&code_name(code)).await?;
         self.verify_code(signed).await
     }

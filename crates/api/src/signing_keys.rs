@@ -6,8 +6,7 @@
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-
-use crate::sha256::HmacKey;
+use recadero_core::sha256::HmacKey;
 
 /// The longest text that is verified, in bytes.
 const TEXT_BYTES_MAX: usize = 512;
@@ -17,19 +16,19 @@ const MAC_BYTES: usize = 32;
 
 /// What a text is signed for. The MAC covers the purpose.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct Purpose(pub &'static [u8]);
+pub struct Purpose(pub &'static [u8]);
 
 /// Identifies a key in [`SigningKeys`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) struct KeyIndex(usize);
+pub struct KeyIndex(usize);
 
 /// A list of keys. The first one signs new texts, and all of them verify.
 #[derive(Clone)]
-pub(crate) struct SigningKeys(Vec<HmacKey>);
+pub struct SigningKeys(Vec<HmacKey>);
 
 /// The content of a text with a valid signature, and the key that signed it.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Verified {
+pub struct Verified {
     pub bytes: Vec<u8>,
     pub key: KeyIndex,
 }

@@ -4,15 +4,15 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::{HOUR_MS, rfc3339};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::page::Page;
-use super::path::EndpointPath;
-use super::{Api, Problem};
-use crate::clock::{HOUR_MS, rfc3339};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::records::{DURATION_BUCKETS_MS, HourStats};
+use crate::page::Page;
+use crate::path::EndpointPath;
+use crate::{Api, Problem};
 
 /// The number of hours that are returned.
 const HOURS: u64 = 24;

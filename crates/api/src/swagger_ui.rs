@@ -18,8 +18,8 @@ use flate2::bufread::DeflateDecoder;
 use rawzip::{CompressionMethod, ZipArchive};
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
-use crate::api::Api;
-use crate::api::openapi::DOCUMENT;
+use crate::Api;
+use crate::openapi::DOCUMENT;
 
 const PAGE: &str = "index.html";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
@@ -39,7 +39,7 @@ const FILES: [(&str, &str); 7] = [
 static CONTENTS: LazyLock<[Option<Vec<u8>>; FILES.len()]> = LazyLock::new(|| FILES.map(|(name, _)| unpack(name)));
 
 /// Serves the page `/docs`.
-pub(crate) fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Api>> {
     Router::new()
         .route("/docs", get(async || Redirect::to("/docs/")))
         .route("/docs/", get(async || file(PAGE)))

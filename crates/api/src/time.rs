@@ -1,9 +1,9 @@
-//! Parses the times in requests. [`crate::clock::rfc3339`] formats those in responses.
+//! Parses the times in requests. [`recadero_core::clock::rfc3339`] formats those in responses.
 
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 
-use super::{Code, Problem};
+use crate::{Code, Problem};
 
 /// Parses the RFC 3339 time in a field into Unix milliseconds. A time before 1970 becomes 0.
 pub fn unix_ms(field: &str, text: &str) -> Result<u64, Problem> {

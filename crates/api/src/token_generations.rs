@@ -12,10 +12,10 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use recadero_core::decide::ids::WorkspaceId;
 
-use super::{Api, Problem};
-use crate::api::grant::Grant;
-use crate::decide::ids::WorkspaceId;
+use crate::grant::Grant;
+use crate::{Api, Problem};
 
 /// How long an answer of the store is used. This is half of the second that the contract promises. The other half is
 /// left for the store to answer.
@@ -25,7 +25,7 @@ const REFRESH_INTERVAL: Duration = Duration::from_millis(500);
 const WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("it is not 0");
 
 /// The token generations that this process knows.
-pub(crate) struct TokenGenerations(Mutex<LruCache<WorkspaceId, Known>>);
+pub struct TokenGenerations(Mutex<LruCache<WorkspaceId, Known>>);
 
 impl Default for TokenGenerations {
     fn default() -> Self {
@@ -71,7 +71,7 @@ impl TokenGenerations {
 
 impl Api {
     /// Whether the workspace of a grant has revoked its tokens since the grant was made.
-    pub(crate) async fn is_revoked(&self, grant: &Grant) -> Result<bool, Problem> {
+    pub async fn is_revoked(&self, grant: &Grant) -> Result<bool, Problem> {
         let generations = &self.tokens.generations;
         let now = self.clock.monotonic();
         let (known, needs_refresh) = generations.get(&grant.workspace, now);
@@ -87,7 +87,7 @@ impl Api {
 
     /// Fetches the token generation of a workspace whose tokens were just revoked. If that fails, the next request does
     /// it.
-    pub(crate) async fn refresh_token_generation(&self, workspace: &WorkspaceId) {
+    pub async fn refresh_token_generation(&self, workspace: &WorkspaceId) {
         let now = self.clock.monotonic();
         if let Ok(generation) = self.store.token_generation(workspace).await {
             self.tokens.generations.update(workspace, generation, now);
@@ -95,7 +95,7 @@ impl Api {
     }
 
     /// Revokes all tokens of a workspace, with the sessions and one-time codes that were created with them.
-    pub(crate) async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
+    pub async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
         let now = self.clock.monotonic();
         let generation = self.store.revoke_tokens(workspace).await?;
         self.tokens.generations.update(workspace, generation, now);
@@ -106,7 +106,7 @@ impl Api {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::scopes::Scopes;
+    use crate::scopes::Scopes;
 
     fn grant(workspace: &str, generation: u64) -> Grant {
         let workspace = WorkspaceId::trusted(workspace);

@@ -13,10 +13,11 @@ use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::grant::Grant;
-use super::signing_keys::{KeyIndex, Purpose, SigningKeys};
-use super::token_generations::TokenGenerations;
-use crate::sensitive::Sensitive;
+use recadero_core::sensitive::Sensitive;
+
+use crate::grant::Grant;
+use crate::signing_keys::{KeyIndex, Purpose, SigningKeys};
+use crate::token_generations::TokenGenerations;
 
 /// The prefix of every workspace token, by which people and secret scanners recognise it.
 pub const PREFIX: &str = "rwt_";
@@ -32,15 +33,15 @@ const CODE: Purpose = Purpose(b"recadero one-time code, first form\0");
 pub struct SignedGrant {
     /// The access that it gives.
     pub grant: Grant,
-    pub(crate) key: KeyIndex,
+    pub key: KeyIndex,
 }
 
 /// Signs and verifies workspace tokens. `Debug` shows no keys.
 #[derive(Clone)]
 pub struct WorkspaceTokens {
     /// The keys in `RECADERO_TOKEN_KEYS`.
-    pub(crate) keys: SigningKeys,
-    pub(crate) generations: Arc<TokenGenerations>,
+    pub keys: SigningKeys,
+    pub generations: Arc<TokenGenerations>,
 }
 
 impl WorkspaceTokens {
@@ -62,17 +63,17 @@ impl WorkspaceTokens {
     }
 
     /// Like [`verify`](Self::verify), with the key that signed the token.
-    pub(crate) fn verify_signed(&self, token: &str, now: Duration) -> Option<SignedGrant> {
+    pub fn verify_signed(&self, token: &str, now: Duration) -> Option<SignedGrant> {
         self.verify_for(BEARER, token.strip_prefix(PREFIX)?, now)
     }
 
     /// Signs a grant for the store to keep with a one-time code. The result is not a token.
-    pub(crate) fn sign_for_code(&self, grant: &Grant) -> Option<String> {
+    pub fn sign_for_code(&self, grant: &Grant) -> Option<String> {
         Some(self.keys.sign(self.keys.first()?, CODE, &grant.to_bytes()))
     }
 
     /// The grant of a one-time code, from the text that the store kept with it.
-    pub(crate) fn verify_for_code(&self, text: &str, now: Duration) -> Option<SignedGrant> {
+    pub fn verify_for_code(&self, text: &str, now: Duration) -> Option<SignedGrant> {
         self.verify_for(CODE, text, now)
     }
 
@@ -93,11 +94,11 @@ impl fmt::Debug for WorkspaceTokens {
 mod tests {
     use base64::Engine;
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+    use recadero_core::decide::ids::WorkspaceId;
 
     use super::*;
-    use crate::api::grant::TOKEN_NAME_CHARS_MAX;
-    use crate::api::scopes::Scopes;
-    use crate::decide::ids::WorkspaceId;
+    use crate::grant::TOKEN_NAME_CHARS_MAX;
+    use crate::scopes::Scopes;
 
     const KEY: &str = "a-key-of-at-least-32-characters-1";
     const OTHER_KEY: &str = "a-key-of-at-least-32-characters-2";

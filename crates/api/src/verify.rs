@@ -14,16 +14,16 @@ use axum::http::{HeaderMap, HeaderValue};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::webhook::header_names::{WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_SIGNATURE};
+use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
-use super::body::Body;
-use super::path::EndpointPath;
-use super::{Api, Code, Problem, schemas, time};
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::webhook::header_names::{WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_SIGNATURE};
-use crate::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose};
+use crate::body::Body;
+use crate::path::EndpointPath;
+use crate::{Api, Code, Problem, schemas, time};
 
 /// A request as a receiver got it.
 #[derive(Deserialize)]
@@ -134,7 +134,7 @@ pub async fn verify(
 }
 
 /// The headers that matter for signatures, of names and values that a person may have copied from anywhere.
-pub(crate) fn signature_headers<'a>(headers: impl IntoIterator<Item = (&'a str, &'a str)>) -> HeaderMap {
+pub fn signature_headers<'a>(headers: impl IntoIterator<Item = (&'a str, &'a str)>) -> HeaderMap {
     let known = [WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE];
     let known = headers.into_iter().filter_map(|(name, value)| {
         let name = known.iter().find(|known| known.as_str().eq_ignore_ascii_case(name.trim()))?;

@@ -6,23 +6,22 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::decide::pace::Rate;
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::records::{Retention, Workspace};
+use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::auth::Admin;
-use super::body::{Body, integer_or_null};
-use super::page::{Page, Params};
-use super::path::WorkspacePath;
-use super::rate::{RateChange, RateView};
-use super::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
-use crate::api::page::PageParams;
-use crate::clock::rfc3339;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::decide::pace::Rate;
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::records::{Retention, Workspace};
-use crate::store::seek::Seek;
+use crate::auth::Admin;
+use crate::body::{Body, integer_or_null};
+use crate::page::{Page, PageParams, Params};
+use crate::path::WorkspacePath;
+use crate::rate::{RateChange, RateView};
+use crate::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
 
 /// How many workspaces of a page are read from the store at the same time.
 const RECORDS_AT_ONCE: usize = 16;
@@ -274,13 +273,13 @@ pub(super) fn no_workspace() -> Problem {
 
 impl Api {
     /// Returns the settings of a workspace, or the error `not_found`.
-    pub(crate) async fn existing_workspace(&self, workspace: &WorkspaceId) -> Result<Workspace, Problem> {
+    pub async fn existing_workspace(&self, workspace: &WorkspaceId) -> Result<Workspace, Problem> {
         self.store.workspace(workspace).await?.ok_or_else(no_workspace)
     }
 
     /// Sets the rate for endpoints of a workspace that have none of their own. The other settings stay, unless they are
     /// replaced at the same moment.
-    pub(crate) async fn set_workspace_rate(&self, workspace: &WorkspaceId, rate: Option<Rate>) -> Result<(), Problem> {
+    pub async fn set_workspace_rate(&self, workspace: &WorkspaceId, rate: Option<Rate>) -> Result<(), Problem> {
         let before = self.existing_workspace(workspace).await?;
         let record = Workspace { rate, ..before.clone() };
         audit::describe_workspace_change(&before, &record);
@@ -288,7 +287,7 @@ impl Api {
     }
 
     /// Returns an error unless the workspace's plan includes webhooks.
-    pub(crate) async fn require_plan(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
+    pub async fn require_plan(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
         let record = self.store.workspace(workspace).await?;
         let plan = record.as_ref().map(|record| record.plan.as_str());
         if self.policy.plans.includes_webhooks(plan) {

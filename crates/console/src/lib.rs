@@ -13,118 +13,58 @@ use std::sync::Arc;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::any;
+use recadero_api::auth::Gate;
+use recadero_api::{Api, Code, Problem, ProblemReason};
 
-use crate::api::auth::Gate;
-use crate::api::{Api, Code, Problem, ProblemReason};
-
-mod accept_language;
-mod actions;
-mod assets;
-mod attempt_summary;
-mod attempts;
-mod attention;
-mod audit;
-mod body;
-mod chart;
-mod client_certificate;
-mod condition_trial;
-mod confirm;
-mod customer_view;
-mod delay;
-mod demo;
-mod dropped;
-mod endpoint;
-mod endpoint_form;
-mod endpoint_head;
-mod endpoint_tab;
-mod endpoints;
-mod erasure;
-mod error_page;
-mod event;
-mod event_log;
-mod event_names;
-mod failures_by_webhook;
-mod flash;
-mod form;
-mod gate;
-mod home;
-mod language;
-mod list_page;
-mod live;
-mod middleware;
-mod new_endpoint;
-mod notices;
-mod page;
-mod panel;
-mod problem;
-mod questions;
-mod queue;
-mod quota;
-mod rate;
-mod receiver_auth;
-mod rejected;
-mod request_context;
-mod result;
-mod retries;
-mod rotation;
-mod search;
-mod secret;
-mod session;
-mod settings;
-mod sign_in;
-mod signing;
-mod sort;
-mod state;
-mod story;
-mod test_event;
+mod access;
+mod events;
+mod frame;
+mod platform;
+mod setup;
 mod texts;
-mod time_field;
-mod timestamp;
-mod url_query;
-mod view_as_customer;
-mod webhook_name;
-mod workspace_rate;
-mod workspaces;
+mod webhooks;
+mod widgets;
+mod workspace;
 
-pub(crate) use self::middleware::receive;
+pub use self::frame::middleware::receive;
 
 /// The console's path, below the path of `RECADERO_PUBLIC_URL`.
 const CONSOLE_PATH: &str = "/console";
 
 /// All pages.
-pub(crate) fn routes(gate: Gate) -> Router<Arc<Api>> {
+pub fn routes(gate: Gate) -> Router<Arc<Api>> {
     let signed_in = Router::new()
-        .merge(home::routes())
-        .merge(endpoints::routes())
-        .merge(endpoint_form::routes())
-        .merge(new_endpoint::routes())
-        .merge(condition_trial::routes())
-        .merge(endpoint::routes())
-        .merge(attempts::routes())
-        .merge(queue::routes())
-        .merge(settings::routes())
-        .merge(event::routes())
-        .merge(dropped::routes())
-        .merge(actions::routes())
-        .merge(test_event::routes())
-        .merge(workspaces::routes())
-        .merge(notices::routes())
-        .merge(erasure::routes())
-        .merge(search::routes())
-        .merge(workspace_rate::routes())
-        .merge(signing::routes())
-        .merge(attention::routes())
-        .merge(rejected::routes())
-        .merge(demo::routes())
-        .merge(audit::routes())
+        .merge(frame::home::routes())
+        .merge(webhooks::endpoints::routes())
+        .merge(setup::endpoint_form::routes())
+        .merge(setup::new_endpoint::routes())
+        .merge(setup::condition_trial::routes())
+        .merge(webhooks::endpoint::routes())
+        .merge(events::attempts::routes())
+        .merge(events::queue::routes())
+        .merge(setup::settings::routes())
+        .merge(events::event::routes())
+        .merge(events::dropped::routes())
+        .merge(webhooks::actions::routes())
+        .merge(webhooks::test_event::routes())
+        .merge(platform::workspaces::routes())
+        .merge(workspace::notices::routes())
+        .merge(workspace::erasure::routes())
+        .merge(platform::search::routes())
+        .merge(workspace::workspace_rate::routes())
+        .merge(setup::signing::routes())
+        .merge(platform::attention::routes())
+        .merge(platform::rejected::routes())
+        .merge(platform::demo::routes())
+        .merge(workspace::audit::routes())
         .route("/console/{*path}", any(not_found))
-        .route_layer(from_fn_with_state(Arc::clone(&gate.api), gate::admit));
+        .route_layer(from_fn_with_state(Arc::clone(&gate.api), access::gate::admit));
     signed_in
-        .merge(home::root())
-        .merge(sign_in::routes(gate))
-        .merge(language::routes())
-        .merge(view_as_customer::routes())
-        .merge(assets::routes())
+        .merge(frame::home::root())
+        .merge(access::sign_in::routes(gate))
+        .merge(frame::language::routes())
+        .merge(access::view_as_customer::routes())
+        .merge(frame::assets::routes())
 }
 
 async fn not_found() -> Problem {
@@ -132,5 +72,5 @@ async fn not_found() -> Problem {
 }
 
 fn page_not_found() -> Problem {
-    problem::new(Code::NotFound, ProblemReason::PageNotFound)
+    frame::problem::new(Code::NotFound, ProblemReason::PageNotFound)
 }

@@ -4,17 +4,17 @@
 //! therefore reports a text that one language lacks, and a text that no page uses. A text with values is a function.
 //!
 //! What can go wrong is translated in `problems.rs` of each language. Event types have their names in
-//! [`EventTypes`](crate::decide::event_types::EventTypes), because the API returns them as well.
+//! [`EventTypes`](recadero_core::decide::event_types::EventTypes), because the API returns them as well.
 //!
 //! Rejected: message catalogues that are read at run time, and a template per language
 //! ([ADR 19](../../docs/adr/0019-server-rendered-console.md)).
 
-use crate::api::{ProblemReason, Spanish};
-use crate::decide::event::RejectReason;
-use crate::failures::FailureCause;
-use crate::store::records::Endpoint;
-use crate::webhook::sign::Mistake;
-pub use crate::wording::Locale;
+use recadero_api::{ProblemReason, Spanish};
+use recadero_core::decide::event::RejectReason;
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::Endpoint;
+use recadero_core::webhook::sign::Mistake;
+pub use recadero_core::wording::Locale;
 
 mod audit;
 mod english;

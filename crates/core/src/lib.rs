@@ -5,6 +5,7 @@
 
 pub mod backoff;
 pub mod batching;
+pub mod broker;
 pub mod clock;
 pub mod decide;
 mod event_texts;
@@ -15,9 +16,11 @@ pub mod observe;
 pub mod publisher;
 pub mod rate_limiter;
 pub mod rejects;
+pub mod roles;
 pub mod sensitive;
 pub mod sha256;
 pub mod store;
 pub mod testing;
+pub mod tls;
 pub mod webhook;
 pub mod wording;

@@ -118,8 +118,9 @@ pub enum Bug {
 
 #[cfg(feature = "testing")]
 mod active {
-    use super::Bug;
     use std::cell::Cell;
+
+    use super::Bug;
 
     thread_local! {
         static ACTIVE: Cell<Option<Bug>> = const { Cell::new(None) };

@@ -40,7 +40,7 @@ impl ServerTls {
     }
 
     /// The settings for rustls. They trust the system's root certificates and the additional ones.
-    pub(crate) fn client_config(&self) -> Result<ClientConfig, Error> {
+    pub fn client_config(&self) -> Result<ClientConfig, Error> {
         let mut roots = RootCertStore::empty();
         roots.add_parsable_certificates(self.roots());
         let builder = ClientConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()));

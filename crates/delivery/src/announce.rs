@@ -4,14 +4,14 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, PermitReservation};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
-use super::members::Members;
-use super::scheduler::Waker;
-use crate::decide::ids::{LaneId, Partition};
-use crate::store::Store;
-use crate::store::append::{Append, PermitReservation};
+use crate::members::Members;
+use crate::scheduler::Waker;
 
 /// The capacity of the channel for notifications to other processes. When it is full, notifications are lost and polls
 /// find the lanes.

@@ -3,13 +3,14 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::components::Components;
-use super::worker::WorkerContext;
-use crate::clock::millis;
-use crate::decide::ids::{LaneId, Partition};
-use crate::store::StoreError;
-use crate::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
-use crate::webhook::BEGIN_WITHIN;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::StoreError;
+use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
+use recadero_core::webhook::BEGIN_WITHIN;
+
+use crate::components::Components;
+use crate::worker::WorkerContext;
 
 /// A lane in another deliverer's partition is claimed only when it has been due for longer than this.
 const OVERDUE_AFTER: Duration = Duration::from_millis(200);

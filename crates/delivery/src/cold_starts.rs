@@ -12,8 +12,8 @@ use std::collections::{HashMap, HashSet};
 use std::mem;
 use std::time::Duration;
 
-use super::send::IDLE_MAX;
-use crate::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::webhook::IDLE_MAX;
 
 /// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
 const INTERVAL: Duration = Duration::from_millis(4);

@@ -22,17 +22,17 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use recadero_core::backoff::Backoff;
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::lease::{Commit, CommitResult, NextStep};
+use recadero_core::store::{Result, StoreError};
+use recadero_core::testing::{Bug, is_active};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
-use super::components::Components;
-use super::turns::Turns;
-use crate::backoff::Backoff;
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::{LaneId, Partition};
-use crate::store::lease::{Commit, CommitResult, NextStep};
-use crate::store::{Result, StoreError};
-use crate::testing::{Bug, is_active};
+use crate::components::Components;
+use crate::turns::Turns;
 
 /// The maximum number of commits in one call. It bounds the time for which one script blocks the store.
 pub const COMMITS_PER_CALL_MAX: usize = 32;

@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use crate::clock::Clock;
-use crate::observe::telemetry::Telemetry;
-use crate::store::Store;
-use crate::webhook::Sender;
+use recadero_core::clock::Clock;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::Store;
+use recadero_core::webhook::Sender;
 
 /// The components that a deliverer uses.
 #[derive(Clone)]

@@ -24,7 +24,6 @@ mod claims;
 mod cold_starts;
 mod commits;
 mod components;
-mod descriptors;
 mod maintenance;
 pub mod members;
 mod options;
@@ -33,25 +32,20 @@ mod permits;
 mod predecessors;
 mod ready;
 mod replays;
-pub mod resolve;
 mod scheduler;
-pub mod send;
-pub mod shortage;
 mod turns;
 mod worker;
 
 use std::sync::Arc;
 
-use tokio_util::sync::CancellationToken;
-
-use crate::webhook::PreparedEndpoints;
-
 use commits::CommitQueue;
 pub use components::Components;
 use members::Members;
 pub use options::Options;
+use recadero_core::webhook::PreparedEndpoints;
 use scheduler::Scheduler;
 pub use scheduler::Waker;
+use tokio_util::sync::CancellationToken;
 
 /// A deliverer that is ready to run.
 pub struct Deliverer {

@@ -6,28 +6,28 @@
 //!   That is soon enough, because the limits that it enforces are measured in hours.
 //! - **Replays.** Each round moves some events of every running replay ([`replays`]).
 //! - **Eviction.** Maintenance also finds the inactive endpoints. Under memory pressure the largest of their backlogs
-//!   are evicted ([`decide::memory_pressure`](crate::decide::memory_pressure)), and rounds are longer and more
+//!   are evicted ([`decide::memory_pressure`](recadero_core::decide::memory_pressure)), and rounds are longer and more
 //!   frequent, to find all candidates.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::Partition;
+use recadero_core::decide::memory_pressure::{EvictionCandidate, EvictionCandidates, MemoryPressure, bytes_to_free};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::Result;
+use recadero_core::store::append::MemoryUsage;
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::maintenance::PartitionStats;
 use tokio_util::sync::CancellationToken;
 
-use super::components::Components;
-use super::members::Members;
-use super::replays;
-use super::scheduler::Waker;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::Partition;
-use crate::decide::memory_pressure::{EvictionCandidate, EvictionCandidates, MemoryPressure, bytes_to_free};
-use crate::decide::notice::DropReason;
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::Result;
-use crate::store::append::MemoryUsage;
-use crate::store::dropped_events::DroppedEvents;
-use crate::store::maintenance::PartitionStats;
+use crate::components::Components;
+use crate::members::Members;
+use crate::replays;
+use crate::scheduler::Waker;
 
 /// The pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_secs(2);

@@ -10,11 +10,10 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
+use recadero_core::decide::ids::{Partition, fnv1a};
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::store::{Store, StoreError};
 use tokio_util::sync::CancellationToken;
-
-use crate::decide::ids::{Partition, fnv1a};
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-use crate::store::{Store, StoreError};
 
 /// How often a deliverer sends a heartbeat. The store considers it dead after three missed ones.
 pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);

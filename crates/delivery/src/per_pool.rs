@@ -2,7 +2,7 @@
 
 use std::ops::{Index, IndexMut};
 
-use crate::store::lease::Pool;
+use recadero_core::store::lease::Pool;
 
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
 pub struct PerPool<T> {

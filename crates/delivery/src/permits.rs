@@ -8,10 +8,11 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::time::Duration;
 
-use super::per_pool::PerPool;
-use crate::clock::millis;
-use crate::decide::ids::WorkspaceId;
-use crate::store::lease::Pool;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::lease::Pool;
+
+use crate::per_pool::PerPool;
 
 /// An attempt that lasts longer moves to the slow pool and frees its permit.
 pub const SLOW_AFTER: Duration = Duration::from_millis(500);

@@ -4,10 +4,11 @@
 //! share of the suspect permits (`docs/contract.md`, section 3, *Isolation*). A workspace that waits alone can have all
 //! of them.
 
-use super::permits::Permits;
-use super::turns::Turns;
-use crate::decide::ids::{LaneId, WorkspaceId};
-use crate::store::lease::Pool;
+use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::store::lease::Pool;
+
+use crate::permits::Permits;
+use crate::turns::Turns;
 
 /// The maximum number of lanes in the queue. Polls find any others later.
 const LANES_MAX: usize = 65_536;

@@ -4,14 +4,15 @@
 //! If a process ends between moving events and recording it, the next one examines the same events again. A dropped event
 //! is moved only once. A delivered one may be sent twice, like any other after a crash.
 
-use super::components::Components;
-use super::scheduler::Waker;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use crate::observe::telemetry::TelemetryEvent;
-use crate::store::Result;
-use crate::store::records::ResendFrom;
-use crate::store::replays::{Replay, ReplayState};
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::Result;
+use recadero_core::store::records::ResendFrom;
+use recadero_core::store::replays::{Replay, ReplayState};
+
+use crate::components::Components;
+use crate::scheduler::Waker;
 
 /// How many events of a replay are examined in a round.
 const EVENTS_PER_ROUND: usize = 200;

@@ -5,24 +5,26 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use super::commits::CommitQueue;
-use super::components::Components;
-use super::members::Members;
-use super::per_pool::PerPool;
-use super::permits::AttemptSlot;
-use super::predecessors::Predecessors;
-use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed, Shortage};
-use crate::decide::health::{FailureScope, failure_scope};
-use crate::decide::ids::{LaneId, Partition};
-use crate::decide::notice::{DisableReason, DropReason, EnableReason};
-use crate::decide::policy::Policy;
-use crate::decide::retry::{self, AfterFailure};
-use crate::decide::subscription::{self, SkipReason};
-use crate::observe::telemetry::TelemetryEvent;
-use crate::observe::trace::{AttemptAttributes, EventAttributes};
-use crate::store::lease::{Commit, CommitResult, Lease, NextStep, Pool};
-use crate::testing::{Bug, is_active};
-use crate::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
+use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed, Shortage};
+use recadero_core::decide::health::{FailureScope, failure_scope};
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::decide::policy::Policy;
+use recadero_core::decide::retry::AfterFailure;
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::decide::{retry, subscription};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::observe::trace::{AttemptAttributes, EventAttributes};
+use recadero_core::store::lease::{Commit, CommitResult, Lease, NextStep, Pool};
+use recadero_core::testing::{Bug, is_active};
+use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
+
+use crate::commits::CommitQueue;
+use crate::components::Components;
+use crate::members::Members;
+use crate::per_pool::PerPool;
+use crate::permits::AttemptSlot;
+use crate::predecessors::Predecessors;
 
 /// A turn is over after this many events, if other lanes wait for the permit or another process owns the partition.
 const TURN_EVENTS_MAX: u32 = 64;

@@ -17,20 +17,20 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use recadero_core::decide::event::{Event, Rejection};
+use recadero_core::decide::event_types::{EventTypes, PlansByType};
+use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::message::{Message, Tag};
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::observe::trace::{StartedSpan, Traces};
+use recadero_core::store::Result;
+use recadero_core::store::append::{AppendOutcome, AppendStore, Appender, ReadyNotifier};
 
 pub(super) use self::isolate_poison::Quarantine;
 use self::parts::Parts;
-use super::fair::Pause;
-use super::rejecter::Rejected;
-use super::routings::RoutingCache;
-use super::{Message, ReadyNotifier, Tag};
-use crate::decide::event::{Event, Rejection};
-use crate::decide::event_types::{EventTypes, PlansByType};
-use crate::decide::ids::{Partition, WorkspaceId};
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-use crate::observe::trace::{StartedSpan, Traces};
-use crate::store::Result;
-use crate::store::append::{AppendOutcome, AppendStore, Appender};
+use crate::fair::Pause;
+use crate::rejecter::Rejected;
+use crate::routings::RoutingCache;
 
 /// What is needed to append events, besides the appender.
 pub(super) struct AppendContext<'a> {

@@ -2,11 +2,12 @@
 
 use std::collections::{HashMap, HashSet, VecDeque};
 
-use super::Message;
-use super::batch::{AppendContext, Decoder, Item};
-use super::fair::FairScheduler;
-use super::rejecter::Rejected;
-use crate::batching::fitting_prefix;
+use recadero_core::batching::fitting_prefix;
+use recadero_core::message::Message;
+
+use crate::batch::{AppendContext, Decoder, Item};
+use crate::fair::FairScheduler;
+use crate::rejecter::Rejected;
 
 /// Maximum number of buffered events. Further ones stay in the broker's client.
 const BUFFER_MAX: usize = 1_024;

@@ -17,9 +17,8 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use recadero_core::decide::ids::WorkspaceId;
 use tokio::time::Instant;
-
-use crate::decide::ids::WorkspaceId;
 
 /// The time in which no costly event is appended.
 #[derive(Default)]

@@ -11,10 +11,11 @@
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};
 
-use super::queue_positions::QueuePositions;
-use crate::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
-use crate::publisher::BrokerError;
-use crate::store::StoreError;
+use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
+use recadero_core::publisher::BrokerError;
+use recadero_core::store::StoreError;
+
+use crate::queue_positions::QueuePositions;
 
 /// The status of RabbitMQ and the store as the routers of this process see it.
 pub struct IntakeHealth {
@@ -124,8 +125,9 @@ fn update(status: &Mutex<SharedStatus>, queue: usize, error: Option<String>, rep
 mod tests {
     use std::sync::Arc;
 
+    use recadero_core::observe::telemetry::Sink;
+
     use super::*;
-    use crate::observe::telemetry::Sink;
 
     #[derive(Default)]
     struct RecordingSink(Mutex<Vec<String>>);

@@ -4,12 +4,13 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join3;
+use recadero_core::broker::{Broker, RejectedQueue};
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use tokio::time::sleep;
 use tokio_util::sync::CancellationToken;
 
-use super::intake_health::IntakeHealth;
-use super::{Broker, RejectedQueue, topology_monitor};
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
+use crate::intake_health::IntakeHealth;
+use crate::topology_monitor;
 
 /// How often the queues are checked.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

@@ -25,26 +25,26 @@ mod options;
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::backoff::Backoff;
+use recadero_core::broker::Broker;
+use recadero_core::decide::event_types::PlansByType;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::publisher::BrokerError;
+use recadero_core::store;
+use recadero_core::store::append::{Appender, ReadyNotifier};
+use recadero_core::store::{AppendStore, StoreError};
+use recadero_core::testing::{Bug, is_active};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 pub use self::options::{Options, STORE_WAIT_MAX, WHOLE_LANES_MAX};
-use super::batch::{AppendContext, Batch, Decoder, Quarantine};
-use super::event_buffer::EventBuffer;
-use super::fair::Pause;
-use super::intake_health::IntakeHealth;
-use super::rejecter::{Progress, Rejecter};
-use super::routings::RoutingCache;
-use super::session::{Context, Incoming, Session};
-use super::{Broker, ReadyNotifier};
-use crate::backoff::Backoff;
-use crate::decide::event_types::PlansByType;
-use crate::observe::telemetry::Telemetry;
-use crate::publisher::BrokerError;
-use crate::store::AppendStore;
-use crate::store::append::Appender;
-use crate::store::{self, StoreError};
-use crate::testing::{Bug, is_active};
+use crate::batch::{AppendContext, Batch, Decoder, Quarantine};
+use crate::event_buffer::EventBuffer;
+use crate::fair::Pause;
+use crate::intake_health::IntakeHealth;
+use crate::rejecter::{Progress, Rejecter};
+use crate::routings::RoutingCache;
+use crate::session::{Context, Incoming, Session};
 
 /// Maximum number of events in a batch.
 pub(crate) const BATCH_MAX: usize = 256;

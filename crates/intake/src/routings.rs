@@ -7,9 +7,8 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use lru::LruCache;
-
-use crate::decide::ids::WorkspaceId;
-use crate::decide::route::{Routing, RoutingTable};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::route::{Routing, RoutingTable};
 
 /// Maximum number of workspaces. A new one then replaces the one that was used least recently.
 const WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("it is not 0");

@@ -6,17 +6,18 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::backoff::Backoff;
+use recadero_core::broker::{Broker, Subscription};
+use recadero_core::message::{Message, Tag};
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::publisher::{BrokerError, OutgoingMessage};
+use recadero_core::testing::{Bug, is_active};
 use tokio::time::{Instant, sleep_until, timeout};
 
-use super::batch::Item;
-use super::intake_health::IntakeHealth;
-use super::rejecter::{BACKOFF_MIN, Progress, Rejected, Rejecter};
-use super::unacked::Unacked;
-use super::{Broker, Message, Subscription, Tag};
-use crate::backoff::Backoff;
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-use crate::publisher::{BrokerError, OutgoingMessage};
-use crate::testing::{Bug, is_active};
+use crate::batch::Item;
+use crate::intake_health::IntakeHealth;
+use crate::rejecter::{BACKOFF_MIN, Progress, Rejected, Rejecter};
+use crate::unacked::Unacked;
 
 /// How long it may take to publish an event that the store refuses. Later events wait for it. After that, RabbitMQ
 /// dead-letters the event.

@@ -5,8 +5,8 @@
 
 use std::time::Duration;
 
-use super::{Broker, TopologyStatus};
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::broker::{Broker, TopologyStatus};
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 
 /// The time between two checks. A loss is restored within ten seconds even if one check fails.
 const CHECK_INTERVAL: Duration = Duration::from_secs(3);

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use super::Tag;
+use recadero_core::message::Tag;
 
 /// The unacknowledged messages of a subscription, oldest first, and whether each is settled. Bounded by the prefetch.
 #[derive(Default)]

@@ -10,11 +10,13 @@ use std::collections::{BTreeSet, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use async_trait::async_trait;
+use recadero_core::broker::{Broker, QueueDepth, Subscription};
+use recadero_core::message::{Message, Tag};
+use recadero_core::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
+use recadero_core::rejects::{
+    DEATH_REASON_HEADER, DEATH_REJECTED, REJECTED, RejectedMessages, ReplayResult, id, restore,
+};
 use tokio::sync::Notify;
-
-use super::{Broker, Message, QueueDepth, REJECTED, Subscription, Tag};
-use crate::publisher::{BrokerError, OUTCOMES, OutgoingMessage, Publisher};
-use crate::rejects::{DEATH_REASON_HEADER, DEATH_REJECTED, RejectedMessages, ReplayResult, id, restore};
 
 /// Maximum number of messages in the queue. Further ones are refused.
 pub(crate) const QUEUE_MAX: usize = 100_000;
@@ -268,8 +270,9 @@ impl Drop for LocalSubscription {
 
 #[cfg(test)]
 mod tests {
+    use recadero_core::decide::ids::{EventType, WorkspaceId};
+
     use super::*;
-    use crate::decide::ids::{EventType, WorkspaceId};
 
     async fn publish(broker: &LocalBroker, count: usize) {
         let (workspace, event_type) = (WorkspaceId::trusted("acme"), EventType::trusted("message.sent"));

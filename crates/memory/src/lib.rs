@@ -1,6 +1,4 @@
-//! The [`store`] in the memory of one process. It is a package of its own because `recadero serve` does not use it, so
-//! the profile `release` need not optimise it.
+//! A [`store`] and a [`broker`] in the memory of one process, for `recadero dev`, the simulation and tests.
 
+pub mod broker;
 pub mod store;
-
-use recadero_core::{clock, decide, testing};

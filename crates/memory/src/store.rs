@@ -28,9 +28,10 @@ mod state;
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use recadero_core::clock::Clock;
+use recadero_core::decide::policy::Policy;
+
 use self::state::State;
-use crate::clock::Clock;
-use crate::decide::policy::Policy;
 
 /// A store in memory. Clones share their data.
 #[derive(Clone)]

@@ -8,10 +8,9 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use recadero_core::backoff::Backoff;
+use recadero_core::decide::notice::Channel;
 use tokio::time::Instant;
-
-use crate::backoff::Backoff;
-use crate::decide::notice::Channel;
 
 /// The first pause. It doubles with each further failure, up to the maximum. After an outage, the channel is used again
 /// within that maximum.

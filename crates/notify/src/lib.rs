@@ -10,28 +10,27 @@
 mod channel_backoff;
 pub mod mail;
 pub mod outcome;
+pub mod smtp;
 pub mod urls;
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use channel_backoff::ChannelBackoff;
+use recadero_core::backoff::Backoff;
+use recadero_core::decide::attempt::Shortage;
+use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::decide::notice::{Channel, Notice};
+use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
+use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::store::notice_status::NoticeStatus;
+use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
+use recadero_core::store::{Store, notice_status};
+use recadero_core::testing::{Bug, is_active};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
-
-use crate::backoff::Backoff;
-use crate::decide::attempt::Shortage;
-use crate::decide::ids::{Partition, WorkspaceId};
-use crate::decide::notice::{Channel, Notice};
-use crate::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
-use crate::rate_limiter::{Rate, RateLimiter};
-use crate::store::Store;
-use crate::store::notice_status::{self, NoticeStatus};
-use crate::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
-use crate::testing::{Bug, is_active};
-
-use channel_backoff::ChannelBackoff;
 
 /// The pause between two polls of all partitions.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);

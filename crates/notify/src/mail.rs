@@ -9,14 +9,12 @@ mod facts;
 
 use std::sync::Arc;
 
-use url::Url;
-
 pub use email_body::EmailBody;
 use facts::Facts;
-
-use crate::decide::notice::Notice;
-use crate::decide::policy::Policy;
-use crate::store::Store;
+use recadero_core::decide::notice::Notice;
+use recadero_core::decide::policy::Policy;
+use recadero_core::store::Store;
+use url::Url;
 
 /// Writes the e-mails for notices.
 #[derive(Clone)]

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use recadero_core::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::decide::notice::{Notice, NoticeKind};
+use recadero_core::publisher::{OutgoingMessage, Publisher};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use super::{NotificationChannel, SendFailure, SendResult};
-use crate::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::decide::notice::{Notice, NoticeKind};
-use crate::publisher::{OutgoingMessage, Publisher};
+use crate::{NotificationChannel, SendFailure, SendResult};
 
 /// Publishes notices with publisher confirms.
 pub struct OutcomeChannel(pub Arc<dyn Publisher>);
@@ -113,7 +113,7 @@ fn audit_body(notice: &Notice, entry: &AuditEntry) -> Bytes {
     let message = AuditMessage {
         kind: &routing_key(entry.action),
         id: &entry.id,
-        at: crate::clock::rfc3339(notice.at_ms),
+        at: recadero_core::clock::rfc3339(notice.at_ms),
         actor: AuditActor {
             kind: entry.actor.kind.as_str(),
             token: entry.actor.token.as_deref(),
@@ -163,7 +163,7 @@ pub fn example_message(kind: NoticeKind, reason: &str) -> Bytes {
 pub(super) fn body(notice: &Notice) -> Bytes {
     let outcome = Outcome {
         kind: notice.kind.as_str(),
-        at: crate::clock::rfc3339(notice.at_ms),
+        at: recadero_core::clock::rfc3339(notice.at_ms),
         workspace: notice.workspace.as_str(),
         endpoint: notice.endpoint.as_str(),
         event: notice.event.as_ref().map(|event| event.as_str()),

@@ -4,12 +4,12 @@ mod message;
 mod relay;
 
 use async_trait::async_trait;
+use recadero_core::decide::notice::Notice;
 
 pub use self::message::Sender;
 pub use self::relay::SmtpRelay;
-use super::mail::EmailWriter;
-use super::{NotificationChannel, SendFailure, SendResult};
-use crate::decide::notice::Notice;
+use crate::mail::EmailWriter;
+use crate::{NotificationChannel, SendFailure, SendResult};
 
 /// The notification channel for e-mail.
 pub struct EmailChannel {

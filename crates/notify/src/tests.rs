@@ -4,15 +4,15 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Mutex;
 
-use recadero_memory::store::memory::MemoryStore;
+use recadero_core::clock::{Clock, TimeSource};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::policy::Policy;
+use recadero_core::store::records::Config;
+use recadero_core::store::{AdminStore, OutboxStore};
+use recadero_memory::store::MemoryStore;
 use tokio::time::{Instant, sleep};
 
 use super::*;
-use crate::clock::{Clock, TimeSource};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::policy::Policy;
-use crate::store::records::Config;
-use crate::store::{AdminStore, OutboxStore};
 
 struct Virtual(Instant);
 

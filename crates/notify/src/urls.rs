@@ -4,13 +4,13 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use recadero_core::clock::Clock;
+use recadero_core::decide::notice::{Channel, Notice};
+use recadero_core::webhook::Sender;
+use recadero_core::webhook::notice_post::NoticePost;
 
-use super::mail::EmailWriter;
-use super::{NotificationChannel, SendFailure, SendResult, outcome};
-use crate::clock::Clock;
-use crate::decide::notice::{Channel, Notice};
-use crate::webhook::Sender;
-use crate::webhook::notice_post::NoticePost;
+use crate::mail::EmailWriter;
+use crate::{NotificationChannel, SendFailure, SendResult, outcome};
 
 /// What an e-mail has behind its text.
 const FOOTER: &str = "\n\n--\n";

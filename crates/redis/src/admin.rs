@@ -6,25 +6,25 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use redis::Value;
-
-use super::append::read_routing;
-use super::connection::ScriptCall;
-use super::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
-use super::json::to_json;
-use super::reply::{array_of, bytes, number, string};
-use super::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
-use super::{RedisStore, scripts, stored_config};
-use crate::clock::millis;
-use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use crate::decide::pace::{Pace, Rate};
-use crate::decide::route::{Route, Routing, next_routing_version};
-use crate::observe::operation::StoreOperation;
-use crate::store::records::{
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::decide::pace::{Pace, Rate};
+use recadero_core::decide::route::{Route, Routing, next_routing_version};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::records::{
     Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, Unblock,
     WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
-use crate::store::{AdminStore, Result};
+use recadero_core::store::{AdminStore, Result};
+use redis::Value;
+
+use crate::append::read_routing;
+use crate::connection::ScriptCall;
+use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
+use crate::json::to_json;
+use crate::reply::{array_of, bytes, number, string};
+use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
+use crate::{RedisStore, scripts, stored_config};
 
 /// The maximum number of events that one step of discarding drops.
 const DISCARDS_PER_STEP: usize = 1_000;

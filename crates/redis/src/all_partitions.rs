@@ -2,16 +2,16 @@
 
 use std::cmp::Reverse;
 
+use recadero_core::decide::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::{Pipeline, Value};
 
-use super::append::id_digest;
-use super::maintenance::split_path;
-use super::reply::{array, bytes, corrupt, number, string};
-use super::{RedisStore, stored_config};
-use crate::decide::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
-use crate::store::overview::{Overview, SUSPECT_LANES_MAX};
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, Result};
+use crate::append::id_digest;
+use crate::maintenance::split_path;
+use crate::reply::{array, bytes, corrupt, number, string};
+use crate::{RedisStore, stored_config};
 
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));

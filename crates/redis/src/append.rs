@@ -7,29 +7,29 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use tokio::sync::Mutex;
-
-use super::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
-use super::encryption::Owner;
-use super::frame::{Frame, number as to_number};
-use super::keys::Keys;
-use super::lease::token_bytes;
-use super::maintenance::{Trimmed, split_path};
-use super::record::Record;
-use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use super::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
-use super::{RedisStore, event, scripts};
-use crate::batching::fitting_prefix;
-use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use crate::decide::memory_pressure::usage_permille;
-use crate::decide::route::Routing;
-use crate::observe::operation::StoreOperation;
-use crate::sha256;
-use crate::store::append::{
+use recadero_core::batching::fitting_prefix;
+use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::decide::memory_pressure::usage_permille;
+use recadero_core::decide::route::Routing;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::sha256;
+use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
 };
-use crate::store::dropped_events::DroppedEvents;
-use crate::store::{Result, StoreError};
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::{Result, StoreError};
+use tokio::sync::Mutex;
+
+use crate::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
+use crate::encryption::Owner;
+use crate::frame::{Frame, number as to_number};
+use crate::keys::Keys;
+use crate::lease::token_bytes;
+use crate::maintenance::{Trimmed, split_path};
+use crate::record::Record;
+use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use crate::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
+use crate::{RedisStore, event, scripts};
 
 /// The maximum number of events in one call.
 const EVENTS_PER_CALL: usize = 256;

@@ -1,19 +1,19 @@
 //! The audit log. See `lua/include/audit.lua`.
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::audit::{AuditAction, AuditEntry};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::audit::{AUDIT_AGE_MAX, AuditRow, AuditStore};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
-use super::connection::ScriptCall;
-use super::json::to_json;
-use super::queries::add_position;
-use super::reply::{array, corrupt, string};
-use super::{RedisStore, scripts};
-use crate::clock::millis;
-use crate::decide::audit::{AuditAction, AuditEntry};
-use crate::decide::ids::WorkspaceId;
-use crate::observe::operation::StoreOperation;
-use crate::store::audit::{AUDIT_AGE_MAX, AuditRow, AuditStore};
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, Result};
+use crate::connection::ScriptCall;
+use crate::json::to_json;
+use crate::queries::add_position;
+use crate::reply::{array, corrupt, string};
+use crate::{RedisStore, scripts};
 
 #[async_trait]
 impl AuditStore for RedisStore {

@@ -8,27 +8,27 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_core::clock::millis;
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::health::{FailureScope, failure_scope};
+use recadero_core::decide::ids::LaneId;
+use recadero_core::decide::policy::GoneRule;
+use recadero_core::decide::retry::AfterFailure;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep};
+use recadero_core::store::records::{Config, DURATION_BUCKETS_MS};
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
-use super::connection::ScriptCall;
-use super::event_reader::HeadRequest;
-use super::lease::token_bytes;
-use super::record::Record;
-use super::reply::{array, array_of, bytes, corrupt, number, small_number};
-use super::schema::{
+use crate::connection::ScriptCall;
+use crate::event_reader::HeadRequest;
+use crate::lease::token_bytes;
+use crate::record::Record;
+use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
+use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, LeaseReply, OutcomeCode, ScopeCode, Step,
 };
-use super::scripts::Script;
-use super::{RedisStore, frame, scripts};
-use crate::clock::millis;
-use crate::decide::attempt::Outcome;
-use crate::decide::health::{FailureScope, failure_scope};
-use crate::decide::ids::LaneId;
-use crate::decide::policy::GoneRule;
-use crate::decide::retry::AfterFailure;
-use crate::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep};
-use crate::store::records::{Config, DURATION_BUCKETS_MS};
-use crate::store::{Result, StoreError};
+use crate::scripts::Script;
+use crate::{RedisStore, frame, scripts};
 
 impl RedisStore {
     /// Commits outcomes of different lanes.

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
+use recadero_core::decide::ids::Partition;
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
-use super::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
-use super::keys::Keys;
-use super::reply::number;
-use crate::decide::ids::Partition;
-use crate::store::{Result, StoreError};
+use crate::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
+use crate::keys::Keys;
+use crate::reply::number;
 
 /// Time limit for the confirmation by a disk or a replica. The server must reply before the client gives up.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(4);

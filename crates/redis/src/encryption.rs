@@ -14,16 +14,15 @@ mod stored_keys;
 use std::sync::Arc;
 
 use rand::RngExt as _;
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::{Result, StoreError};
 use ring::aead::{Aad, MAX_TAG_LEN, Nonce};
 
 pub use self::key::EncryptionKey;
 pub(super) use self::stored_keys::{check_stored_keys, register_key, retire_keys};
-
-use super::reply::corrupt;
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::decide::notice::Channel;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::{Result, StoreError};
+use crate::reply::corrupt;
 
 /// What an encrypted value begins with. JSON never does.
 const MARKER: [u8; 4] = *b"\x01enc";

@@ -4,15 +4,15 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{Partition, fnv1a};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 
-use super::connection::ScriptCall;
-use super::reply::optional_string;
-use super::{RedisStore, scripts};
-use crate::clock::millis;
-use crate::decide::ids::{Partition, fnv1a};
-use crate::observe::operation::StoreOperation;
-use crate::store::Result;
-use crate::store::ephemeral::{EphemeralKey, EphemeralStore};
+use crate::connection::ScriptCall;
+use crate::reply::optional_string;
+use crate::{RedisStore, scripts};
 
 #[async_trait]
 impl EphemeralStore for RedisStore {

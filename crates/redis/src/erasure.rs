@@ -1,16 +1,16 @@
 //! Erases the data of a contact.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
 use redis::Value;
 
-use super::event::contact_text;
-use super::generations::{Generations, retry_on_change};
-use super::reply::{array_of, corrupt, number, string};
-use super::{RedisStore, scripts};
-use crate::decide::ids::{ContactHash, EndpointId, WorkspaceId};
-use crate::observe::operation::StoreOperation;
-use crate::store::Result;
-use crate::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
+use crate::event::contact_text;
+use crate::generations::{Generations, retry_on_change};
+use crate::reply::{array_of, corrupt, number, string};
+use crate::{RedisStore, scripts};
 
 #[async_trait]
 impl ErasureStore for RedisStore {

@@ -4,13 +4,13 @@ use std::num::ParseIntError;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_core::decide::ids::{ContactHash, EventId, EventType};
+use recadero_core::store::Result;
+use recadero_core::store::append::Append;
+use recadero_core::store::queued_event::QueuedEvent;
 
-use super::reply::corrupt;
-use super::schema::texts::{ABSENT, MetadataText};
-use crate::decide::ids::{ContactHash, EventId, EventType};
-use crate::store::Result;
-use crate::store::append::Append;
-use crate::store::queued_event::QueuedEvent;
+use crate::reply::corrupt;
+use crate::schema::texts::{ABSENT, MetadataText};
 
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
 pub(super) fn encode(event: &Append) -> String {

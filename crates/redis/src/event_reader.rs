@@ -7,15 +7,15 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::Result;
+use recadero_core::store::lease::ReadAhead;
+use recadero_core::store::queued_event::QueuedEvent;
 use redis::Pipeline;
 
-use super::RedisStore;
-use super::event::StoredEvent;
-use super::reply::{array, bytes};
-use crate::decide::ids::{LaneId, Partition};
-use crate::store::Result;
-use crate::store::lease::ReadAhead;
-use crate::store::queued_event::QueuedEvent;
+use crate::RedisStore;
+use crate::event::StoredEvent;
+use crate::reply::{array, bytes};
 
 /// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn.
 /// Turns are short while many lanes wait, and unused events are discarded when a turn ends.

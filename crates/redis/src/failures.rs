@@ -7,8 +7,8 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use crate::observe::operation::StoreOperation;
-use crate::store::StoreError;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::StoreError;
 
 /// An operation keeps failing if it has failed this often, over at least this time.
 const FAILURES_MIN: u64 = 3;

@@ -3,11 +3,11 @@
 //! `lua/include/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
 
 use bytes::Bytes;
+use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 
-use super::keys::{KEY_BYTES, Keys};
-use super::schema::constants::{Count, ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
-use super::scripts::Script;
-use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use crate::keys::{KEY_BYTES, Keys};
+use crate::schema::constants::{Count, ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
+use crate::scripts::Script;
 
 /// What a script works on. It is sorted: things of the same owner follow each other.
 #[derive(Debug)]
@@ -172,7 +172,7 @@ pub(super) fn number(count: usize) -> Count {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::redis::scripts;
+    use crate::scripts;
 
     #[test]
     fn things_follow_their_owners() {

@@ -6,18 +6,18 @@
 
 use std::future::Future;
 
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
-use super::RedisStore;
-use super::connection::ScriptCall;
-use super::frame::Frame;
-use super::record::Record;
-use super::reply::{array_of, bytes, corrupt, optional_string};
-use super::schema::EndpointRecord;
-use super::schema::texts::{EndedGenerationText, GenerationListText, GenerationText};
-use super::scripts::Script;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::{Result, StoreError};
+use crate::RedisStore;
+use crate::connection::ScriptCall;
+use crate::frame::Frame;
+use crate::record::Record;
+use crate::reply::{array_of, bytes, corrupt, optional_string};
+use crate::schema::EndpointRecord;
+use crate::schema::texts::{EndedGenerationText, GenerationListText, GenerationText};
+use crate::scripts::Script;
 
 /// How often an operation starts again because of concurrent changes.
 pub(super) const RETRIES_MAX: usize = 16;

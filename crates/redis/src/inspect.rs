@@ -3,21 +3,21 @@
 
 use std::time::Duration;
 
+use recadero_core::clock::Clock;
+use recadero_core::decide::memory_pressure::usage_permille;
+use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::store::Result;
 use redis::{Cmd, ServerErrorKind};
 use tokio::time::Instant;
 
-use super::connection::server_checks::ServerInfo;
-use super::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
-use super::durability::{Durability, DurabilityCheck};
-use super::encryption::check_stored_keys;
-use super::keys::Keys;
-use super::open::{Options, UNUSED_DELIVERER, check_stored_schema};
-use super::replication;
-use super::reply::{array, number, string};
-use crate::clock::Clock;
-use crate::decide::memory_pressure::usage_permille;
-use crate::observe::finding::{Finding, Severity};
-use crate::store::Result;
+use crate::connection::server_checks::ServerInfo;
+use crate::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
+use crate::durability::{Durability, DurabilityCheck};
+use crate::encryption::check_stored_keys;
+use crate::keys::Keys;
+use crate::open::{Options, UNUSED_DELIVERER, check_stored_schema};
+use crate::replication;
+use crate::reply::{array, number, string};
 
 const SUBJECT: &str = "redis";
 

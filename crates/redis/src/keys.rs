@@ -1,15 +1,16 @@
 //! The names of keys. `frame` writes those of the things that scripts work on.
 //!
 //! All keys of a partition contain its hash tag, such as `{p0007}`, so they are in one slot of a Redis Cluster. Ids
-//! contain no `/`. [`schema`](super::schema) lists the keys of partitions, workspaces, endpoints and lanes.
+//! contain no `/`. [`schema`](crate::schema) lists the keys of partitions, workspaces, endpoints and lanes.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use super::schema::SEEN_SETS;
-use super::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, QUEUE_KIND, WORKSPACE_KIND};
-use crate::decide::ids::{LaneId, Partition, WorkspaceId};
-use crate::store::ephemeral::EphemeralKey;
+use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::store::ephemeral::EphemeralKey;
+
+use crate::schema::SEEN_SETS;
+use crate::schema::constants::{ENDPOINT_KIND, PARTITION_KIND, QUEUE_KIND, WORKSPACE_KIND};
 
 /// Room for a key of usual length, in bytes.
 pub(super) const KEY_BYTES: usize = 96;
@@ -127,8 +128,9 @@ impl Keys {
 
 #[cfg(test)]
 mod tests {
+    use recadero_core::decide::ids::EndpointId;
+
     use super::*;
-    use crate::decide::ids::EndpointId;
 
     #[test]
     fn stored_format_of_key_names() {

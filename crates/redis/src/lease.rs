@@ -6,24 +6,24 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
-use redis::Value;
-
-use super::connection::ScriptCall;
-use super::event::StoredEvent;
-use super::frame::Frame;
-use super::record::Record;
-use super::reply::{array, array_of, bytes, corrupt, number, string};
-use super::schema::constants::HEALTHY;
-use super::schema::{ClaimArguments, LeaseReply};
-use super::{RedisStore, scripts, stored_config};
-use crate::decide::ids::LaneId;
-use crate::observe::operation::StoreOperation;
-use crate::store::Result;
-use crate::store::lease::{
+use recadero_core::decide::ids::LaneId;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, LeaseStore, Pool, ReadAhead, Token,
 };
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::Config;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Config;
+use redis::Value;
+
+use crate::connection::ScriptCall;
+use crate::event::StoredEvent;
+use crate::frame::Frame;
+use crate::record::Record;
+use crate::reply::{array, array_of, bytes, corrupt, number, string};
+use crate::schema::constants::HEALTHY;
+use crate::schema::{ClaimArguments, LeaseReply};
+use crate::{RedisStore, scripts, stored_config};
 
 /// The maximum number of lanes in one call. Larger groups take several.
 const LANES_PER_CALL: usize = 128;

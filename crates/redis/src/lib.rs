@@ -53,32 +53,31 @@ mod writers;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_core::clock::Clock;
+use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::store::{AppendStore, Result};
 use redis::{Cmd, Value};
 use tokio_util::sync::DropGuard;
 
 pub use self::connection::{Access, Address};
-pub use self::durability::Durability;
-pub use self::encryption::{Encryption, EncryptionKey};
-pub use self::inspect::inspect;
-pub use self::open::Options;
-pub use self::reencrypt::Rotation;
-pub use self::schema::SCHEMA_VERSION;
-
 use self::connection::{ConnectionPool, ScriptCall};
+pub use self::durability::Durability;
 use self::durability::DurabilityCheck;
+pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
 use self::frame::Frame;
+pub use self::inspect::inspect;
 use self::keys::Keys;
+pub use self::open::Options;
+pub use self::reencrypt::Rotation;
 use self::replication::Replication;
 use self::reply::{array, corrupt, string};
+pub use self::schema::SCHEMA_VERSION;
 use self::scripts::Script;
 use self::writers::Writers;
-use super::{AppendStore, Result};
-use crate::clock::Clock;
-use crate::decide::ids::{LaneId, Partition, WorkspaceId};
-use crate::decide::policy::Policy;
-use crate::observe::operation::StoreOperation;
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 
 /// The store in Redis. Clones share its connections.
 #[derive(Clone)]

@@ -5,18 +5,18 @@
 use std::borrow::Cow;
 
 use base64::prelude::*;
+use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::signing::SignedBy;
+use recadero_core::store::Result;
+use recadero_core::store::records::{Attempt, AttemptRow};
 use serde::{Deserialize, Serialize};
 
-use super::encryption::{Encryption, Owner};
-use super::event::{contact_text, parse_contact};
-use super::json::to_json;
-use super::reply::corrupt;
-use super::schema::texts::{NumberedRowText, RowText};
-use crate::decide::attempt::{ConnectTimes, Outcome};
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::decide::signing::SignedBy;
-use crate::store::Result;
-use crate::store::records::{Attempt, AttemptRow};
+use crate::encryption::{Encryption, Owner};
+use crate::event::{contact_text, parse_contact};
+use crate::json::to_json;
+use crate::reply::corrupt;
+use crate::schema::texts::{NumberedRowText, RowText};
 
 /// The fields that only complete rows have.
 #[derive(Serialize, Deserialize)]
@@ -178,9 +178,10 @@ fn parse(number: u64, summary: &str, details: &[u8]) -> Option<Attempt> {
 
 #[cfg(test)]
 mod tests {
+    use recadero_core::decide::attempt::FailureReason;
+    use recadero_core::decide::ids::ContactHash;
+
     use super::*;
-    use crate::decide::attempt::FailureReason;
-    use crate::decide::ids::ContactHash;
 
     fn row() -> AttemptRow {
         AttemptRow {

@@ -4,27 +4,26 @@
 //! completes what a process left unfinished.
 
 use std::collections::BTreeMap;
-
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
 use redis::{Pipeline, Value};
 
-use super::admin::flag;
-use super::connection::{Connection, ScriptCall, server_checks};
-use super::generations::{Generations, parse_list, retry_on_change};
-use super::reply::{array, array_of, corrupt, number, optional_string, string};
-use super::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
-use super::schema::texts::DeletedEndpointText;
-use super::{RedisStore, scripts};
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use crate::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
-use crate::decide::notice::DropReason;
-use crate::observe::operation::StoreOperation;
-use crate::store::Result;
-use crate::store::dropped_events::DroppedEvents;
-use crate::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
+use crate::admin::flag;
+use crate::connection::{Connection, ScriptCall, server_checks};
+use crate::generations::{Generations, parse_list, retry_on_change};
+use crate::reply::{array, array_of, corrupt, number, optional_string, string};
+use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
+use crate::schema::texts::DeletedEndpointText;
+use crate::{RedisStore, scripts};
 
 /// The maximum number of events that one script deletes.
 pub(super) const EVENTS_PER_STEP: usize = 1_000;

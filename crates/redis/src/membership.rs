@@ -1,17 +1,17 @@
 //! The deliverers that are alive, and notifications between processes.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::LaneId;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::Result;
+use recadero_core::store::membership::MembershipStore;
 use redis::Value;
 use tokio::sync::mpsc;
 
-use super::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
-use super::encryption::register_key;
-use super::reply::{array, string};
-use super::{RedisStore, scripts};
-use crate::decide::ids::LaneId;
-use crate::observe::operation::StoreOperation;
-use crate::store::Result;
-use crate::store::membership::MembershipStore;
+use crate::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
+use crate::encryption::register_key;
+use crate::reply::{array, string};
+use crate::{RedisStore, scripts};
 
 /// A deliverer without a heartbeat for this long is considered dead.
 const MEMBER_TIMEOUT_MS: u64 = 3_000;

@@ -3,22 +3,22 @@
 use std::fmt;
 use std::sync::Arc;
 
+use recadero_core::clock::Clock;
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::{Result, StoreError};
 use redis::Value;
 
-use super::connection::{Access, Connection, ConnectionPool, Connector, permissions, server_checks, store_error};
-use super::durability::{Durability, DurabilityCheck};
-use super::encryption::{Encryption, check_stored_keys, register_key};
-use super::keys::Keys;
-use super::replication::Replication;
-use super::reply::{array, array_of, number, string};
-use super::schema::SCHEMA_VERSION;
-use super::writers::Writers;
-use super::{RedisStore, schema, watch};
-use crate::clock::Clock;
-use crate::decide::policy::Policy;
-use crate::observe::operation::StoreOperation;
-use crate::observe::telemetry::Telemetry;
-use crate::store::{Result, StoreError};
+use crate::connection::{Access, Connection, ConnectionPool, Connector, permissions, server_checks, store_error};
+use crate::durability::{Durability, DurabilityCheck};
+use crate::encryption::{Encryption, check_stored_keys, register_key};
+use crate::keys::Keys;
+use crate::replication::Replication;
+use crate::reply::{array, array_of, number, string};
+use crate::schema::SCHEMA_VERSION;
+use crate::writers::Writers;
+use crate::{RedisStore, schema, watch};
 
 /// The number of keys that a step of [`RedisStore::erase`] looks at.
 const ERASE_KEYS_PER_STEP: usize = 1_000;

@@ -1,22 +1,22 @@
 //! Notices that have to be sent.
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::decide::notice::{Channel, Notice, NoticeKind};
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
+use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
+use recadero_core::store::{OutboxStore, Result};
 use redis::Value;
 
-use super::connection::ScriptCall;
-use super::encryption::Owner;
-use super::json::to_json;
-use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use super::schema::constants::NOTICE_URL_PREFIX;
-use super::schema::texts::{EndpointNoticeText, NoticeText};
-use super::{RedisStore, audit, scripts};
-use crate::clock::millis;
-use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use crate::decide::notice::{Channel, Notice, NoticeKind};
-use crate::observe::operation::StoreOperation;
-use crate::store::notice_urls::{NoticeUrl, NoticeUrls};
-use crate::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
-use crate::store::{OutboxStore, Result};
+use crate::connection::ScriptCall;
+use crate::encryption::Owner;
+use crate::json::to_json;
+use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use crate::schema::constants::NOTICE_URL_PREFIX;
+use crate::schema::texts::{EndpointNoticeText, NoticeText};
+use crate::{RedisStore, audit, scripts};
 
 #[async_trait]
 impl OutboxStore for RedisStore {

@@ -3,32 +3,32 @@
 use std::ops::Range;
 
 use async_trait::async_trait;
+use recadero_core::batching::fitting_prefix;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::decide::route::Routing;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::history::History;
+use recadero_core::store::overview::Overview;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 use redis::Value;
 
-use super::append::read_routing;
-use super::connection::ScriptCall;
-use super::event::StoredEvent;
-use super::generations::retry_on_change;
-use super::log_row::LogRows;
-use super::query_replies::{
+use crate::append::read_routing;
+use crate::connection::ScriptCall;
+use crate::event::StoredEvent;
+use crate::generations::retry_on_change;
+use crate::log_row::LogRows;
+use crate::query_replies::{
     read_attempts, read_dropped_event, read_endpoint, read_history, read_queue_place, read_retrying_lane, sum_hours,
 };
-use super::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
-use super::schema::texts::FailureText;
-use super::{RedisStore, scripts};
-use crate::batching::fitting_prefix;
-use crate::clock::millis;
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::decide::route::Routing;
-use crate::observe::operation::StoreOperation;
-use crate::store::history::History;
-use crate::store::overview::Overview;
-use crate::store::queue_place::LocatedEvent;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
-use crate::store::retrying_lane::RetryingLane;
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, QueryStore, Result};
+use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::schema::texts::FailureText;
+use crate::{RedisStore, scripts};
 
 /// The maximum number of lanes in one call, unless a single endpoint has more.
 const LANES_PER_CALL: u64 = 32;

@@ -3,27 +3,27 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use recadero_core::clock::HOUR_MS;
+use recadero_core::decide::health::{Health, Probe};
+use recadero_core::decide::ids::{EventId, EventType, LaneId};
+use recadero_core::decide::notice::{DisableReason, DropReason};
+use recadero_core::decide::pace::{GentleStart, Pace};
+use recadero_core::store::Result;
+use recadero_core::store::history::{EventState, History, PastEvent};
+use recadero_core::store::queue_place::QueuePlace;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, Disabled, DroppedEvent, Endpoint, HourStats, STATS_HOURS};
+use recadero_core::store::retrying_lane::RetryingLane;
 use redis::Value;
 
-use super::event::StoredEvent;
-use super::log_row::LogRows;
-use super::record::Record;
-use super::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use super::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
-use super::schema::texts::{DropText, DroppedEventText};
-use super::schema::{EndpointRecord, HealthRecord, HourRecord};
-use super::stored_config;
-use crate::clock::HOUR_MS;
-use crate::decide::health::{Health, Probe};
-use crate::decide::ids::{EventId, EventType, LaneId};
-use crate::decide::notice::{DisableReason, DropReason};
-use crate::decide::pace::{GentleStart, Pace};
-use crate::store::Result;
-use crate::store::history::{EventState, History, PastEvent};
-use crate::store::queue_place::QueuePlace;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, Disabled, DroppedEvent, Endpoint, HourStats, STATS_HOURS};
-use crate::store::retrying_lane::RetryingLane;
+use crate::event::StoredEvent;
+use crate::log_row::LogRows;
+use crate::record::Record;
+use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
+use crate::schema::texts::{DropText, DroppedEventText};
+use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
+use crate::stored_config;
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: bool) -> Result<Endpoint> {

@@ -119,16 +119,16 @@ impl<T: Field + Copy + Default, const N: usize> Field for [T; N] {
 /// Makes records of fixed size usable as fields. Lua sees them as strings.
 macro_rules! nested_records {
     ($($record:ty),+) => {
-        $(impl $crate::store::redis::record::Field for $record {
-            const FORMAT: &'static str = $crate::store::redis::record::BYTES_FORMAT;
-            const SIZE_MIN: usize = $crate::store::redis::record::size::<$record>();
+        $(impl $crate::record::Field for $record {
+            const FORMAT: &'static str = $crate::record::BYTES_FORMAT;
+            const SIZE_MIN: usize = $crate::record::size::<$record>();
 
             fn encode(&self, output: &mut Vec<u8>) {
-                $crate::store::redis::record::Record::encode(self, output);
+                $crate::record::Record::encode(self, output);
             }
 
             fn decode(input: &mut &[u8]) -> Option<Self> {
-                $crate::store::redis::record::Record::decode(input)
+                $crate::record::Record::decode(input)
             }
         })+
     };
@@ -179,20 +179,20 @@ macro_rules! record {
             $($(#[$field_doc])* pub $field: $type,)+
         }
 
-        impl $crate::store::redis::record::Record for $record {
+        impl $crate::record::Record for $record {
             const NAME: &'static str = $name;
             const FIELDS: &'static [(&'static str, &'static str, usize)] = &[$((
                 stringify!($field),
-                <$type as $crate::store::redis::record::Field>::FORMAT,
-                <$type as $crate::store::redis::record::Field>::SIZE_MIN,
+                <$type as $crate::record::Field>::FORMAT,
+                <$type as $crate::record::Field>::SIZE_MIN,
             )),+];
 
             fn encode(&self, output: &mut Vec<u8>) {
-                $($crate::store::redis::record::Field::encode(&self.$field, output);)+
+                $($crate::record::Field::encode(&self.$field, output);)+
             }
 
             fn decode(input: &mut &[u8]) -> Option<Self> {
-                Some(Self { $($field: $crate::store::redis::record::Field::decode(input)?,)+ })
+                Some(Self { $($field: $crate::record::Field::decode(input)?,)+ })
             }
         }
     };
@@ -228,7 +228,7 @@ macro_rules! lua_enum {
 
             /// The constants.
             pub fn lua() -> String {
-                let constant = |name: &str| $crate::store::redis::record::constant_name($name, name);
+                let constant = |name: &str| $crate::record::constant_name($name, name);
                 let (names, values) = ([$(constant(stringify!($variant))),+], [$(stringify!($value)),+]);
                 format!("local {} = {}\n", names.join(", "), values.join(", "))
             }
@@ -236,7 +236,9 @@ macro_rules! lua_enum {
     };
 }
 
-pub(super) use {lua_enum, nested_records, record};
+pub(super) use lua_enum;
+pub(super) use nested_records;
+pub(super) use record;
 
 #[cfg(test)]
 mod tests {

@@ -4,19 +4,19 @@
 //! was moved is found by another pass over its endpoint. Nothing is recorded about the progress: after an interruption, the
 //! next run skips what the previous one has done.
 
+use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 
-use super::all_partitions::WorkspacePosition;
-use super::connection::ScriptCall;
-use super::encryption::{Owner, retire_keys};
-use super::event::StoredEvent;
-use super::query_replies::split_dropped;
-use super::reply::{array, array_of, bytes, string};
-use super::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
-use super::{RedisStore, scripts, stored_config};
-use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use crate::decide::notice::Channel;
-use crate::store::{Result, StoreError};
+use crate::all_partitions::WorkspacePosition;
+use crate::connection::ScriptCall;
+use crate::encryption::{Owner, retire_keys};
+use crate::event::StoredEvent;
+use crate::query_replies::split_dropped;
+use crate::reply::{array, array_of, bytes, string};
+use crate::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
+use crate::{RedisStore, scripts, stored_config};
 
 /// The maximum number of events, attempts or other values in one step.
 const VALUES_PER_STEP: usize = 32;

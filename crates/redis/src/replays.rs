@@ -1,20 +1,20 @@
 //! Replays: their records, and the events that can be resent.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
+use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::Pipeline;
 
-use super::event::StoredEvent;
-use super::generations::retry_on_change;
-use super::json::to_json;
-use super::maintenance::split_path;
-use super::query_replies::split_dropped;
-use super::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
-use super::{RedisStore, admin, scripts};
-use crate::decide::ids::{EndpointId, Partition, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::observe::operation::StoreOperation;
-use crate::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
-use crate::store::{PAGE_ROWS_MAX, Result};
+use crate::event::StoredEvent;
+use crate::generations::retry_on_change;
+use crate::json::to_json;
+use crate::maintenance::split_path;
+use crate::query_replies::split_dropped;
+use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::{RedisStore, admin, scripts};
 
 #[async_trait]
 impl ReplayStore for RedisStore {

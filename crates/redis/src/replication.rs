@@ -14,15 +14,15 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{join_all, try_join_all};
+use recadero_core::observe::telemetry::{DurabilityGap, Telemetry, TelemetryEvent};
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, RedisResult, Value};
 use tokio::time::{Instant, sleep_until};
 
 use self::replicas::{GRACE, Replicas, Status};
-use super::connection::server_checks::ServerInfo;
-use super::connection::{Connection, Connector, Primary, Witnesses, is_command_unavailable, store_error};
-use super::reply::number;
-use crate::observe::telemetry::{DurabilityGap, Telemetry, TelemetryEvent};
-use crate::store::{Result, StoreError};
+use crate::connection::server_checks::ServerInfo;
+use crate::connection::{Connection, Connector, Primary, Witnesses, is_command_unavailable, store_error};
+use crate::reply::number;
 
 /// Time limit of one `WAIT`. Then the state of the primary is checked, and it waits again.
 const WAIT_STEP: Duration = Duration::from_millis(250);

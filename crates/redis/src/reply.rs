@@ -1,9 +1,8 @@
 //! Reads replies of the server. An unexpected type is a bug of a script or of the server, and never data, so the error
 //! is [`StoreError::Refused`].
 
+use recadero_core::store::{Result, StoreError};
 use redis::Value;
-
-use crate::store::{Result, StoreError};
 
 /// The elements of an array. Nil is an empty array.
 pub(super) fn array(value: Value) -> Result<Vec<Value>> {

@@ -24,16 +24,16 @@ mod tests;
 pub(super) mod texts;
 
 use bytes::Bytes;
+use recadero_core::clock::millis;
+use recadero_core::decide::policy::{Policy, QuotaScope};
+use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
+use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
 pub(super) use self::calls::{
     AppendArguments, AppendedEvent, ClaimArguments, CommitArguments, DeliveryArguments, LeaseReply, PreLeaseReply,
 };
-use super::record::{Record, lua_enum, nested_records, record};
-use super::text_record::TextFormat;
-use crate::clock::millis;
-use crate::decide::policy::{Policy, QuotaScope};
-use crate::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
-use crate::store::outbox::OUTBOX_ENTRIES_MAX;
+use crate::record::{Record, lua_enum, nested_records, record};
+use crate::text_record::TextFormat;
 
 /// The version of all this. A store with another version is refused.
 pub const SCHEMA_VERSION: u64 = 3;

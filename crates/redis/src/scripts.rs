@@ -21,8 +21,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
-use super::record::Record;
-use super::schema::{self, ENDPOINT_KEYS, EndpointRecord, LANE_KEYS, LaneRecord, PARTITION_KEYS, WORKSPACE_KEYS};
+use crate::record::Record;
+use crate::schema;
+use crate::schema::{ENDPOINT_KEYS, EndpointRecord, LANE_KEYS, LaneRecord, PARTITION_KEYS, WORKSPACE_KEYS};
 
 /// A script.
 #[derive(Debug)]

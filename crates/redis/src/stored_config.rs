@@ -6,14 +6,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base64::prelude::*;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::Result;
+use recadero_core::store::records::Config;
 use serde_json::value::RawValue;
 
-use super::encryption::{Encryption, Owner};
-use super::json::to_json;
-use super::reply::corrupt;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::Result;
-use crate::store::records::Config;
+use crate::encryption::{Encryption, Owner};
+use crate::json::to_json;
+use crate::reply::corrupt;
 
 /// The fields of [`Config`] that are encrypted. URLs are among them, because many contain a token.
 const SECRET_FIELDS: [&str; 8] =
@@ -83,7 +83,7 @@ pub(super) fn renew(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::store::redis::EncryptionKey;
+    use crate::EncryptionKey;
 
     const PLAIN: &str = concat!(
         r#"{"version":2,"url":"https://a/","events":["*"],"description":"d","lanes":3,"headers":[["a","b"]],"#,

@@ -180,16 +180,16 @@ macro_rules! text_record {
 
         #[allow(dead_code, reason = "some records are only read, or only written")]
         impl $(<$lifetime>)? $record $(<$lifetime>)? {
-            pub const FORMAT: $crate::store::redis::text_record::TextFormat =
-                $crate::store::redis::text_record::TextFormat {
+            pub const FORMAT: $crate::text_record::TextFormat =
+                $crate::text_record::TextFormat {
                     name: $name,
                     separator: $separator,
-                    fields: &[$((stringify!($field), <$type as $crate::store::redis::text_record::TextField>::KIND)),+],
+                    fields: &[$((stringify!($field), <$type as $crate::text_record::TextField>::KIND)),+],
                 };
 
             pub fn parse(text: &$($lifetime)? str) -> Option<Self> {
                 let mut fields = text.splitn(Self::FORMAT.fields.len(), $separator);
-                Some(Self { $($field: $crate::store::redis::text_record::TextField::from_text(fields.next())?,)+ })
+                Some(Self { $($field: $crate::text_record::TextField::from_text(fields.next())?,)+ })
             }
 
             pub fn text(&self) -> String {
@@ -198,7 +198,7 @@ macro_rules! text_record {
 
             /// The text from this field on. A script adds the fields in front of it.
             pub fn text_from(&self, field: &str) -> String {
-                Self::FORMAT.join(&[$($crate::store::redis::text_record::TextField::value(&self.$field)),+], field)
+                Self::FORMAT.join(&[$($crate::text_record::TextField::value(&self.$field)),+], field)
             }
         }
     };

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::connection::{Connection, ConnectionPool};
-use super::replication::Replication;
+use crate::connection::{Connection, ConnectionPool};
+use crate::replication::Replication;
 
 /// The pause between two looks at the servers.
 const WATCH_EVERY: Duration = Duration::from_millis(500);

@@ -7,11 +7,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt as _;
+use recadero_core::decide::ids::{WorkspaceId, fnv1a};
+use recadero_core::store::Result;
 use tokio::sync::Mutex;
 
-use super::generations::too_many_changes;
-use crate::decide::ids::{WorkspaceId, fnv1a};
-use crate::store::Result;
+use crate::generations::too_many_changes;
 
 /// The number of locks. Workspaces that share one wait for each other, for some milliseconds.
 const LOCKS: u64 = 256;

@@ -15,15 +15,15 @@ use http::header::AUTHORIZATION;
 use http::{HeaderValue, Response};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
+use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Transport};
+use recadero_core::webhook::Request;
+use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken, TOKEN_SERVER};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Sleep, sleep};
 
-use super::client::Connections;
-use super::{AttemptTimeLimit, HttpSender, RequestResult};
-use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Transport};
-use crate::webhook::Request;
-use crate::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken, TOKEN_SERVER};
+use crate::client::Connections;
+use crate::{AttemptTimeLimit, HttpSender, RequestResult};
 
 /// The largest response of a token server, in bytes. No receiver accepts headers of this size.
 const RESPONSE_BYTES_MAX: usize = 32 * 1024;

@@ -5,13 +5,13 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
+use recadero_core::decide::attempt::{ConnectTimes, Shortage};
+use recadero_core::decide::ids::WorkspaceId;
 use tokio::time::Instant;
 
-use super::connection::ConnectionState;
-use super::dial_log::DialLog;
-use crate::decide::attempt::{ConnectTimes, Shortage};
-use crate::decide::ids::WorkspaceId;
-use crate::deliver::resolve::lookup_permits::LookupPermit;
+use crate::connection::ConnectionState;
+use crate::dial_log::DialLog;
+use crate::resolve::lookup_permits::LookupPermit;
 
 tokio::task_local! {
     static CURRENT: Arc<AttemptContext>;

@@ -16,9 +16,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http_body::{Body, Frame, SizeHint};
+use recadero_core::clock::Clock;
 
-use super::connection::{ChosenConnection, ConnectionState, Usage};
-use crate::clock::Clock;
+use crate::connection::{ChosenConnection, ConnectionState, Usage};
 
 /// Records when a connection begins to take a request, and how the connection had been used before. The
 /// request is open on the connection until the last clone is dropped.

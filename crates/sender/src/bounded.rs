@@ -15,8 +15,8 @@ use std::time::Duration;
 use hyper_util::client::legacy::connect::Connected;
 use tokio::time::Instant;
 
-use super::connection::ConnectionState;
-use super::inspected_io::Inspector;
+use crate::connection::ConnectionState;
+use crate::inspected_io::Inspector;
 
 /// How many bytes may arrive over HTTP/1 between two writes, and over HTTP/2 for each request and, in addition, each
 /// second. Enough for a TLS server's part of the handshake, and for the head of a response with the first part of its
@@ -124,7 +124,7 @@ mod tests {
     use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
     use super::*;
-    use crate::deliver::send::inspected_io::InspectedIo;
+    use crate::inspected_io::InspectedIo;
 
     #[tokio::test]
     async fn over_http_1_the_limit_applies_to_each_response() {

@@ -10,14 +10,14 @@ use std::error::Error;
 use std::io;
 
 use hyper_util::client::legacy;
+use recadero_core::decide::attempt::FailureReason;
+use recadero_core::webhook::guard::ResolveError;
 use rustls::{AlertDescription, CertificateError};
 
-use super::body::DeadlinePassed;
-use super::egress::TunnelRefused;
-use super::error::{ConnectTimeout, causes, find_cause, root_cause};
-use super::excerpt::clean;
-use crate::decide::attempt::FailureReason;
-use crate::webhook::guard::ResolveError;
+use crate::body::DeadlinePassed;
+use crate::egress::TunnelRefused;
+use crate::error::{ConnectTimeout, causes, find_cause, root_cause};
+use crate::excerpt::clean;
 
 /// The longest detail. Receivers control parts of it, such as the names in a certificate.
 const DETAIL_BYTES_MAX: usize = 300;

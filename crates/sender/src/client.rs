@@ -8,22 +8,15 @@ use http::{HeaderMap, Method, Response, Uri};
 use hyper::body::Incoming;
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
+use recadero_core::webhook::IDLE_MAX;
+use recadero_core::webhook::header_names::LOWER_CASE;
 use url::Url;
 
-use super::body::RequestBody;
-use super::connect::Connector;
-use super::error::SendError;
-use super::header_case::HeaderCase;
-use super::route::Route;
-use crate::webhook::header_names::LOWER_CASE;
-
-/// How long an idle connection is kept for the next event.
-///
-/// - Node and Apache close idle connections after 5 s. A request that meets a closing connection is sent twice, and the
-///   receiver may have read both, so the value is below 5 s.
-/// - It is long enough for a busy lane, whose events follow each other immediately.
-/// - With a hundred thousand endpoints, only those that were active in the last seconds use a file descriptor.
-pub const IDLE_MAX: Duration = Duration::from_secs(4);
+use crate::body::RequestBody;
+use crate::connect::Connector;
+use crate::error::SendError;
+use crate::header_case::HeaderCase;
+use crate::route::Route;
 
 /// How many idle connections to one host are kept. An endpoint has up to 64 lanes, and many endpoints share the host of
 /// an automation service. With fewer connections, most of their events would need a TLS handshake.

@@ -15,17 +15,17 @@ use http::Uri;
 use hyper_rustls::{HttpsConnector, MaybeHttpsStream};
 use hyper_util::client::legacy::connect::Connection as _;
 use hyper_util::rt::TokioIo;
+use recadero_core::clock::millis;
 use rustls::{AlertDescription, ClientConfig};
 use tokio::time::Instant;
 use tower_service::Service;
 
-use super::attempt_context::AttemptContext;
-use super::connection::ConnectionState;
-use super::error::{ConnectTimeout, SendError, find_cause};
-use super::inspected_io::InspectedIo;
-use super::route::{LimitedTcpStream, Route};
-use super::status_line::ResponseInspector;
-use crate::clock::millis;
+use crate::attempt_context::AttemptContext;
+use crate::connection::ConnectionState;
+use crate::error::{ConnectTimeout, SendError, find_cause};
+use crate::inspected_io::InspectedIo;
+use crate::route::{LimitedTcpStream, Route};
+use crate::status_line::ResponseInspector;
 
 /// Connects to endpoints, with TLS if the URL begins with `https`.
 ///

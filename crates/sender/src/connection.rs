@@ -4,12 +4,12 @@
 //! of the response arrived. hyper-util's pool does not report the first, and hyper does not report the second, so the
 //! connection records both.
 
-use crate::clock::millis;
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use hyper_util::client::legacy::connect::{CaptureConnection, Connected, capture_connection};
+use recadero_core::clock::millis;
 use rustls::AlertDescription;
 
 /// The number of connections that this process has opened so far.

@@ -8,9 +8,10 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use super::error::{find_cause, root_cause};
-use super::excerpt::clean;
-use crate::webhook::guard::Guard;
+use recadero_core::webhook::guard::Guard;
+
+use crate::error::{find_cause, root_cause};
+use crate::excerpt::clean;
 
 /// How many failed addresses a note names.
 const NAMED_MAX: usize = 4;

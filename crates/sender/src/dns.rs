@@ -33,13 +33,13 @@ use hickory_resolver::net::udp::UdpClientStream;
 use hickory_resolver::proto::op::Query;
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Hosts, PoolContext, Resolver};
+use recadero_core::decide::attempt::Shortage;
 use tokio::time::{Instant, timeout};
 
 use self::answers::{AnswerCache, CachedAnswer};
 use self::control::Control;
-use crate::decide::attempt::Shortage;
-use crate::deliver::resolve::{ADDRESSES_MAX, Lookup, NameServersDown, SOCKETS_PER_LOOKUP};
-use crate::deliver::shortage;
+use crate::resolve::{ADDRESSES_MAX, Lookup, NameServersDown, SOCKETS_PER_LOOKUP};
+use crate::shortage;
 
 /// How many name servers are queried in parallel, which avoids waiting for a dead one. A lookup uses a socket for each
 /// of them and each address family (see [`SingleSocket`]).

@@ -27,9 +27,9 @@ use tokio::time::timeout;
 use tower_service::Service;
 use url::Url;
 
-use super::attempt_context::AttemptContext;
-use super::error::SendError;
-use super::tcp::tcp;
+use crate::attempt_context::AttemptContext;
+use crate::error::SendError;
+use crate::tcp::tcp;
 
 /// How long the proxy may take to accept a connection. It allows for one lost packet.
 const CONNECT_TIME_MAX: Duration = Duration::from_secs(2);

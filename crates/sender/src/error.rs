@@ -7,7 +7,7 @@ use std::time::Duration;
 /// The longest chain of causes that is followed. Real ones have about six.
 const CAUSES_MAX: usize = 32;
 
-/// Any error that occurs before the status line. [`super::classify`] maps it to a reason.
+/// Any error that occurs before the status line. [`crate::classify`] maps it to a reason.
 pub type SendError = Box<dyn Error + Send + Sync>;
 
 /// No connection was established within the attempt's time limit.

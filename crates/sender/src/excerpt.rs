@@ -9,11 +9,9 @@ use bytes::Bytes;
 use http::Response;
 use http_body::Body;
 use http_body_util::BodyExt as _;
-use tokio::time::Sleep;
-
 use readable::{Format, Size};
-
-use crate::decide::text::is_invisible;
+use recadero_core::decide::text::is_invisible;
+use tokio::time::Sleep;
 
 mod readable;
 
@@ -77,9 +75,9 @@ mod tests {
     use std::time::Duration;
 
     use http_body_util::{Full, StreamBody};
+    use recadero_core::decide::text::all_invisible;
 
     use super::*;
-    use crate::decide::text::all_invisible;
 
     async fn read_all<B: Body<Data = Bytes> + Unpin>(body: B) -> String {
         let timer = std::pin::pin!(tokio::time::sleep(Duration::from_secs(5)));

@@ -13,8 +13,8 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use tokio::time::{Instant, sleep_until};
 
-use super::dial_log::DialLog;
-use super::error::SendError;
+use crate::dial_log::DialLog;
+use crate::error::SendError;
 
 /// How long an address has to answer before the next one is dialled in parallel. RFC 8305 recommends this value.
 const NEXT_ADDRESS_AFTER: Duration = Duration::from_millis(250);

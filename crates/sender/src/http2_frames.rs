@@ -4,7 +4,7 @@
 //! and for one whose connection simply ended. The frames that make the difference are therefore recorded as they
 //! arrive. Only frame headers are parsed.
 
-use super::connection::ConnectionState;
+use crate::connection::ConnectionState;
 
 const FRAME_HEADER_BYTES: usize = 9;
 

@@ -10,13 +10,13 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use http::{HeaderMap, HeaderName};
+use recadero_core::clock::Clock;
+use recadero_core::webhook::IDLE_MAX;
 use tokio::time::sleep;
 use url::Url;
 
-use super::client::IDLE_MAX;
-use super::connection::{ChosenConnection, ConnectionState};
-use super::repeat::Unanswered;
-use crate::clock::Clock;
+use crate::connection::{ChosenConnection, ConnectionState};
+use crate::repeat::Unanswered;
 
 const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
 

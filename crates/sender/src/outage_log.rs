@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::egress::ProxyDown;
-use super::error::root_cause;
+use crate::egress::ProxyDown;
+use crate::error::root_cause;
 
 /// The shortest time between two lines about the same server.
 const INTERVAL: Duration = Duration::from_secs(60);

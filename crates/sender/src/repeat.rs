@@ -11,9 +11,9 @@ use std::error::Error;
 
 use hyper_util::client::legacy;
 
-use super::body::{DeadlinePassed, RequestStart};
-use super::connection::{ChosenConnection, ConnectionState, Usage};
-use super::error::{SendError, find_cause};
+use crate::body::{DeadlinePassed, RequestStart};
+use crate::connection::{ChosenConnection, ConnectionState, Usage};
+use crate::error::{SendError, find_cause};
 
 /// The note about a repeat in the attempt's row.
 pub const NOTE: &str =

@@ -10,13 +10,13 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use recadero_core::decide::attempt::Shortage;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::webhook::guard::{Guard, ResolveError};
 use tokio::time::Instant;
 
 use self::lookup_permits::{LookupPermit, LookupPermits};
-use crate::decide::attempt::Shortage;
-use crate::decide::ids::WorkspaceId;
-use crate::deliver::shortage;
-use crate::webhook::guard::{Guard, ResolveError};
+use crate::shortage;
 
 /// How many addresses of a name are used. Each one that does not answer costs a connection attempt.
 pub const ADDRESSES_MAX: usize = 16;

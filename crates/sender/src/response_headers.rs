@@ -3,7 +3,7 @@
 use http::HeaderMap;
 use http::header::SET_COOKIE;
 
-use super::excerpt::clean;
+use crate::excerpt::clean;
 
 /// The maximum length of the text.
 const TEXT_BYTES_MAX: usize = 1024;

@@ -3,9 +3,8 @@
 
 use std::io;
 
+use recadero_core::decide::attempt::Shortage;
 use rustix::io::Errno;
-
-use crate::decide::attempt::Shortage;
 
 /// The resource that was exhausted. `None` if the error has another cause.
 pub fn of(error: &io::Error) -> Option<Shortage> {

@@ -9,11 +9,11 @@ use std::io;
 
 use hyper_util::client::legacy::connect::Connected;
 
-use super::bounded::Budget;
-use super::connection::ConnectionState;
-use super::error::find_cause;
-use super::http2_frames::FrameParser;
-use super::inspected_io::Inspector;
+use crate::bounded::Budget;
+use crate::connection::ConnectionState;
+use crate::error::find_cause;
+use crate::http2_frames::FrameParser;
+use crate::inspected_io::Inspector;
 
 /// How many HTTP/2 frames a connection may receive for each request and, in addition, each second. Most responses have
 /// two or three frames. One whose body arrives in tiny pieces has hundreds within the 16 KiB that are read.

@@ -3,15 +3,15 @@ use std::net::IpAddr;
 
 use bytes::Bytes;
 use http::HeaderMap;
+use recadero_core::clock::TimeSource;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::receiver_auth::OAuth2Client;
+use recadero_core::webhook::access_tokens::AccessTokens;
 use rustix::io::Errno;
 use tokio::time::Instant;
 use url::Url;
 
 use super::*;
-use crate::clock::TimeSource;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::receiver_auth::OAuth2Client;
-use crate::webhook::access_tokens::AccessTokens;
 
 const LIMIT: Duration = Duration::from_secs(2);
 

@@ -7,14 +7,14 @@
 
 use std::sync::Arc;
 
+use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::webhook::client_certificate;
+use recadero_core::webhook::client_certificate::CertificateProblem;
 use rustls::client::Resumption;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, RootCertStore};
-
-use crate::decide::client_certificate::ClientCertificate;
-use crate::webhook::client_certificate::{self, CertificateProblem};
 
 /// How many TLS sessions with an endpoint that has a client certificate are kept. rustls keeps eight for each server.
 const SESSIONS_MAX: usize = 8;

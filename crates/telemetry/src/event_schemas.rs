@@ -16,12 +16,11 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use jsonschema::Validator;
+use recadero_core::decide::event::Event;
+use recadero_core::decide::event_types::{Description, EventTypes};
+use recadero_core::decide::ids::EventType;
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use serde_json::Value;
-
-use super::telemetry::{Sink, Telemetry, TelemetryEvent};
-use crate::decide::event::Event;
-use crate::decide::event_types::{Description, EventTypes};
-use crate::decide::ids::EventType;
 
 /// The maximum number of events that wait for their comparison. A router acknowledges up to 256 at once.
 const QUEUED_EVENTS_MAX: usize = 1024;
@@ -134,11 +133,11 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
+    use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+    use recadero_core::decide::ids::{EventId, WorkspaceId};
     use serde_json::json;
 
     use super::*;
-    use crate::decide::event_types::KNOWN_EVENT_TYPES;
-    use crate::decide::ids::{EventId, WorkspaceId};
 
     struct Results(SyncSender<String>);
 

@@ -14,32 +14,12 @@ use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use axum::routing::get;
 use axum::{Json, Router};
+use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::roles::Roles;
 use serde::Serialize;
 
-use super::metrics::{self, Metrics};
-use super::telemetry::{Sink, TelemetryEvent};
-
-/// The roles of this process.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
-pub struct Roles {
-    /// Moves events from RabbitMQ to the store.
-    pub router: bool,
-    /// Delivers events to endpoints.
-    pub deliverer: bool,
-    /// Serves the API and the console.
-    pub api: bool,
-    /// Sends notices.
-    pub notifier: bool,
-}
-
-impl Roles {
-    /// The names of the active roles, joined with `+`.
-    pub fn name(self) -> String {
-        let Self { router, deliverer, api, notifier } = self;
-        let roles = [(router, "router"), (deliverer, "deliverer"), (api, "api"), (notifier, "notifier")];
-        roles.iter().filter(|(is_active, _)| *is_active).map(|(_, name)| *name).collect::<Vec<_>>().join("+")
-    }
-}
+use crate::metrics;
+use crate::metrics::Metrics;
 
 /// The state of the servers that this process depends on.
 pub struct Health {

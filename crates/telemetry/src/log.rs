@@ -19,6 +19,12 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::sync::{Mutex, PoisonError};
 
+use recadero_core::clock::{micros, millis};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::{EndpointId, EventType};
+use recadero_core::decide::notice::{DisableReason, DropReason};
+use recadero_core::decide::trace::Traceparent;
+use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
 use tracing::{debug, error, info, trace, warn};
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::ParseError;
@@ -29,12 +35,6 @@ pub use self::filter::check_filter;
 use self::filter::parse_filter;
 use self::line_limiter::LineLimiter;
 use self::visible::EscapeInvisible;
-use super::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
-use crate::clock::{micros, millis};
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::{EndpointId, EventType};
-use crate::decide::notice::{DisableReason, DropReason};
-use crate::decide::trace::Traceparent;
 
 /// The settings of the log.
 #[derive(Clone, PartialEq, Eq, Debug)]

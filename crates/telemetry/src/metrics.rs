@@ -15,20 +15,20 @@ use prometheus::{
     Encoder, Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
     TextEncoder,
 };
+use recadero_core::decide::attempt::{FailureReason, Outcome, Shortage};
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::event::RejectReason;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::notice::{Channel, DisableReason, DropReason};
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::observe::operation::StoreOperation;
+use recadero_core::observe::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
 
 use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
 use self::by_event_type::ByEventType;
 use self::factory::{Factory, options};
 use self::process::ProcessMetrics;
 use self::servers::ServerMetrics;
-use super::operation::StoreOperation;
-use super::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
-use crate::decide::attempt::{FailureReason, Outcome, Shortage};
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::event::RejectReason;
-use crate::decide::event_types::EventTypes;
-use crate::decide::notice::{Channel, DisableReason, DropReason};
-use crate::decide::subscription::SkipReason;
 
 /// The media type of the output of [`Metrics::render`].
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";

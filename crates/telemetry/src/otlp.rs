@@ -12,12 +12,12 @@ mod span;
 use std::time::Duration;
 
 use opentelemetry_sdk::trace::{BatchSpanProcessor, SpanProcessor};
+use recadero_core::clock::Clock;
+use recadero_core::decide::trace::Traceparent;
+use recadero_core::observe::trace::StartedSpan;
 
 pub use self::export::ExportError;
 pub use self::settings::{Sampler, TracingSettings};
-use crate::clock::Clock;
-use crate::decide::trace::Traceparent;
-use crate::observe::trace::StartedSpan;
 
 /// Creates spans and exports them.
 pub struct OtlpTraces {

@@ -22,7 +22,7 @@ use tokio::task::JoinSet;
 
 use super::plan::Plan;
 
-/// The refresh interval of a page (`crates/web/templates/console/live.html`).
+/// The refresh interval of a page (`crates/console/templates/console/live.html`).
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
 /// The length of the random admin token of the run.

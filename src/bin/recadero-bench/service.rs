@@ -50,7 +50,7 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
         ("allow-ports", "all"),
         ("egress-proxy", ""),
         // Without this filter, the endpoints that --waiting disables would cause warnings about notices.
-        ("log", "warn,lapin=off,recadero_delivery::notify=error"),
+        ("log", "warn,lapin=off,recadero_notify=error"),
         ("log-format", "text"),
     ])
 }

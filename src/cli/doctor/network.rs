@@ -6,17 +6,17 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::HeaderMap;
+use recadero_core::clock::Clock;
+use recadero_core::decide::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::observe::finding::{Finding, Severity};
+use recadero_core::webhook::{BEGIN_WITHIN, Request, Sender};
+use recadero_sender::dns::system::SystemLookup;
+use recadero_sender::resolve::Lookup;
+use recadero_sender::{HttpOptions, HttpSender};
 use url::{Host, Url};
 
-use crate::clock::Clock;
 use crate::config::{Mail, Settings};
-use crate::decide::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
-use crate::decide::ids::WorkspaceId;
-use crate::deliver::resolve::Lookup;
-use crate::deliver::send::{HttpOptions, HttpSender};
-use crate::dns::system::SystemLookup;
-use crate::observe::finding::{Finding, Severity};
-use crate::webhook::{BEGIN_WITHIN, Request, Sender};
 
 /// The name to look up if no URL is given. IANA reserves it, so it always exists.
 const KNOWN_HOST: &str = "example.com";

@@ -4,16 +4,16 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, StatusCode};
+use recadero_api::verify::SignatureCheck;
+use recadero_core::clock::{millis, rfc3339};
+use recadero_core::decide::json::compact;
+use recadero_core::decide::text::escape_invisible;
+use recadero_core::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT};
+use recadero_core::webhook::sign::{Diagnosis, Verdict};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::api::verify::SignatureCheck;
-use crate::clock::{millis, rfc3339};
 use crate::command::{Colour, Style};
-use crate::decide::json::compact;
-use crate::decide::text::escape_invisible;
-use crate::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT};
-use crate::webhook::sign::{Diagnosis, Verdict};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
@@ -151,10 +151,10 @@ fn printable(body: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderValue;
+    use recadero_core::decide::text::{all_invisible, is_invisible};
+    use recadero_core::webhook::sign::Mistake;
 
     use super::*;
-    use crate::decide::text::{all_invisible, is_invisible};
-    use crate::webhook::sign::Mistake;
 
     fn write(format: Format, body: &[u8], diagnosis: Option<&Diagnosis>) -> String {
         let headers = [(WEBHOOK_ID, "e1"), (X_WEBHOOK_EVENT, "message.sent"), (X_WEBHOOK_ATTEMPT, "2")];

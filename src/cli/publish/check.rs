@@ -1,11 +1,11 @@
 //! `recadero publish --check`: finds values that change if a receiver parses the body and writes it again.
 
 use anyhow::{Context, bail};
+use recadero_core::decide::json::{compact, find_changes};
+use recadero_core::decide::text::one_line;
 
 use super::Options;
 use super::source::Source;
-use crate::decide::json::{compact, find_changes};
-use crate::decide::text::one_line;
 
 /// The maximum number of changes that are printed for one event.
 const CHANGES_MAX: usize = 10;

@@ -3,6 +3,9 @@
 use std::time::Duration;
 
 use anyhow::{anyhow, bail};
+use recadero_amqp::AmqpPublisher;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use serde_json::Value;
@@ -11,9 +14,6 @@ use url::Url;
 use super::source::Event;
 use crate::cli::unreachable::unreachable;
 use crate::config::Amqp;
-use crate::consume::amqp::AmqpPublisher;
-use crate::decide::ids::WorkspaceId;
-use crate::publisher::{BrokerError, OutgoingMessage, Publisher};
 
 /// The timeout of a request to the API. It is longer than the API's own, so the API's error arrives first.
 const TIMEOUT: Duration = Duration::from_secs(30);

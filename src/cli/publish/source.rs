@@ -3,14 +3,15 @@
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use futures_util::FutureExt;
+use recadero_core::decide::event::reject_non_object;
+use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::decide::ids::{EventId, EventType};
+use recadero_core::decide::json;
+use recadero_core::decide::json::Field;
 use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, BufReader};
 use uuid::Uuid;
 
 use super::Options;
-use crate::decide::event::reject_non_object;
-use crate::decide::event_types::KNOWN_EVENT_TYPES;
-use crate::decide::ids::{EventId, EventType};
-use crate::decide::json::{self, Field};
 
 /// The maximum length of a line of NDJSON.
 const LINE_BYTES_MAX: u64 = 16 << 20;

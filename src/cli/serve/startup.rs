@@ -1,9 +1,9 @@
 //! What `recadero serve` logs at the start, before it connects to any server: one line each for the version, the
 //! addresses and the limits, and warnings about what is probably a mistake.
 
+use recadero_api::serve::{CONNECTIONS_MAX, OPS_CONNECTIONS_MAX};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
-use crate::api::serve::{CONNECTIONS_MAX, OPS_CONNECTIONS_MAX};
 use crate::cli::unknown_variables::{UnknownVariable, unknown_variables};
 use crate::config::{ServeOptions, Settings};
 

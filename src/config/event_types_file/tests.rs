@@ -1,6 +1,6 @@
 use super::*;
 
-const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../core/events/contact.lifecycle.updated.yaml");
+const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/core/events/contact.lifecycle.updated.yaml");
 
 fn one(yaml: &str) -> Result<Description, String> {
     parse(yaml, false).map(|mut descriptions| descriptions.remove(0))
@@ -19,7 +19,7 @@ fn the_example_is_valid() {
 
 #[test]
 fn the_yaml_in_the_guide_is_valid() {
-    let guide = include_str!("../../../../../docs/event-types.md");
+    let guide = include_str!("../../../docs/event-types.md");
     let blocks: Vec<_> = guide.split("```yaml\n").skip(1).map(|rest| rest.split("```").next()).collect();
     assert_eq!(blocks.len(), 2);
     for block in blocks.into_iter().flatten() {

@@ -1,9 +1,9 @@
 //! The options for the look of the console, and for embedding it.
 
 use clap::Args;
+use recadero_api::{AccentColor, Spanish, Theme};
 use url::Url;
 
-use crate::api::{AccentColor, Spanish, Theme};
 use crate::config::check;
 use crate::config::parse::choice;
 

@@ -1,9 +1,9 @@
 //! The options for e-mail.
 
 use clap::Args;
+use recadero_notify::smtp::{Sender, SmtpRelay};
 
 use crate::config::check;
-use crate::notify::smtp::{Sender, SmtpRelay};
 
 /// E-mail notices.
 #[derive(Args, Clone)]

@@ -236,7 +236,7 @@ async fn every_example_receiver_can_verify_the_signature_of_the_body() {
 /// The complete receivers that the console shows next to a new secret, for one of the signature headers.
 async fn console_snippets(scheme: &str, directory: &Path) -> Vec<Example> {
     let path = |extension: &str| {
-        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/web/templates/console/snippets");
+        let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/console/templates/console/snippets");
         format!("{folder}/{scheme}.{extension}")
     };
     let mut snippets = vec![

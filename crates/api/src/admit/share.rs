@@ -3,12 +3,13 @@
 use std::net::{IpAddr, Ipv4Addr};
 
 use axum::extract::Request;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::keyed_permits;
+use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
 
 use super::{Api, SessionCaller, auth};
-use crate::api::Caller;
-use crate::api::serve::{ClientAddress, client_prefix};
-use crate::decide::ids::WorkspaceId;
-use crate::keyed_permits::{self, Exhausted, KeyedPermits};
+use crate::Caller;
+use crate::serve::{ClientAddress, client_prefix};
 
 const KIB: usize = 1 << 10;
 const MIB: usize = 1 << 20;

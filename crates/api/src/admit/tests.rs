@@ -5,10 +5,10 @@ use axum::http::StatusCode;
 use axum::middleware::from_fn;
 use axum::routing::post;
 use futures_util::stream;
+use recadero_core::decide::ids::WorkspaceId;
 use tower::ServiceExt;
 
 use super::*;
-use crate::decide::ids::WorkspaceId;
 
 const EVENT_BYTES_MAX: usize = 256 << 10;
 

@@ -55,9 +55,9 @@ impl Drop for Turn<'_> {
 #[cfg(test)]
 mod tests {
     use futures_util::FutureExt;
+    use recadero_core::decide::ids::WorkspaceId;
 
     use super::*;
-    use crate::decide::ids::WorkspaceId;
 
     fn workspace(name: &str) -> Client {
         Client::Workspace(WorkspaceId::trusted(name))

@@ -1,11 +1,12 @@
 //! Selects rows of an endpoint's log.
 
-use crate::api::page::Params;
-use crate::api::{Code, Problem, time};
-use crate::decide::attempt::FailureReason;
-use crate::decide::ids::ContactHash;
-use crate::decide::subscription::SkipReason;
-use crate::store::records::{Attempt, Config};
+use recadero_core::decide::attempt::FailureReason;
+use recadero_core::decide::ids::ContactHash;
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::store::records::{Attempt, Config};
+
+use crate::page::Params;
+use crate::{Code, Problem, time};
 
 /// The outcomes that attempts can be filtered by.
 pub const OUTCOMES: [&str; 3] = ["delivered", "failed", "skipped"];

@@ -10,17 +10,17 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::Endpoint;
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::EndpointView;
-use crate::api::auth::Admin;
-use crate::api::page::{Page, Params};
-use crate::api::{Api, Code, Problem};
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::records::Endpoint;
+use crate::auth::Admin;
+use crate::page::{Page, Params};
+use crate::{Api, Code, Problem};
 
 /// The number of workspaces that are read at the same time.
 const CONCURRENT_READS: usize = 16;

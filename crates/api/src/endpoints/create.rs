@@ -6,24 +6,24 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::signing::Secrets;
+use recadero_core::store::records::{Config, Endpoint, PutResult};
+use recadero_core::webhook::sign::Secret;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::EndpointView;
 use super::public_key::set_ed25519;
-use crate::api::body::{Body, integer_or_null, null_as_default};
-use crate::api::client_certificate::CertificateChange;
-use crate::api::idempotency::IdempotencyKey;
-use crate::api::path::WorkspacePath;
-use crate::api::rate::RateChange;
-use crate::api::receiver_auth::AuthChange;
-use crate::api::{Api, Errors, Problem, audit, client_certificate, fields, problem, receiver_auth, schemas};
-use crate::decide::conditions::Conditions;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::signing::Secrets;
-use crate::store::records::{Config, Endpoint, PutResult};
-use crate::webhook::sign::Secret;
+use crate::body::{Body, integer_or_null, null_as_default};
+use crate::client_certificate::CertificateChange;
+use crate::idempotency::IdempotencyKey;
+use crate::path::WorkspacePath;
+use crate::rate::RateChange;
+use crate::receiver_auth::AuthChange;
+use crate::{Api, Errors, Problem, audit, client_certificate, fields, problem, receiver_auth, schemas};
 
 /// The settings of a new endpoint.
 #[derive(Serialize, Deserialize, ToSchema)]

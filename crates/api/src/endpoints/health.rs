@@ -2,13 +2,12 @@
 
 use std::time::Duration;
 
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::store::records::Endpoint;
+use recadero_core::wording::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
-
-use crate::clock::rfc3339;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::store::records::Endpoint;
-use crate::wording::Locale;
 
 /// More events than the rate allows are only reported if the oldest one has waited for this long. Any burst looks the
 /// same at first.

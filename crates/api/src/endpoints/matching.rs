@@ -5,17 +5,17 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::conditions::{Content, Pattern};
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::store::queued_event::QueuedEvent;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use utoipa::ToSchema;
 
-use crate::api::body::Body;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem, fields, schemas};
-use crate::clock::rfc3339;
-use crate::decide::conditions::{Content, Pattern};
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::store::queued_event::QueuedEvent;
+use crate::body::Body;
+use crate::path::EndpointPath;
+use crate::{Api, Problem, fields, schemas};
 
 /// The number of events that a condition is tried on.
 const EVENTS_MAX: usize = 50;

@@ -4,14 +4,14 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use recadero_core::decide::signing::SigningKey;
+use recadero_core::store::records::{Config, Endpoint};
+use recadero_core::webhook::sign::{KeyPair, private_key};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::decide::signing::SigningKey;
-use crate::store::records::{Config, Endpoint};
-use crate::webhook::sign::{KeyPair, private_key};
+use crate::path::EndpointPath;
+use crate::{Api, Problem};
 
 /// The public key of an endpoint.
 #[derive(Serialize, ToSchema)]

@@ -1,8 +1,9 @@
 //! The problems of storing an endpoint.
 
+use recadero_core::store::records::{LANE_GENERATIONS_MAX, PutResult, WORKSPACE_CONDITIONS_BYTES_MAX};
+
 use super::concurrent_change;
-use crate::api::{Api, Code, Problem, ProblemReason};
-use crate::store::records::{LANE_GENERATIONS_MAX, PutResult, WORKSPACE_CONDITIONS_BYTES_MAX};
+use crate::{Api, Code, Problem, ProblemReason};
 
 impl Api {
     /// Returns an error unless an endpoint was stored.

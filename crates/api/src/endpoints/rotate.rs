@@ -3,18 +3,18 @@
 use std::sync::{Arc, OnceLock};
 
 use axum::extract::State;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::signing::{OVERLAP_HOURS, SECRETS_MAX, TooManySecrets};
+use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
 use super::create::new_secret;
 use super::{EndpointView, concurrent_change};
-use crate::api::body::{Body, integer_or_null};
-use crate::api::conditional::{IfMatch, Tagged};
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Code, Problem, ProblemReason, fields, problem};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::signing::{OVERLAP_HOURS, SECRETS_MAX, TooManySecrets};
-use crate::store::records::{Config, Endpoint};
+use crate::body::{Body, integer_or_null};
+use crate::conditional::{IfMatch, Tagged};
+use crate::path::EndpointPath;
+use crate::{Api, Code, Problem, ProblemReason, fields, problem};
 
 /// Options for rotating a secret.
 #[derive(Deserialize, ToSchema)]

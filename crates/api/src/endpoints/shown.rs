@@ -1,21 +1,21 @@
 //! The JSON representation of an endpoint.
 
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, EventType};
+use recadero_core::decide::notice::DisableReason;
+use recadero_core::store::records::{Config, Endpoint};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::health::{Health, HealthView};
-use crate::api::attempts::AttemptView;
-use crate::api::client_certificate::CertificateView;
-use crate::api::conditional::Tagged;
-use crate::api::rate::RateView;
-use crate::api::receiver_auth::AuthView;
-use crate::api::schemas;
-use crate::clock::rfc3339;
-use crate::decide::conditions::Conditions;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, EventType};
-use crate::decide::notice::DisableReason;
-use crate::store::records::{Config, Endpoint};
+use crate::attempts::AttemptView;
+use crate::client_certificate::CertificateView;
+use crate::conditional::Tagged;
+use crate::rate::RateView;
+use crate::receiver_auth::AuthView;
+use crate::schemas;
 
 /// An endpoint.
 #[derive(Serialize, ToSchema)]

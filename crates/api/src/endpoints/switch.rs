@@ -3,13 +3,14 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
-use crate::api::conditional::IfMatch;
-use crate::api::{Api, Code, Problem, ProblemReason, audit};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::notice::{DisableReason, DropReason, EnableReason};
-use crate::observe::telemetry::TelemetryEvent;
-use crate::rate_limiter::{Rate, RateLimiter};
-use crate::store::dropped_events::DroppedEvents;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::store::dropped_events::DroppedEvents;
+
+use crate::conditional::IfMatch;
+use crate::{Api, Code, Problem, ProblemReason, audit};
 
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail
 /// too. The notices of all workspaces of a partition are sent one after the other. The burst is large enough to disable
@@ -89,13 +90,7 @@ impl Api {
         })
     }
 
-    pub(crate) fn report_dropped(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        reason: DropReason,
-        count: u64,
-    ) {
+    pub fn report_dropped(&self, workspace: &WorkspaceId, endpoint: &EndpointId, reason: DropReason, count: u64) {
         if count > 0 {
             let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
             self.telemetry.emit(&(&DroppedEvents { reason, workspace, endpoint, count }).into());

@@ -4,21 +4,21 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
 use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::{EndpointView, public_key};
-use crate::api::body::{Body, integer_not_null, not_null, patch_or_default};
-use crate::api::client_certificate::{self, CertificateChange};
-use crate::api::conditional::{IfMatch, Tagged};
-use crate::api::path::EndpointPath;
-use crate::api::rate::RateChange;
-use crate::api::receiver_auth::AuthChange;
-use crate::api::{Api, Errors, Problem, fields, problem, receiver_auth, schemas};
-use crate::decide::conditions::Conditions;
-use crate::decide::ids::{EndpointId, EventType, WorkspaceId};
-use crate::store::records::{Config, Endpoint};
+use crate::body::{Body, integer_not_null, not_null, patch_or_default};
+use crate::client_certificate::CertificateChange;
+use crate::conditional::{IfMatch, Tagged};
+use crate::path::EndpointPath;
+use crate::rate::RateChange;
+use crate::receiver_auth::AuthChange;
+use crate::{Api, Errors, Problem, client_certificate, fields, problem, receiver_auth, schemas};
 
 /// Changes to an endpoint, by the rules of JSON Merge Patch (RFC 7396). Fields that are left out keep their values.
 #[derive(Default, Deserialize, ToSchema)]

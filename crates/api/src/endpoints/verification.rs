@@ -7,15 +7,16 @@
 //! A challenge belongs to one request and is stored nowhere. If the process ends before the answer is recorded, the endpoint
 //! is as it was.
 
-use crate::api::conditional::IfMatch;
-use crate::api::endpoints::concurrent_change;
-use crate::api::sample::{not_sent, test_permit};
-use crate::api::{Api, Code, Problem, ProblemReason};
-use crate::decide::ids::{LaneId, WorkspaceId};
-use crate::failures::FailureCause;
-use crate::store::records::{Config, Endpoint};
-use crate::webhook::BEGIN_WITHIN;
-use crate::webhook::challenge::{self, Unconfirmed};
+use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::{Config, Endpoint};
+use recadero_core::webhook::challenge::Unconfirmed;
+use recadero_core::webhook::{BEGIN_WITHIN, challenge};
+
+use crate::conditional::IfMatch;
+use crate::endpoints::concurrent_change;
+use crate::sample::{not_sent, test_permit};
+use crate::{Api, Code, Problem, ProblemReason};
 
 impl Api {
     /// Verifies the URL of an endpoint that waits for it, and records that it is verified.

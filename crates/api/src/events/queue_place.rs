@@ -1,12 +1,11 @@
 //! Where a waiting event is in the queue, as the API shows it.
 
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::EventId;
+use recadero_core::store::queue_place::QueuePlace;
+use recadero_core::store::retrying_lane::RetryingLane;
 use serde::Serialize;
 use utoipa::ToSchema;
-
-use crate::clock::rfc3339;
-use crate::decide::ids::EventId;
-use crate::store::queue_place::QueuePlace;
-use crate::store::retrying_lane::RetryingLane;
 
 /// The place of a waiting event in its lane.
 #[derive(Serialize, ToSchema)]

@@ -4,13 +4,13 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::Unblock;
 
 use super::EventView;
-use crate::api::path::EventPath;
-use crate::api::{Api, Caller, Code, Problem, ProblemReason, problem};
-use crate::decide::notice::DropReason;
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::records::Unblock;
+use crate::path::EventPath;
+use crate::{Api, Caller, Code, Problem, ProblemReason, problem};
 
 /// Retry an event now
 ///

@@ -1,6 +1,8 @@
 //! The webhooks of the OpenAPI document: the requests that endpoints receive, one for each event type of the catalogue, and
 //! the one that verifies a URL.
 
+use recadero_core::decide::event_types::{Description, relocate_references};
+use recadero_core::webhook::challenge;
 use serde_json::{Value, json};
 use utoipa::openapi::extensions::Extensions;
 use utoipa::openapi::path::{OperationBuilder, ParameterBuilder, ParameterIn, PathItem, Paths, PathsBuilder};
@@ -9,9 +11,6 @@ use utoipa::openapi::schema::SchemaType;
 use utoipa::openapi::{
     Content, ContentBuilder, Deprecated, HttpMethod, ObjectBuilder, Ref, RefOr, Required, ResponseBuilder, Schema, Type,
 };
-
-use crate::decide::event_types::{Description, relocate_references};
-use crate::webhook::challenge;
 
 /// The headers that a receiver needs. Section 3 of the contract has all of them.
 const HEADERS: [(&str, &str); 5] = [

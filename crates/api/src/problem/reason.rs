@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use crate::failures::FailureCause;
-use crate::webhook::client_certificate::CertificateProblem;
-use crate::webhook::custom_headers::HeaderProblem;
-use crate::webhook::guard::UrlProblem;
+use recadero_core::failures::FailureCause;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::custom_headers::HeaderProblem;
+use recadero_core::webhook::guard::UrlProblem;
 
 /// Why a request failed. The console raises some of these itself.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,12 +9,12 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
+use recadero_core::decide::event_types::PlansByType;
+use recadero_core::decide::ids::{EventType, WorkspaceId};
+use recadero_core::decide::route::RoutingTable;
+use recadero_core::rate_limiter::{Rate, RateLimiter};
 
-use crate::api::{Api, Code, Problem};
-use crate::decide::event_types::PlansByType;
-use crate::decide::ids::{EventType, WorkspaceId};
-use crate::decide::route::RoutingTable;
-use crate::rate_limiter::{Rate, RateLimiter};
+use crate::{Api, Code, Problem};
 
 /// How many copies of events a workspace can publish. An event counts as one copy, plus one for each endpoint that
 /// subscribes to its type.

@@ -1,12 +1,12 @@
 //! The JSON schema of a client certificate.
 
+use recadero_core::webhook::client_certificate::PEM_CHARS_MAX;
 use utoipa::openapi::Schema;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder, Type};
 
 use super::string;
-use crate::webhook::client_certificate::PEM_CHARS_MAX;
 
-pub(crate) fn client_certificate() -> Schema {
+pub fn client_certificate() -> Schema {
     let pem = |description: &str| string().description(Some(description)).max_length(Some(PEM_CHARS_MAX)).build();
     let certificate = ObjectBuilder::new()
         .property("certificate", pem("The certificate, followed by those of intermediate authorities, as PEM."))

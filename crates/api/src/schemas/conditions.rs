@@ -15,7 +15,7 @@ const PATTERN_DESCRIPTION: &str = "A pattern for the content of an event, in the
     `$or` has a list of patterns, of which one must match. At most 10 levels, and 4 KiB for all conditions of an endpoint.";
 
 /// A reference to the schema of a pattern.
-pub(crate) fn pattern() -> Ref {
+pub fn pattern() -> Ref {
     Ref::from_schema_name(PATTERN)
 }
 
@@ -78,12 +78,12 @@ fn operator(name: &str, operand: Schema) -> Object {
 }
 
 /// The schema of an endpoint's conditions.
-pub(crate) fn conditions() -> Object {
+pub fn conditions() -> Object {
     by_event_type("Conditions on the content of events, by event type.", pattern().into())
 }
 
 /// The schema of a change of conditions.
-pub(crate) fn condition_change() -> Object {
+pub fn condition_change() -> Object {
     let null = ObjectBuilder::new().schema_type(Type::Null).build();
     let pattern_or_null = AnyOfBuilder::new().item(pattern()).item(null).build();
     let description = "Conditions to change, by event type. A pattern replaces the previous one, and null removes it. To \

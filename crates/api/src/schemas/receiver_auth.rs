@@ -1,16 +1,16 @@
 //! The JSON schema of the credentials for a receiver.
 
+use recadero_core::decide::receiver_auth::CREDENTIAL_CHARS_MAX;
 use serde_json::json;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder};
 use utoipa::openapi::{Object, Schema, Type};
 
 use super::{TEXT_PATTERN, string, url};
-use crate::decide::receiver_auth::CREDENTIAL_CHARS_MAX;
 
 /// Text without control characters and colons, and not empty.
 const NAME_PATTERN: &str = r"^[^:\u0000-\u001f\u007f-\u009f]+$";
 
-pub(crate) fn receiver_auth() -> Schema {
+pub fn receiver_auth() -> Schema {
     AnyOfBuilder::new()
         .description(Some(
             "How Recadero authenticates itself to the receiver, in addition to the signatures. Null means not at all. \

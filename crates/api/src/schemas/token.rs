@@ -4,11 +4,11 @@ use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, 
 use utoipa::openapi::{Object, Schema, Type};
 
 use super::{or_null, string, text};
-use crate::api::grant::{TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
-use crate::api::scopes;
+use crate::grant::{TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
+use crate::scopes;
 
 /// Either `scopes` or `read_only` limits what the token can do.
-pub(crate) fn new_token() -> Schema {
+pub fn new_token() -> Schema {
     let names = string().enum_values(Some(scopes::NAMES.map(|(name, _)| name))).build();
     let scopes = ArrayBuilder::new()
         .description(Some(

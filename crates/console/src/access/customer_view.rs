@@ -2,10 +2,11 @@
 //!
 //! A cookie has the workspace. It belongs to one session, and can only reduce what the session may do.
 
+use recadero_api::scopes::Scopes;
+use recadero_api::{Caller, Grant};
+use recadero_core::decide::ids::WorkspaceId;
+
 use super::session::Session;
-use crate::api::scopes::Scopes;
-use crate::api::{Caller, Grant};
-use crate::decide::ids::WorkspaceId;
 
 pub const COOKIE: &str = "recadero_view";
 

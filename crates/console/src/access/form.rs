@@ -6,11 +6,11 @@ use axum::body::{Body, to_bytes};
 use axum::extract::FromRequestParts;
 use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
+use recadero_api::body::FORM_BYTES_MAX;
+use recadero_api::{Code, Problem, ProblemReason};
 use url::Url;
 
-use super::problem;
-use crate::api::body::FORM_BYTES_MAX;
-use crate::api::{Code, Problem, ProblemReason};
+use crate::frame::problem;
 
 /// The field of every form that contains the session's CSRF token.
 pub const CSRF: &str = "csrf";

@@ -7,12 +7,13 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use recadero_api::operations::Operation;
+use recadero_api::{Api, Code, Problem, ProblemReason, audit};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};
-use super::request_context::RequestContext;
-use super::{page_not_found, problem};
-use crate::api::operations::Operation;
-use crate::api::{Api, Code, Problem, ProblemReason, audit};
+use crate::frame::problem;
+use crate::frame::request_context::RequestContext;
+use crate::page_not_found;
 
 /// Admits requests that have a session with the necessary access. A form must come from a page of that session.
 pub async fn admit(State(api): State<Arc<Api>>, path: MatchedPath, mut request: Request, next: Next) -> Response {

@@ -17,14 +17,14 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use recadero_api::signing_keys::{KeyIndex, Purpose};
+use recadero_api::tokens::SignedGrant;
+use recadero_api::{Api, Caller, Code, Grant, Problem, ProblemReason};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::sha256::HmacKey;
+use recadero_core::store::ephemeral::EphemeralKey;
 
-use super::problem;
-use crate::api::signing_keys::{KeyIndex, Purpose};
-use crate::api::tokens::SignedGrant;
-use crate::api::{Api, Caller, Code, Grant, Problem, ProblemReason};
-use crate::decide::ids::WorkspaceId;
-use crate::sha256::HmacKey;
-use crate::store::ephemeral::EphemeralKey;
+use crate::frame::problem;
 
 const SESSION_LIFETIME_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 

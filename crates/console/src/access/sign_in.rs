@@ -11,20 +11,20 @@ use axum::http::{Extensions, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Router, middleware};
+use recadero_api::auth::{Gate, client_address, invalid_token};
+use recadero_api::page::Params;
+use recadero_api::scopes::Scopes;
+use recadero_api::tokens::SignedGrant;
+use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_core::decide::ids::WorkspaceId;
 
-use super::flash::Flash;
 use super::form::{self, FormData};
-use super::page::{Page, show, show_as};
-use super::request_context::SESSION;
 use super::session::{Credential, NewSession};
-use super::texts::{Text, Texts};
-use super::{home, problem};
-use crate::api::auth::{Gate, client_address, invalid_token};
-use crate::api::page::Params;
-use crate::api::scopes::Scopes;
-use crate::api::tokens::SignedGrant;
-use crate::api::{Api, Code, Problem, ProblemReason};
-use crate::decide::ids::WorkspaceId;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Page, show, show_as};
+use crate::frame::request_context::SESSION;
+use crate::frame::{home, problem};
+use crate::texts::{Text, Texts};
 
 /// The question before a link replaces the session of another workspace.
 #[derive(Template)]

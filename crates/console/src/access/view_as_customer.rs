@@ -8,12 +8,12 @@ use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::WorkspaceId;
 
 use super::customer_view;
 use super::form::{self, FormData};
-use super::page::Page;
-use crate::api::{Api, Problem};
-use crate::decide::ids::WorkspaceId;
+use crate::frame::page::Page;
 
 pub fn routes() -> Router<Arc<Api>> {
     Router::new().route("/console/view", post(select))

@@ -1,14 +1,14 @@
 //! An attempt in a list: what was sent, what came of it, and what happens next.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use recadero_api::Api;
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::EventId;
+use recadero_core::store::records::Attempt;
 
-use super::texts::{Text, Texts};
-use super::timestamp::{Timestamp, duration_ms};
-use super::{event_names, result};
-use crate::api::Api;
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::EventId;
-use crate::store::records::Attempt;
+use crate::texts::{Text, Texts};
+use crate::widgets::timestamp::{Timestamp, duration_ms};
+use crate::widgets::{event_names, result};
 
 pub struct AttemptSummary {
     pub number: u64,

@@ -11,29 +11,29 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
+use recadero_api::page::Params;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::attempt::FailureReason;
+use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::Config;
+use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
-use super::endpoint_head::Tab;
-use super::endpoint_tab::EndpointTab;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
-use super::list_page::{self, PageLinks};
-use super::page::{Page, show};
-use super::panel::Panel;
-use super::sort::{Heading, Sort};
-use super::texts::Texts;
-use super::timestamp::duration;
-use super::url_query::url_query;
-use super::{event_names, result, time_field};
-use crate::api::attempts::{Filter, OUTCOMES, StatusFilter};
-use crate::api::page::Params;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::clock::rfc3339;
-use crate::decide::attempt::FailureReason;
-use crate::decide::ids::{ContactHash, EventId};
-use crate::failures::FailureCause;
-use crate::store::records::Config;
-use crate::store::seek::Seek;
+use crate::frame::page::{Page, show};
+use crate::texts::Texts;
+use crate::webhooks::endpoint_head::Tab;
+use crate::webhooks::endpoint_tab::EndpointTab;
+use crate::widgets::list_page::PageLinks;
+use crate::widgets::panel::Panel;
+use crate::widgets::sort::{Heading, Sort};
+use crate::widgets::timestamp::duration;
+use crate::widgets::url_query::url_query;
+use crate::widgets::{event_names, list_page, result, time_field};
 
 /// Events per page.
 const PAGE_ROWS: usize = 25;
@@ -238,8 +238,12 @@ async fn count_new(
     let newest = api.attempts(&at.workspace, &at.endpoint, &query.filter(&config), None, NEW_MAX + 1).await?;
     let count = newest.iter().filter(|attempt| attempt.number > after).count();
     let text = (page.texts.log.new_attempts)(count.min(NEW_MAX), count > NEW_MAX);
-    let path =
-        format!("{}{}/attempts?{}", page.base(), super::questions::endpoint_path(&at), query.to_url_query("", ""));
+    let path = format!(
+        "{}{}/attempts?{}",
+        page.base(),
+        crate::webhooks::questions::endpoint_path(&at),
+        query.to_url_query("", "")
+    );
     Ok(show(&NewAttempts { path, text: (count > 0).then_some(text) }))
 }
 

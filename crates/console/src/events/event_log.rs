@@ -8,18 +8,20 @@
 
 use std::collections::HashMap;
 
+use recadero_api::attempts::Filter;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::EventId;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::Attempt;
+use recadero_core::store::seek::Seek;
+
 use super::attempt_summary::{AttemptSummary, Next};
-use super::list_page::ListPage;
-use super::sort::{self, Sort};
-use super::texts::Texts;
-use crate::api::attempts::Filter;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::EventId;
-use crate::store::PAGE_ROWS_MAX;
-use crate::store::records::Attempt;
-use crate::store::seek::Seek;
+use crate::texts::Texts;
+use crate::widgets::list_page::ListPage;
+use crate::widgets::sort;
+use crate::widgets::sort::Sort;
 
 /// An event with its attempts.
 pub struct LoggedEvent {
@@ -168,11 +170,12 @@ impl EventLog {
 
 #[cfg(test)]
 mod tests {
+    use recadero_core::decide::attempt::{ConnectTimes, FailureReason};
+    use recadero_core::decide::ids::EventType;
+    use recadero_core::decide::signing::SignedBy;
+    use recadero_core::store::records::AttemptRow;
+
     use super::*;
-    use crate::decide::attempt::{ConnectTimes, FailureReason};
-    use crate::decide::ids::EventType;
-    use crate::decide::signing::SignedBy;
-    use crate::store::records::AttemptRow;
 
     /// An attempt that is described like `3 e1 failed`.
     fn attempt(text: &str) -> Attempt {

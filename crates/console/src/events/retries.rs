@@ -1,12 +1,13 @@
 //! Lanes whose first event has failed and waits for a retry.
 
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::retrying_lane::RetryingLane;
+
 use super::attempt_summary::path_segment;
-use super::texts::Texts;
-use super::timestamp::Timestamp;
-use crate::api::{Api, Problem};
-use crate::decide::ids::{LaneId, WorkspaceId};
-use crate::store::records::Endpoint;
-use crate::store::retrying_lane::RetryingLane;
+use crate::texts::Texts;
+use crate::widgets::timestamp::Timestamp;
 
 /// The number of lanes that are shown: those with the most events.
 const LANES_SHOWN_MAX: usize = 20;

@@ -10,9 +10,8 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-
-use crate::api::Api;
-use crate::sha256;
+use recadero_api::Api;
+use recadero_core::sha256;
 
 const HASH_CHARS: usize = 16;
 

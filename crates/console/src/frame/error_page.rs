@@ -2,12 +2,12 @@
 
 use askama::Template;
 use axum::response::Response;
+use recadero_api::{Code, Problem};
 
 use super::page::{Page, show_as};
 use super::problem::{Explanation, explain};
 use super::request_context::RequestContext;
-use super::texts::{Text, Texts};
-use crate::api::{Code, Problem};
+use crate::texts::{Text, Texts};
 
 #[derive(Template)]
 #[template(path = "console/error_page.html")]

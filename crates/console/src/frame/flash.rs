@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use super::session::Session;
+use crate::access::session::Session;
 
 pub const COOKIE: &str = "recadero_flash";
 

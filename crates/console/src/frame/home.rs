@@ -6,10 +6,10 @@ use axum::extract::State;
 use axum::response::{Redirect, Response};
 use axum::routing::get;
 use axum::{Extension, Router};
+use recadero_api::{Api, Caller};
 
-use super::CONSOLE_PATH;
 use super::page::Page;
-use crate::api::{Api, Caller};
+use crate::CONSOLE_PATH;
 
 pub fn routes() -> Router<Arc<Api>> {
     Router::new().route("/console", get(home)).route("/console/", get(home))

@@ -8,11 +8,12 @@ use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
+use recadero_api::{Api, Problem};
 
-use super::form::{self, FormData};
 use super::page::Page;
 use super::request_context::LANGUAGE;
-use crate::api::{Api, Problem};
+use crate::access::form;
+use crate::access::form::FormData;
 
 /// How long the browser remembers the selected language.
 pub const LIFETIME: Duration = Duration::from_secs(365 * 24 * 60 * 60);

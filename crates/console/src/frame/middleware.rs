@@ -8,11 +8,12 @@ use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderName, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
+use recadero_api::admit::SessionCaller;
+use recadero_api::{Api, ConsoleOptions, Problem};
 
 use super::request_context::{LANGUAGE, RequestContext, SESSION};
-use super::{CONSOLE_PATH, error_page, flash, language};
-use crate::api::admit::SessionCaller;
-use crate::api::{Api, ConsoleOptions, Problem};
+use super::{error_page, flash, language};
+use crate::CONSOLE_PATH;
 
 /// Allows only the console's own files: no inline scripts or styles, and no forms to other sites. The logo and the sites
 /// that may embed the console are the operator's choice.

@@ -6,15 +6,16 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use recadero_api::{Api, Caller, Problem};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::text::{escape_invisible, is_invisible};
 
+use super::assets;
 use super::flash::{self, Flash};
 use super::request_context::RequestContext;
-use super::session::Session;
-use super::texts::{Locale, Texts};
-use super::{assets, form};
-use crate::api::{Api, Caller, Problem};
-use crate::decide::ids::WorkspaceId;
-use crate::decide::text::{escape_invisible, is_invisible};
+use crate::access::form;
+use crate::access::session::Session;
+use crate::texts::{Locale, Texts};
 
 /// What the templates know as `page`.
 #[derive(Clone)]
@@ -82,7 +83,7 @@ impl Page {
 
     /// The page to browse the API.
     pub fn api_documentation(&self) -> String {
-        format!("{}/docs", self.base().strip_suffix(super::CONSOLE_PATH).unwrap_or_default())
+        format!("{}/docs", self.base().strip_suffix(crate::CONSOLE_PATH).unwrap_or_default())
     }
 
     /// The token that every form sends in its field `csrf`.
@@ -194,7 +195,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Page {
 
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Problem> {
         let context = parts.extensions.get::<RequestContext>().cloned();
-        context.map(Self::of).ok_or_else(super::page_not_found)
+        context.map(Self::of).ok_or_else(crate::page_not_found)
     }
 }
 

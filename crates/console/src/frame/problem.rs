@@ -1,7 +1,8 @@
 //! Problems in a person's language.
 
-use super::texts::{Locale, Texts, sentence_case};
-use crate::api::{Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason};
+
+use crate::texts::{Locale, Texts, sentence_case};
 
 /// A problem that the console itself finds.
 pub fn new(code: Code, reason: ProblemReason) -> Problem {

@@ -8,16 +8,16 @@ use axum::http::Uri;
 use axum::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
+use recadero_api::serve::ForwardedHttps;
+use recadero_api::{Api, Caller, ConsoleOptions, Problem};
 use url::Url;
 
-use super::CONSOLE_PATH;
 use super::accept_language::preferred_locale;
-use super::customer_view;
 use super::flash::{self, Flash};
-use super::session::{Credential, NewSession, Session};
-use super::texts::Locale;
-use crate::api::serve::ForwardedHttps;
-use crate::api::{Api, Caller, ConsoleOptions, Problem};
+use crate::CONSOLE_PATH;
+use crate::access::customer_view;
+use crate::access::session::{Credential, NewSession, Session};
+use crate::texts::Locale;
 
 /// The session's cookie. Over https it has another name, see [`RequestContext::cookie_name`].
 pub const SESSION: &str = "recadero_session";

@@ -2,7 +2,7 @@
 //! workspaces that they belong to.
 //!
 //! Both lists have at most [`LIST_MAX`] endpoints. They are the ones that the store finds with a bounded read per
-//! partition ([`overview`](crate::store::QueryStore::overview)), without visiting every endpoint.
+//! partition ([`overview`](recadero_core::store::QueryStore::overview)), without visiting every endpoint.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,21 +13,21 @@ use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::auth::Admin;
+use recadero_api::page::Params;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::records::{Attempt, Endpoint};
 
 use self::selection::{Count, Criterion, Selection, SelectionLink};
-use super::page::{Breadcrumb, Page, show};
-use super::result;
-use super::state::{State, StateWithCause};
-use super::texts::{Text, Texts};
-use super::timestamp::{Age, Timestamp};
-use super::webhook_name::WebhookName;
-use crate::api::auth::Admin;
-use crate::api::page::Params;
-use crate::api::{Api, Problem};
-use crate::decide::attempt::Outcome;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::WorkspaceId;
-use crate::store::records::{Attempt, Endpoint};
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::{Text, Texts};
+use crate::webhooks::state::{State, StateWithCause};
+use crate::widgets::result;
+use crate::widgets::timestamp::{Age, Timestamp};
+use crate::widgets::webhook_name::WebhookName;
 
 mod owner;
 mod selection;

@@ -7,18 +7,18 @@ use axum::Router;
 use axum::extract::{Path, State as Shared};
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::demo::{CaughtEmail, Receiver};
+use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_core::decide::ids::WorkspaceId;
 
-use super::flash::Flash;
-use super::form::FormData;
-use super::page::{Breadcrumb, Page, show};
-use super::problem;
-use super::state::State;
-use super::texts::{Text, Texts};
-use super::timestamp::{Timestamp, duration};
-use super::webhook_name::WebhookName;
-use crate::api::demo::{CaughtEmail, Receiver};
-use crate::api::{Api, Code, Problem, ProblemReason};
-use crate::decide::ids::WorkspaceId;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::frame::problem;
+use crate::texts::{Text, Texts};
+use crate::webhooks::state::State;
+use crate::widgets::timestamp::{Timestamp, duration};
+use crate::widgets::webhook_name::WebhookName;
 
 #[derive(Template)]
 #[template(path = "console/demo.html")]
@@ -54,7 +54,7 @@ pub fn routes() -> Router<Arc<Api>> {
 }
 
 async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response, Problem> {
-    let demo = api.demo.as_deref().ok_or_else(super::page_not_found)?;
+    let demo = api.demo.as_deref().ok_or_else(crate::page_not_found)?;
     let workspace = demo.workspace().clone();
     let texts = page.texts;
     let receivers = demo.receivers();
@@ -92,7 +92,7 @@ async fn set_behaviour(
     Path(receiver): Path<String>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let demo = api.demo.as_deref().ok_or_else(super::page_not_found)?;
+    let demo = api.demo.as_deref().ok_or_else(crate::page_not_found)?;
     let (texts, behaviour) = (page.texts, form.get("behaviour"));
     if !demo.set_behaviour(&receiver, behaviour) {
         return Err(problem::new(Code::NotFound, ProblemReason::ReceiverNotFound));

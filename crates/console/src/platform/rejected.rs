@@ -7,19 +7,19 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::auth::Admin;
+use recadero_api::page::{Params, encode_cursor};
+use recadero_api::rejected::RejectedView;
+use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_core::decide::event::RejectReason;
+use recadero_core::rejects::LIST_MAX;
 
-use super::flash::Flash;
-use super::form::FormData;
-use super::list_page::PageLinks;
-use super::page::{Breadcrumb, Page, show};
-use super::problem;
-use super::texts::Texts;
-use crate::api::auth::Admin;
-use crate::api::page::{Params, encode_cursor};
-use crate::api::rejected::RejectedView;
-use crate::api::{Api, Code, Problem, ProblemReason};
-use crate::decide::event::RejectReason;
-use crate::rejects::LIST_MAX;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::frame::problem;
+use crate::texts::Texts;
+use crate::widgets::list_page::PageLinks;
 
 /// Events per page.
 const PAGE_ROWS: usize = 25;

@@ -10,19 +10,19 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::attempts::Filter;
+use recadero_api::auth::Admin;
+use recadero_api::page::Params;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::seek::Seek;
 
-use super::attempt_summary::path_segment;
-use super::page::{Breadcrumb, Page, show};
-use super::texts::Texts;
-use super::url_query::url_query;
-use super::webhook_name::WebhookName;
-use crate::api::attempts::Filter;
-use crate::api::auth::Admin;
-use crate::api::page::Params;
-use crate::api::{Api, Problem};
-use crate::decide::ids::{ContactHash, EventId, WorkspaceId};
-use crate::store::records::Endpoint;
-use crate::store::seek::Seek;
+use crate::events::attempt_summary::path_segment;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::Texts;
+use crate::widgets::url_query::url_query;
+use crate::widgets::webhook_name::WebhookName;
 
 /// Results of each kind.
 const RESULTS_MAX: usize = 25;

@@ -8,18 +8,19 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::auth::Admin;
+use recadero_api::page::Params;
+use recadero_api::path::WorkspacePath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::WorkspaceId;
 
-use super::confirm::Question;
-use super::flash::Flash;
-use super::list_page::{self, ListPage, PageLinks};
-use super::page::{Breadcrumb, Page, show};
-use super::texts::Texts;
-use super::url_query::url_query;
-use crate::api::auth::Admin;
-use crate::api::page::Params;
-use crate::api::path::WorkspacePath;
-use crate::api::{Api, Problem};
-use crate::decide::ids::WorkspaceId;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::Texts;
+use crate::widgets::confirm::Question;
+use crate::widgets::list_page;
+use crate::widgets::list_page::{ListPage, PageLinks};
+use crate::widgets::url_query::url_query;
 
 /// Workspaces per page.
 const PAGE_ROWS: usize = 50;

@@ -2,15 +2,15 @@
 
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
+use recadero_api::Problem;
+use recadero_api::client_certificate::{CertificateChange, FIELD};
+use recadero_core::decide::client_certificate::ClientCertificate;
 
-use super::form::FormData;
-use super::page::Page;
-use super::problem::explain;
-use super::texts::{Text, Texts};
-use super::timestamp::Timestamp;
-use crate::api::Problem;
-use crate::api::client_certificate::{CertificateChange, FIELD};
-use crate::decide::client_certificate::ClientCertificate;
+use crate::access::form::FormData;
+use crate::frame::page::Page;
+use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
+use crate::widgets::timestamp::Timestamp;
 
 /// The values of the fields as they were entered.
 #[derive(Default)]

@@ -7,16 +7,16 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
+use recadero_api::path::WorkspacePath;
+use recadero_api::{Api, Problem, fields};
 
 use super::endpoint_form::conditions::ConditionForm;
-use super::event_names;
-use super::form::FormData;
-use super::page::{Breadcrumb, Page, show};
-use super::problem::explain;
-use super::texts::Texts;
-use super::timestamp::Timestamp;
-use crate::api::path::WorkspacePath;
-use crate::api::{Api, Problem, fields};
+use crate::access::form::FormData;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::frame::problem::explain;
+use crate::texts::Texts;
+use crate::widgets::event_names;
+use crate::widgets::timestamp::Timestamp;
 
 /// The response to a press of the button: a page, of which the script only shows the result.
 #[derive(Template)]

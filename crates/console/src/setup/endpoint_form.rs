@@ -9,32 +9,33 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use recadero_api::conditional::IfMatch;
+use recadero_api::fields::LANES_MAX;
+use recadero_api::idempotency::IdempotencyKey;
+use recadero_api::path::{EndpointPath, WorkspacePath};
+use recadero_api::{Api, Errors, Problem, ProblemReason};
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
 
 use self::conditions::ConditionForm;
 use self::errors::FormErrors;
 use self::fields::Fields;
 use super::client_certificate::CertificateFields;
-use super::event_names::{self, Subject};
-use super::flash::Flash;
-use super::form::FormData;
 use super::new_endpoint;
-use super::page::{Breadcrumb, Page, show_as};
-use super::problem::explain;
-use super::questions::endpoint_path;
-use super::rate::RateFields;
 use super::receiver_auth::AuthFields;
-use super::texts::{Text, Texts};
-use super::timestamp::duration;
-use crate::api::conditional::IfMatch;
-use crate::api::fields::LANES_MAX;
-use crate::api::idempotency::IdempotencyKey;
-use crate::api::path::{EndpointPath, WorkspacePath};
-use crate::api::{Api, Errors, Problem, ProblemReason};
-use crate::decide::conditions::Conditions;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::subscription::ALL_EVENTS;
-use crate::webhook::custom_headers::CUSTOM_HEADERS_MAX;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
+use crate::webhooks::questions::endpoint_path;
+use crate::widgets::event_names;
+use crate::widgets::event_names::Subject;
+use crate::widgets::rate::RateFields;
+use crate::widgets::timestamp::duration;
 
 pub mod conditions;
 mod errors;
@@ -183,7 +184,7 @@ async fn check_url(
     form: FormData,
 ) -> Response {
     let url = form.get("url");
-    let (class, text) = match crate::api::fields::url(&api.guard, url) {
+    let (class, text) = match recadero_api::fields::url(&api.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
         Ok(_) => ("field-good", page.texts.endpoint_form.url_valid.to_owned()),
         Err(problem) => ("field-error", explain(page.texts, &problem).text),

@@ -10,14 +10,14 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::store::ephemeral::EphemeralKey;
 
-use super::page::Page;
-use super::questions::endpoint_path;
 use super::secret;
-use super::session::Session;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::store::ephemeral::EphemeralKey;
+use crate::access::session::Session;
+use crate::frame::page::Page;
+use crate::webhooks::questions::endpoint_path;
 
 /// How long the page can be opened.
 const LIFETIME: Duration = Duration::from_secs(5 * 60);

@@ -4,14 +4,14 @@
 
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
+use recadero_api::Problem;
+use recadero_api::receiver_auth::AuthChange;
+use recadero_core::decide::receiver_auth::{OAuth2Client, ReceiverAuth};
 
-use super::form::FormData;
-use super::page::Page;
-use super::problem::explain;
-use super::texts::{Text, Texts};
-use crate::api::Problem;
-use crate::api::receiver_auth::AuthChange;
-use crate::decide::receiver_auth::{OAuth2Client, ReceiverAuth};
+use crate::access::form::FormData;
+use crate::frame::page::Page;
+use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.
 #[derive(Default)]

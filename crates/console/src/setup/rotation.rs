@@ -2,12 +2,12 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::records::Endpoint;
 
-use super::page::Page;
-use super::texts::Texts;
-use super::timestamp::Timestamp;
-use crate::decide::ids::WorkspaceId;
-use crate::store::records::Endpoint;
+use crate::frame::page::Page;
+use crate::texts::Texts;
+use crate::widgets::timestamp::Timestamp;
 
 /// A part of a page.
 #[derive(Template)]

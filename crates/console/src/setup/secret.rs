@@ -4,13 +4,13 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::response::Response;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::records::Endpoint;
 
-use super::page::{Breadcrumb, Page, show};
 use super::rotation::Overlap;
-use super::texts::{Text, Texts};
-use super::webhook_name::WebhookName;
-use crate::decide::ids::WorkspaceId;
-use crate::store::records::Endpoint;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::{Text, Texts};
+use crate::widgets::webhook_name::WebhookName;
 
 /// Why the secret is shown.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -7,18 +7,18 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::receiver_auth::ReceiverAuth;
+use recadero_core::store::records::Endpoint;
 
-use super::endpoint_head::Tab;
-use super::endpoint_tab::EndpointTab;
-use super::endpoints::all_event_names;
-use super::event_names::name;
-use super::page::{Page, show};
-use super::texts::Texts;
-use super::timestamp::Timestamp;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::decide::receiver_auth::ReceiverAuth;
-use crate::store::records::Endpoint;
+use crate::frame::page::{Page, show};
+use crate::texts::Texts;
+use crate::webhooks::endpoint_head::Tab;
+use crate::webhooks::endpoint_tab::EndpointTab;
+use crate::webhooks::endpoints::all_event_names;
+use crate::widgets::event_names::name;
+use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
 #[template(path = "console/settings.html")]

@@ -8,19 +8,19 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::endpoints::public_key::public_key;
+use recadero_api::path::EndpointPath;
+use recadero_api::verify::signature_headers;
+use recadero_api::{Api, Problem};
+use recadero_core::webhook::sign::Verdict;
 
-use super::endpoint_head::Tab;
-use super::endpoint_tab::EndpointTab;
-use super::form::FormData;
-use super::page::{Page, show};
 use super::rotation::Overlap;
 use super::secret::Snippets;
-use super::texts::Texts;
-use crate::api::endpoints::public_key::public_key;
-use crate::api::path::EndpointPath;
-use crate::api::verify::signature_headers;
-use crate::api::{Api, Problem};
-use crate::webhook::sign::Verdict;
+use crate::access::form::FormData;
+use crate::frame::page::{Page, show};
+use crate::texts::Texts;
+use crate::webhooks::endpoint_head::Tab;
+use crate::webhooks::endpoint_tab::EndpointTab;
 
 #[derive(Template)]
 #[template(path = "console/signing.html")]

@@ -1,7 +1,8 @@
 //! The texts of the audit log.
 
+use recadero_core::decide::audit::{ActorKind, AuditAction};
+
 use super::Text;
-use crate::decide::audit::{ActorKind, AuditAction};
 
 pub struct Audit {
     pub title: Text,

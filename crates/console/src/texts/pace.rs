@@ -1,7 +1,8 @@
 //! The texts about the pace of deliveries: the rate that people set, and what else delays events.
 
+use recadero_core::decide::pace;
+
 use super::Text;
-use crate::decide::pace;
 
 /// The fields for a rate.
 pub struct Rate {

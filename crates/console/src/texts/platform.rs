@@ -1,8 +1,9 @@
 //! The texts of the pages for administrators, and of the demo.
 
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::notice_status::NoticeStatus;
+
 use super::Text;
-use crate::decide::notice::Channel;
-use crate::store::notice_status::NoticeStatus;
 
 pub struct Workspaces {
     pub title: Text,

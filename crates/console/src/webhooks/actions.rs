@@ -7,20 +7,22 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::conditional::IfMatch;
+use recadero_api::page::Params;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Code, Problem, audit};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::decide::signing::OVERLAP_HOURS;
+use recadero_core::store::records::Config;
 
-use super::flash::Flash;
-use super::form::FormData;
-use super::page::Page;
-use super::problem::explain;
-use super::{questions, result, secret};
-use crate::api::conditional::IfMatch;
-use crate::api::page::Params;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Code, Problem, audit};
-use crate::decide::attempt::Outcome;
-use crate::decide::event_types::KNOWN_EVENT_TYPES;
-use crate::decide::signing::OVERLAP_HOURS;
-use crate::store::records::Config;
+use super::questions;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::Page;
+use crate::frame::problem::explain;
+use crate::setup::secret;
+use crate::widgets::result;
 
 pub fn routes() -> Router<Arc<Api>> {
     Router::new()

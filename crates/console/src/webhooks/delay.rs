@@ -1,8 +1,9 @@
 //! What delays the events of a webhook that works, in words.
 
-use super::texts::Texts;
-use super::timestamp::duration;
-use crate::api::endpoints::health::{Health, HealthState};
+use recadero_api::endpoints::health::{Health, HealthState};
+
+use crate::texts::Texts;
+use crate::widgets::timestamp::duration;
 
 pub struct Delay {
     pub text: String,

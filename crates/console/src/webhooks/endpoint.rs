@@ -9,20 +9,21 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::page::Params;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
 
-use super::chart::{self, Chart};
-use super::client_certificate::expiry;
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
-use super::page::{Page, show};
-use super::panel::Panel;
-use super::secret::Snippets;
-use super::texts::{Text, Texts};
-use super::timestamp::Timestamp;
-use crate::api::page::Params;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
+use crate::frame::page::{Page, show};
+use crate::setup::client_certificate::expiry;
+use crate::setup::secret::Snippets;
+use crate::texts::{Text, Texts};
+use crate::widgets::chart;
+use crate::widgets::chart::Chart;
+use crate::widgets::panel::Panel;
+use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
 #[template(path = "console/endpoint.html")]

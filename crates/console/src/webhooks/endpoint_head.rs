@@ -4,13 +4,13 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::records::Endpoint;
 
-use super::page::Page;
 use super::state::State;
-use super::texts::{Text, Texts};
-use super::webhook_name::WebhookName;
-use crate::decide::ids::WorkspaceId;
-use crate::store::records::Endpoint;
+use crate::frame::page::Page;
+use crate::texts::{Text, Texts};
+use crate::widgets::webhook_name::WebhookName;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Tab {

@@ -2,14 +2,15 @@
 //!
 //! The template of a tab extends `endpoint_tab.html`.
 
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::store::records::Endpoint;
+
 use super::endpoint_head::{EndpointHead, Tab};
-use super::page::{Breadcrumb, Page};
 use super::questions::endpoint_path;
 use super::state::State;
-use super::webhook_name::WebhookName;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem};
-use crate::store::records::Endpoint;
+use crate::frame::page::{Breadcrumb, Page};
+use crate::widgets::webhook_name::WebhookName;
 
 /// What the templates know as `tab`.
 pub struct EndpointTab {

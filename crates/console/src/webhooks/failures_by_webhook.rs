@@ -6,13 +6,13 @@
 use std::cmp::Reverse;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::failures::recent_failures;
+use recadero_core::store::records::Endpoint;
 
-use super::page::Page;
-use super::webhook_name::WebhookName;
-use crate::api::{Api, Problem};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::failures::recent_failures;
-use crate::store::records::Endpoint;
+use crate::frame::page::Page;
+use crate::widgets::webhook_name::WebhookName;
 
 /// The number of other webhooks whose log is read, and of those that are read at the same time.
 const ENDPOINTS_MAX: usize = 20;

@@ -1,15 +1,15 @@
 //! What is asked before an endpoint is enabled, disabled or deleted, or gets a new secret.
 
 use axum::response::Response;
+use recadero_api::Api;
+use recadero_api::path::EndpointPath;
+use recadero_core::decide::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
+use recadero_core::store::records::Endpoint;
 
-use super::confirm::{Choice, Question};
-use super::page::{Breadcrumb, Page};
-use super::timestamp::duration;
-use super::webhook_name::WebhookName;
-use crate::api::Api;
-use crate::api::path::EndpointPath;
-use crate::decide::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
-use crate::store::records::Endpoint;
+use crate::frame::page::{Breadcrumb, Page};
+use crate::widgets::confirm::{Choice, Question};
+use crate::widgets::timestamp::duration;
+use crate::widgets::webhook_name::WebhookName;
 
 /// The value of the parameter `from` if the action was chosen in the list of webhooks.
 pub const FROM_LIST: &str = "list";

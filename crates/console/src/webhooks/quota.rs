@@ -4,15 +4,15 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::policy::QuotaScope;
+use recadero_core::store::records::{Endpoint, QuotaUse};
 
-use super::page::Page;
-use super::texts::Texts;
-use super::timestamp::{Timestamp, duration};
-use super::webhook_name::WebhookName;
-use crate::api::{Api, Problem};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::policy::QuotaScope;
-use crate::store::records::{Endpoint, QuotaUse};
+use crate::frame::page::Page;
+use crate::texts::Texts;
+use crate::widgets::timestamp::{Timestamp, duration};
+use crate::widgets::webhook_name::WebhookName;
 
 /// The number of webhooks that are listed with their failures. The others are added up.
 const LISTED_MAX: usize = 10;

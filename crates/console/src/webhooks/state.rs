@@ -5,16 +5,16 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::DisableReason;
+use recadero_core::store::records::Endpoint;
 
-use super::result;
-use super::texts::{Text, Texts};
-use super::timestamp::Timestamp;
-use crate::api::{Api, Problem};
-use crate::decide::attempt::Outcome;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::DisableReason;
-use crate::store::records::Endpoint;
+use crate::texts::{Text, Texts};
+use crate::widgets::result;
+use crate::widgets::timestamp::Timestamp;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum State {

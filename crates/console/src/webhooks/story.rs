@@ -1,20 +1,22 @@
 //! The state of an endpoint in a sentence: why it is so, and what its owner can do.
 
-use super::attempt_summary::{attempts_max, path_segment};
-use super::page::Page;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::audit::{AuditAction, AuditEntry};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::DisableReason;
+use recadero_core::decide::policy::QuotaScope;
+use recadero_core::failures::{count_causes, recent_failures};
+use recadero_core::store::records::{Disabled, Endpoint};
+use recadero_core::store::seek::Seek;
+
+use super::failures_by_webhook;
 use super::state::State;
-use super::texts::{Text, Texts};
-use super::timestamp::{Age, Timestamp, duration};
-use super::{failures_by_webhook, result};
-use crate::api::{Api, Problem};
-use crate::decide::attempt::Outcome;
-use crate::decide::audit::{AuditAction, AuditEntry};
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::DisableReason;
-use crate::decide::policy::QuotaScope;
-use crate::failures::{count_causes, recent_failures};
-use crate::store::records::{Disabled, Endpoint};
-use crate::store::seek::Seek;
+use crate::events::attempt_summary::{attempts_max, path_segment};
+use crate::frame::page::Page;
+use crate::texts::{Text, Texts};
+use crate::widgets::result;
+use crate::widgets::timestamp::{Age, Timestamp, duration};
 
 /// The number of entries of the audit log, newest first, that may say who disabled an endpoint.
 const AUDIT_ENTRIES: usize = 100;

@@ -8,25 +8,25 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::page::Params;
+use recadero_api::path::EndpointPath;
+use recadero_api::sample::EditedSample;
+use recadero_api::{Api, Problem, audit};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::EventId;
+use recadero_core::store::records::{AttemptRow, Endpoint};
 use serde::de::IgnoredAny;
 
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
-use super::event::exchange::AttemptDetails;
-use super::event_names::{self, Choice};
-use super::flash::Flash;
-use super::form::FormData;
-use super::page::{Page, show};
 use super::questions::endpoint_path;
-use super::texts::{Text, Texts};
-use super::{body, result};
-use crate::api::page::Params;
-use crate::api::path::EndpointPath;
-use crate::api::sample::EditedSample;
-use crate::api::{Api, Problem, audit};
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::EventId;
-use crate::store::records::{AttemptRow, Endpoint};
+use crate::access::form::FormData;
+use crate::events::event::exchange::AttemptDetails;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Page, show};
+use crate::texts::{Text, Texts};
+use crate::widgets::event_names::Choice;
+use crate::widgets::{body, event_names, result};
 
 #[derive(Template)]
 #[template(path = "console/test_event.html")]

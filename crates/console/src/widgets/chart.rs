@@ -6,12 +6,12 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_core::clock::rfc3339;
+use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats};
 
 use self::scale::Scale;
-use super::texts::{Text, Texts};
 use super::timestamp::{Timestamp, duration_ms};
-use crate::clock::rfc3339;
-use crate::store::records::{DURATION_BUCKETS_MS, HourStats};
+use crate::texts::{Text, Texts};
 
 mod scale;
 
@@ -267,7 +267,7 @@ pub fn percentile_bucket(hours: &[HourStats], percent: u64) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::console::texts::Locale;
+    use crate::texts::Locale;
 
     #[test]
     fn the_rate_is_rounded_down_and_100_means_all() {

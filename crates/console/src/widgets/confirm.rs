@@ -5,10 +5,10 @@
 
 use askama::Template;
 use axum::response::Response;
+use recadero_api::audit;
 
-use super::page::{Breadcrumb, Page, show};
-use super::texts::{Text, Texts};
-use crate::api::audit;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::{Text, Texts};
 
 #[derive(Template)]
 #[template(path = "console/confirm.html")]

@@ -1,10 +1,11 @@
 //! Event types with their names for people.
 
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::subscription::ALL_EVENTS;
+
 use super::body::format_json;
-use super::texts::{Text, Texts};
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::EventType;
-use crate::decide::subscription::ALL_EVENTS;
+use crate::texts::{Text, Texts};
 
 /// An event type in a list to choose from.
 pub struct Choice {

@@ -5,11 +5,11 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::Problem;
+use recadero_api::page::{Params, encode_cursor};
+use recadero_core::store::seek::Seek;
 
-use super::texts::Texts;
-use crate::api::Problem;
-use crate::api::page::{Params, encode_cursor};
-use crate::store::seek::Seek;
+use crate::texts::Texts;
 
 /// A cursor that begins with this character has the position at which the page ends.
 const BEFORE: char = '<';

@@ -5,11 +5,11 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::page::Params;
+use recadero_core::decide::ids::EventId;
 
-use super::attempt_summary::path_segment;
-use super::texts::Texts;
-use crate::api::page::Params;
-use crate::decide::ids::EventId;
+use crate::events::attempt_summary::path_segment;
+use crate::texts::Texts;
 
 #[derive(Template)]
 #[template(path = "console/panel.html")]

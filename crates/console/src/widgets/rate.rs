@@ -2,12 +2,12 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::{Problem, fields};
+use recadero_core::decide::pace::Rate;
 
-use super::form::FormData;
-use super::problem::explain;
-use super::texts::{Text, Texts};
-use crate::api::{Problem, fields};
-use crate::decide::pace::Rate;
+use crate::access::form::FormData;
+use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.
 #[derive(Default)]

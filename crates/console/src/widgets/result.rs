@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
-use super::texts::Texts;
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::AttemptRow;
+
 use super::timestamp::duration;
-use crate::decide::attempt::Outcome;
-use crate::decide::subscription::SkipReason;
-use crate::failures::FailureCause;
-use crate::store::records::AttemptRow;
+use crate::texts::Texts;
 
 /// The label of an attempt's result, such as `Delivered` or `HTTP 500`.
 pub fn label(texts: &Texts, row: &AttemptRow, timeout: Duration) -> String {

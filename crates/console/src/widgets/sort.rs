@@ -5,9 +5,9 @@ use std::cmp::Ordering;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::page::Params;
 
-use super::texts::Text;
-use crate::api::page::Params;
+use crate::texts::Text;
 
 /// What a list can be sorted by.
 pub trait Column: Copy + PartialEq + 'static {

@@ -3,10 +3,10 @@
 //! Browsers send the time of a `datetime-local` field without a time zone. It is in UTC, or in the reader's time zone if
 //! the console's script has converted the field and set the field `offset`.
 
-use crate::api::time;
-use crate::api::{Code, Problem, ProblemReason};
-use crate::clock::rfc3339;
-use crate::console::problem;
+use recadero_api::{Code, Problem, ProblemReason, time};
+use recadero_core::clock::rfc3339;
+
+use crate::frame::problem;
 
 /// The largest difference between a time zone and UTC, in minutes.
 const OFFSET_MAX: i64 = 14 * 60;

@@ -4,8 +4,7 @@ use std::fmt;
 use std::time::Duration;
 
 use askama::filters::HtmlSafe;
-
-use crate::clock::{TimeUnit, in_whole_unit, rfc3339};
+use recadero_core::clock::{TimeUnit, in_whole_unit, rfc3339};
 
 /// A point in time in Unix milliseconds, shown to the second.
 #[derive(Clone, Copy)]

@@ -5,9 +5,8 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_core::store::records::Config;
 use url::Url;
-
-use crate::store::records::Config;
 
 /// The longest path that is shown whole, in characters.
 const PATH_CHARS_MAX: usize = 32;

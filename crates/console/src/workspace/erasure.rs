@@ -10,16 +10,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
+use recadero_api::page::Params;
+use recadero_api::path::WorkspacePath;
+use recadero_api::{Api, Problem};
 
-use super::confirm::Question;
-use super::form::FormData;
-use super::page::{Breadcrumb, Page, show, show_as};
-use super::texts::Texts;
-use super::timestamp::Timestamp;
-use crate::api::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
-use crate::api::page::Params;
-use crate::api::path::WorkspacePath;
-use crate::api::{Api, Problem};
+use crate::access::form::FormData;
+use crate::frame::page::{Breadcrumb, Page, show, show_as};
+use crate::texts::Texts;
+use crate::widgets::confirm::Question;
+use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
 #[template(path = "console/erasure.html")]

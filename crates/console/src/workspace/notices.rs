@@ -8,16 +8,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::path::{NoticePath, WorkspacePath};
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::Channel;
 
-use super::flash::Flash;
-use super::form::FormData;
-use super::page::{Breadcrumb, Page, show_as};
-use super::problem::explain;
-use super::texts::{Text, Texts};
-use crate::api::path::{NoticePath, WorkspacePath};
-use crate::api::{Api, Problem};
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::Channel;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
 
 #[derive(Template)]
 #[template(path = "console/notices.html")]

@@ -9,16 +9,16 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::auth::Admin;
+use recadero_api::path::WorkspacePath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::WorkspaceId;
 
-use super::flash::Flash;
-use super::form::FormData;
-use super::page::{Breadcrumb, Page, show_as};
-use super::rate::{RateFields, RateValues};
-use super::texts::Texts;
-use crate::api::auth::Admin;
-use crate::api::path::WorkspacePath;
-use crate::api::{Api, Problem};
-use crate::decide::ids::WorkspaceId;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::texts::Texts;
+use crate::widgets::rate::{RateFields, RateValues};
 
 #[derive(Template)]
 #[template(path = "console/workspace_rate.html")]

@@ -14,10 +14,9 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
-use parser::Parser;
-
 pub use error::{ErrorKind, JsonError};
 pub use lint::{Change, ChangeKind, find_changes};
+use parser::Parser;
 pub use rewrite::{JsonWriter, is_same_json};
 
 mod error;

@@ -8,7 +8,6 @@ use async_trait::async_trait;
 use bytes::Bytes;
 
 pub use self::pre_leases::{PermitReservation, PreLease, ReservedPermits};
-
 use super::Result;
 use super::dropped_events::DroppedEvents;
 use super::queued_event::QueuedEvent;
@@ -196,4 +195,17 @@ impl AppendOutcome {
     pub fn is_final(self) -> bool {
         !matches!(self, Self::Outdated | Self::Partial)
     }
+}
+
+/// Receives lanes that became ready. Notifications are hints: if one is lost, a poll finds the lane.
+pub trait ReadyNotifier: Send + Sync {
+    /// Reports ready lanes. Must not block.
+    fn notify_ready(&self, lanes: Vec<LaneId>);
+
+    /// Whether an append may lease lanes of this partition to the deliverer of this process.
+    fn may_reserve(&self, partition: Partition) -> bool;
+
+    /// Reserves permits for the lanes that an append of these events finds idle. Returns `None` if no deliverer could
+    /// attempt them immediately. Must not block.
+    fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>>;
 }

@@ -11,7 +11,6 @@ use async_trait::async_trait;
 
 pub use self::commit::{Commit, CommitResult, NextStep};
 pub use self::read_ahead::ReadAhead;
-
 use super::Result;
 use super::queued_event::QueuedEvent;
 use super::records::Config;

@@ -12,9 +12,8 @@
 //! `docs/adr/0014-check-the-dialled-address.md`.
 
 use std::collections::BTreeSet;
-use std::fmt;
-use std::io;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
+use std::{fmt, io};
 
 use ipnet::IpNet;
 use url::{Host, Url};

@@ -6,13 +6,13 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rand::Rng;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::lease::{ClaimRequest, Lease, Pool, Token};
 
 use super::known_configs::RoutingVersions;
 use super::{PendingWake, Scheduler, SchedulerEvent, Worker};
-use crate::decide::ids::{LaneId, Partition};
-use crate::deliver::permits::AttemptSlot;
-use crate::deliver::{claims, worker};
-use crate::store::lease::{ClaimRequest, Lease, Pool, Token};
+use crate::permits::AttemptSlot;
+use crate::{claims, worker};
 
 /// The maximum number of lanes in one call.
 const CLAIMS_PER_CALL_MAX: usize = 32;

@@ -10,10 +10,9 @@ use std::num::NonZeroUsize;
 use std::sync::Arc;
 
 use lru::LruCache;
-
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::append::Append;
-use crate::store::records::Config;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::append::Append;
+use recadero_core::store::records::Config;
 
 /// The maximum number of endpoints: as many as can be prepared.
 const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(40_000).expect("it is not 0");

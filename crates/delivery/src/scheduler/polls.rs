@@ -2,11 +2,13 @@
 
 use std::mem;
 
+use recadero_core::decide::ids::Partition;
+use recadero_core::store::lease::{DueQuery, Pool};
+use recadero_core::testing::{Bug, is_active};
+
 use super::{Scheduler, SchedulerEvent};
-use crate::decide::ids::Partition;
-use crate::deliver::claims::{self, PollResult};
-use crate::store::lease::{DueQuery, Pool};
-use crate::testing::{Bug, is_active};
+use crate::claims;
+use crate::claims::PollResult;
 
 /// One in this many polls includes the partitions of other deliverers.
 const POLL_OTHERS_EVERY: u32 = 2;

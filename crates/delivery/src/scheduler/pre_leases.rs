@@ -2,12 +2,13 @@
 
 use std::time::Duration;
 
+use recadero_core::decide::ids::LaneId;
+use recadero_core::store::append::PreLease;
+use recadero_core::store::lease::{ClaimRequest, Pool, Token};
+
 use super::known_configs::RoutingVersions;
 use super::{PendingWake, Scheduler};
-use crate::decide::ids::LaneId;
-use crate::deliver::claims;
-use crate::store::append::PreLease;
-use crate::store::lease::{ClaimRequest, Pool, Token};
+use crate::claims;
 
 impl Scheduler {
     /// Starts workers for pre-leased lanes.

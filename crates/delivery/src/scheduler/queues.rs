@@ -4,11 +4,11 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::Duration;
 
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::lease::Pool;
 use tokio::time::Instant;
 
 use super::{PendingWake, Scheduler};
-use crate::decide::ids::{LaneId, Partition};
-use crate::store::lease::Pool;
 
 /// The maximum number of [`Timers`]. Polls find any other lanes when they are due.
 const TIMERS_MAX: usize = 65_536;

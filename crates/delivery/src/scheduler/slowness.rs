@@ -3,11 +3,12 @@
 use std::cmp::Reverse;
 use std::time::Duration;
 
+use recadero_core::observe::telemetry::{InflightPool, TelemetryEvent};
+use recadero_core::store::lease::Pool;
+
 use super::{Scheduler, Worker};
-use crate::deliver::per_pool::PerPool;
-use crate::deliver::permits::{SLOW_AFTER, SLOW_AFTER_CONTENDED};
-use crate::observe::telemetry::{InflightPool, TelemetryEvent};
-use crate::store::lease::Pool;
+use crate::per_pool::PerPool;
+use crate::permits::{SLOW_AFTER, SLOW_AFTER_CONTENDED};
 
 impl Scheduler {
     /// Moves all attempts that have lasted longer than 500 ms. If lanes wait for a permit, it also moves attempts that

@@ -9,27 +9,27 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_memory::store::memory::MemoryStore;
+use recadero_core::clock::{Clock, TimeSource};
+use recadero_core::decide::attempt::{AttemptResult, FinishedAttempt, Postponed};
+use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
+use recadero_core::decide::pace::Rate;
+use recadero_core::decide::policy::Policy;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
+use recadero_core::store::lease::{DueQuery, Pool};
+use recadero_core::store::records::{Config, Workspace};
+use recadero_core::store::{AdminStore, LeaseStore, QueryStore};
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::{PreparedEndpoints, Request, Sender};
+use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::{Scheduler, Waker};
-use crate::clock::{Clock, TimeSource};
-use crate::decide::attempt::{AttemptResult, FinishedAttempt, Postponed};
-use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
-use crate::decide::pace::Rate;
-use crate::decide::policy::Policy;
-use crate::deliver::announce::Announcer;
-use crate::deliver::commits::CommitQueue;
-use crate::deliver::members::Members;
-use crate::deliver::{Components, Options};
-use crate::observe::telemetry::Telemetry;
-use crate::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
-use crate::store::lease::{DueQuery, Pool};
-use crate::store::records::{Config, Workspace};
-use crate::store::{AdminStore, LeaseStore, QueryStore};
-use crate::webhook::client_certificate::CertificateProblem;
-use crate::webhook::{PreparedEndpoints, Request, Sender};
+use crate::announce::Announcer;
+use crate::commits::CommitQueue;
+use crate::members::Members;
+use crate::{Components, Options};
 
 const PARTITIONS: u16 = 4;
 

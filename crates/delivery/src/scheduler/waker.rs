@@ -11,18 +11,18 @@ use std::time::Duration;
 
 use rand::Rng;
 use rand::rngs::StdRng;
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::Store;
+use recadero_core::store::append::{Append, PermitReservation, PreLease, ReservedPermits};
+use recadero_core::store::lease::Token;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::SchedulerEvent;
 use super::known_configs::RoutingVersions;
-use crate::decide::ids::{LaneId, Partition};
-use crate::deliver::claims;
-use crate::deliver::permits::PoolPermits;
-use crate::deliver::worker::WorkerContext;
-use crate::store::Store;
-use crate::store::append::{Append, PermitReservation, PreLease, ReservedPermits};
-use crate::store::lease::Token;
+use crate::claims;
+use crate::permits::PoolPermits;
+use crate::worker::WorkerContext;
 
 /// The pause before subscribing to ready notifications again after the connection was lost.
 const RESUBSCRIBE_PAUSE: Duration = Duration::from_millis(500);

@@ -2,13 +2,13 @@
 
 use std::sync::atomic::Ordering;
 
+use recadero_core::batching::fitting_prefix;
+use recadero_core::store::append::{Append, AppendOutcome, Appended, Appender, Part, ReservedPermits};
+use recadero_core::store::{Result, StoreError};
 use tokio::time::Instant;
 
 use super::{AppendContext, AppendResult, PreparedEvent};
-use crate::batching::fitting_prefix;
-use crate::consume::fair::Pause;
-use crate::store::append::{Append, AppendOutcome, Appended, Appender, Part, ReservedPermits};
-use crate::store::{Result, StoreError};
+use crate::fair::Pause;
 
 /// Maximum body bytes in one call to the store. A single larger event is sent alone.
 pub(super) const APPEND_BYTES_MAX: u64 = 1 << 20;

@@ -28,11 +28,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use recadero_core::decide::event::RejectReason;
+use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::store::append::Appender;
+use recadero_core::store::{Result, StoreError};
+
 use super::{AppendContext, Batch, PreparedEvent};
-use crate::decide::event::RejectReason;
-use crate::decide::ids::{EventId, WorkspaceId};
-use crate::store::append::Appender;
-use crate::store::{Result, StoreError};
 
 /// How many times an event is refused alone before a control event is tried.
 const REFUSALS_MAX: usize = 3;
@@ -43,7 +44,7 @@ const LAST_RESORT_ROUND: usize = 3;
 /// Events that must not be appended again, because a later one of their workspace may be stored, and the store's
 /// errors.
 #[derive(Default)]
-pub(in crate::consume) struct Quarantine(BTreeMap<(WorkspaceId, EventId), String>);
+pub(crate) struct Quarantine(BTreeMap<(WorkspaceId, EventId), String>);
 
 impl Quarantine {
     fn reason(&self, prepared: &PreparedEvent) -> Option<&String> {
@@ -61,13 +62,13 @@ type Suspect = (usize, String);
 impl Batch {
     /// Whether the batch contains quarantined events. Then it must go through [`Batch::isolate_poison`] before anything
     /// is appended.
-    pub(in crate::consume) fn has_quarantined(&self, quarantine: &Quarantine) -> bool {
+    pub(crate) fn has_quarantined(&self, quarantine: &Quarantine) -> bool {
         !quarantine.0.is_empty() && self.pending().any(|(_, prepared)| quarantine.reason(prepared).is_some())
     }
 
     /// Appends the events one by one to find the first that the store refuses. If a control event is stored, marks the
     /// refused event as rejected and cuts the batch after it. Returns whether an event was marked.
-    pub(in crate::consume) async fn isolate_poison(
+    pub(crate) async fn isolate_poison(
         &mut self,
         context: &AppendContext<'_>,
         quarantine: &mut Quarantine,
@@ -169,7 +170,7 @@ impl Batch {
     }
 
     /// Removes acknowledged events from the quarantine. If one is published again, it is a new event.
-    pub(in crate::consume) fn clear_quarantine(&self, quarantine: &mut Quarantine) {
+    pub(crate) fn clear_quarantine(&self, quarantine: &mut Quarantine) {
         if !quarantine.0.is_empty() {
             self.items.iter().for_each(|item| {
                 quarantine.0.remove(&key(&item.prepared));

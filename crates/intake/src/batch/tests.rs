@@ -1,9 +1,10 @@
 use std::collections::BTreeMap;
 
+use recadero_core::message::{Properties, WORKSPACE_HEADER};
+use recadero_core::observe::trace::NoTraces;
+
 use super::calls::{APPEND_BYTES_MAX, fitting_count};
 use super::*;
-use crate::message::{Properties, WORKSPACE_HEADER};
-use crate::observe::trace::NoTraces;
 
 /// Decodes an event whose body has slightly more bytes than this.
 fn item(bytes: usize) -> Item {

@@ -7,7 +7,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
 use super::fixture::RouterFixture;
-use crate::consume::session::ACK_INTERVAL;
+use crate::session::ACK_INTERVAL;
 
 const MS: Duration = Duration::from_millis(1);
 

@@ -2,15 +2,15 @@
 
 use std::sync::Arc;
 
+use recadero_core::publisher::OutgoingMessage;
+use recadero_core::rejects::REASON_HEADER;
+use recadero_core::store::StoreError;
+use recadero_core::store::append::MemoryUsage;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
 use super::fixture::{RouterFixture, WORKSPACES, reason};
-use crate::consume::rejecter::DEAD_LETTER_AFTER;
-use crate::publisher::OutgoingMessage;
-use crate::rejects::REASON_HEADER;
-use crate::store::StoreError;
-use crate::store::append::MemoryUsage;
+use crate::rejecter::DEAD_LETTER_AFTER;
 
 /// The number of unpublished messages that a router holds with a prefetch of 8.
 const HELD_MAX: usize = 2;

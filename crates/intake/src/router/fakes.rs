@@ -7,21 +7,20 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_memory::store::memory::MemoryStore;
+use recadero_core::broker::{Broker, Subscription};
+use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::message::{Message, Tag};
+use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::publisher::{BrokerError, OutgoingMessage};
+use recadero_core::store::append::{
+    Append, AppendStore, Appended, Appender, MemoryUsage, PermitReservation, PreLease, ReadyNotifier, ReservedPermits,
+};
+use recadero_core::store::lease::Token;
+use recadero_core::store::{Result, StoreError};
+use recadero_memory::broker::LocalBroker;
+use recadero_memory::store::MemoryStore;
 use tokio::task::yield_now;
 use tokio::time::Instant;
-
-use crate::consume::local::LocalBroker;
-use crate::consume::{Broker, ReadyNotifier, Subscription};
-use crate::decide::ids::{LaneId, Partition};
-use crate::message::{Message, Tag};
-use crate::observe::telemetry::{Sink, TelemetryEvent};
-use crate::publisher::{BrokerError, OutgoingMessage};
-use crate::store::append::{
-    Append, AppendStore, Appended, Appender, MemoryUsage, PermitReservation, PreLease, ReservedPermits,
-};
-use crate::store::lease::Token;
-use crate::store::{Result, StoreError};
 
 /// Operations that can fail.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

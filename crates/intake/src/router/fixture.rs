@@ -3,25 +3,25 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero_memory::store::memory::MemoryStore;
+use recadero_core::clock::Clock;
+use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::decide::policy::Policy;
+use recadero_core::decide::retry::AfterFailure;
+use recadero_core::decide::signing::SignedBy;
+use recadero_core::observe::telemetry::{Sink, Telemetry};
+use recadero_core::publisher::{OutgoingMessage, Publisher};
+use recadero_core::rejects::REASON_HEADER;
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
+use recadero_core::store::records::{AttemptRow, Config, PutResult, Workspace};
+use recadero_core::store::{AdminStore, LeaseStore};
+use recadero_memory::broker::LocalBroker;
+use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Faults, FlakyBroker, FlakyStore, POLL_INTERVAL, Recorder};
 use super::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
-use crate::clock::Clock;
-use crate::consume::local::LocalBroker;
-use crate::decide::attempt::{ConnectTimes, Outcome};
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use crate::decide::policy::Policy;
-use crate::decide::retry::AfterFailure;
-use crate::decide::signing::SignedBy;
-use crate::observe::telemetry::{Sink, Telemetry};
-use crate::publisher::{OutgoingMessage, Publisher};
-use crate::rejects::REASON_HEADER;
-use crate::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
-use crate::store::records::{AttemptRow, Config, PutResult, Workspace};
-use crate::store::{AdminStore, LeaseStore};
 
 pub(super) const EXCHANGE: &str = "recadero.events";
 const PARTITIONS: u16 = 4;

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use crate::decide::event_types::EventTypes;
-use crate::decide::policy::Plans;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::policy::Plans;
 
 /// How long a router holds messages that the store does not accept.
 pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);

@@ -4,15 +4,15 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use recadero_core::broker::Broker;
+use recadero_core::store::StoreError;
+use recadero_core::store::append::{Append, MemoryUsage};
+use recadero_memory::broker::LocalBroker;
 use tokio_util::sync::CancellationToken;
 
 use super::STORE_WAIT_MAX;
 use super::fakes::{Failure, Op};
 use super::fixture::{EXCHANGE, RouterFixture, WORKSPACES, lane, reason};
-use crate::consume::Broker;
-use crate::consume::local::LocalBroker;
-use crate::store::StoreError;
-use crate::store::append::{Append, MemoryUsage};
 
 #[tokio::test(start_paused = true)]
 async fn events_reach_their_lanes_in_order_and_poison_is_rejected() {

@@ -5,12 +5,12 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use recadero_core::store::StoreError;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Failure, Op};
 use super::fixture::RouterFixture;
-use crate::store::StoreError;
 
 /// The number of endpoints of the workspace that floods the queue.
 const ENDPOINTS: usize = 100;

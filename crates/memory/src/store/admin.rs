@@ -1,19 +1,18 @@
 //! Changes workspaces and endpoints.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::decide::quota::ErrorWindow;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{
+    Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+};
+use recadero_core::store::{AdminStore, Result};
+use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{CurrentEvent, EndpointState, Lane, is_wanted};
-use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use crate::decide::notice::{DisableReason, DropReason, EnableReason};
-use crate::decide::quota::ErrorWindow;
-use crate::store::AdminStore;
-use crate::store::Result;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{
-    Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
-};
-use crate::testing::{Bug, is_active};
 
 #[async_trait]
 impl AdminStore for MemoryStore {

@@ -3,18 +3,18 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::Result;
+use recadero_core::store::append::{
+    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
+};
+use recadero_core::store::lease::{Lease, Pool, Token};
+use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Operation, WorkspaceState};
-use crate::clock::millis;
-use crate::decide::ids::{LaneId, Partition, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::store::Result;
-use crate::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
-};
-use crate::store::lease::{Lease, Pool, Token};
-use crate::testing::{Bug, is_active};
 
 #[async_trait]
 impl AppendStore for MemoryStore {

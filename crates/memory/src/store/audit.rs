@@ -1,13 +1,13 @@
 //! Records and returns entries of the audit log.
 
 use async_trait::async_trait;
+use recadero_core::decide::audit::AuditEntry;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::audit::{AuditRow, AuditStore};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
 use super::MemoryStore;
-use crate::decide::audit::AuditEntry;
-use crate::decide::ids::WorkspaceId;
-use crate::store::audit::{AuditRow, AuditStore};
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, Result};
 
 #[async_trait]
 impl AuditStore for MemoryStore {

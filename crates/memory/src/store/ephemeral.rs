@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::store::Result;
+use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 
 use super::MemoryStore;
 use super::state::EphemeralText;
-use crate::clock::millis;
-use crate::store::Result;
-use crate::store::ephemeral::{EphemeralKey, EphemeralStore};
 
 #[async_trait]
 impl EphemeralStore for MemoryStore {

@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::store::Result;
+use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane};
-use crate::decide::ids::{ContactHash, EndpointId, WorkspaceId};
-use crate::store::Result;
-use crate::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
-use crate::store::queued_event::QueuedEvent;
-use crate::testing::{Bug, is_active};
 
 #[async_trait]
 impl ErasureStore for MemoryStore {

@@ -5,13 +5,15 @@ mod commit;
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::LaneId;
+use recadero_core::store::Result;
+use recadero_core::store::lease::{
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, LeaseStore, NextStep, Token,
+};
+use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{Admission, EndpointState, Lane, Operation, is_wanted};
-use crate::decide::ids::LaneId;
-use crate::store::Result;
-use crate::store::lease::{Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, LeaseStore, NextStep, Token};
-use crate::testing::{Bug, is_active};
 
 #[async_trait]
 impl LeaseStore for MemoryStore {

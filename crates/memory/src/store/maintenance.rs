@@ -3,21 +3,21 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::Partition;
+use recadero_core::decide::memory_pressure::EvictionCandidate;
+use recadero_core::decide::notice::{DropReason, NoticeKind, WarningReason};
+use recadero_core::decide::policy::Policy;
+use recadero_core::store::Result;
+use recadero_core::store::lease::Pool;
+use recadero_core::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Retention;
+use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane, Operation, lease_ms};
-use crate::clock::millis;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::Partition;
-use crate::decide::memory_pressure::EvictionCandidate;
-use crate::decide::notice::{DropReason, NoticeKind, WarningReason};
-use crate::decide::policy::Policy;
-use crate::store::Result;
-use crate::store::lease::Pool;
-use crate::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::Retention;
-use crate::testing::{Bug, is_active};
 
 #[async_trait]
 impl MaintenanceStore for MemoryStore {

@@ -1,12 +1,12 @@
 //! Knows the deliverers that are alive.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::LaneId;
+use recadero_core::store::Result;
+use recadero_core::store::membership::MembershipStore;
 use tokio::sync::mpsc;
 
 use super::MemoryStore;
-use crate::decide::ids::LaneId;
-use crate::store::Result;
-use crate::store::membership::MembershipStore;
 
 /// A deliverer is considered dead this long after its last heartbeat.
 const HEARTBEAT_TIMEOUT_MS: u64 = 3_000;

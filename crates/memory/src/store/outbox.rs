@@ -1,15 +1,15 @@
 //! Leases notices to notifiers, and keeps the URLs that get them.
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::Result;
+use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
+use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OutboxStore};
 
 use super::MemoryStore;
 use super::state::WorkspaceState;
-use crate::clock::millis;
-use crate::decide::ids::{Partition, WorkspaceId};
-use crate::decide::notice::Channel;
-use crate::store::Result;
-use crate::store::notice_urls::{NoticeUrl, NoticeUrls};
-use crate::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OutboxStore};
 
 #[async_trait]
 impl OutboxStore for MemoryStore {

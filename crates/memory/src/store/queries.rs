@@ -4,23 +4,22 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::decide::quota::ErrorWindow;
+use recadero_core::decide::route::Routing;
+use recadero_core::store::history::{EventState, History, PastEvent};
+use recadero_core::store::lease::Pool;
+use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
+use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane, WorkspaceState};
-use crate::clock::millis;
-use crate::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use crate::decide::quota::ErrorWindow;
-use crate::decide::route::Routing;
-use crate::store::QueryStore;
-use crate::store::history::{EventState, History, PastEvent};
-use crate::store::lease::Pool;
-use crate::store::overview::{Overview, SUSPECT_LANES_MAX};
-use crate::store::queue_place::{LocatedEvent, QueuePlace};
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
-use crate::store::retrying_lane::RetryingLane;
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, Result};
 
 #[async_trait]
 impl QueryStore for MemoryStore {

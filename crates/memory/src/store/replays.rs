@@ -1,14 +1,14 @@
 //! Keeps the last replay of each endpoint.
 
 use async_trait::async_trait;
+use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
+use recadero_core::store::seek::Seek;
+use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
 use super::MemoryStore;
-use crate::decide::ids::{EndpointId, Partition, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
-use crate::store::seek::Seek;
-use crate::store::{PAGE_ROWS_MAX, Result};
 
 #[async_trait]
 impl ReplayStore for MemoryStore {

@@ -15,6 +15,15 @@ mod workspace;
 
 use std::collections::BTreeMap;
 
+use recadero_core::clock::millis;
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::decide::policy::Policy;
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::lease::{LEASE_MARGIN, Pool};
+use recadero_core::store::maintenance::PartitionStats;
 use tokio::sync::mpsc;
 
 pub use self::audit_log::AuditLog;
@@ -24,16 +33,6 @@ pub use self::health::Admission;
 pub use self::lane::{CurrentEvent, Lane, LastCommit, number};
 pub use self::outbox::Outbox;
 pub use self::workspace::WorkspaceState;
-
-use crate::clock::millis;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::decide::policy::Policy;
-use crate::store::dropped_events::DroppedEvents;
-use crate::store::ephemeral::EphemeralKey;
-use crate::store::lease::{LEASE_MARGIN, Pool};
-use crate::store::maintenance::PartitionStats;
 
 /// All data of the store.
 pub struct State {

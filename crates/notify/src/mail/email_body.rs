@@ -7,16 +7,16 @@
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template.
 
 use askama::Template;
+use recadero_core::decide::attempt::SuccessRule;
+use recadero_core::decide::notice::{DisableReason, Notice, NoticeKind};
+use recadero_core::decide::policy::{Policy, QuotaScope};
+use recadero_core::decide::text::{escape_invisible, one_line};
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::Endpoint;
+use recadero_core::wording::Locale;
 use url::Url;
 
 use super::facts::Facts;
-use crate::decide::attempt::SuccessRule;
-use crate::decide::notice::{DisableReason, Notice, NoticeKind};
-use crate::decide::policy::{Policy, QuotaScope};
-use crate::decide::text::{escape_invisible, one_line};
-use crate::failures::FailureCause;
-use crate::store::records::Endpoint;
-use crate::wording::Locale;
 
 /// The maximum length of a response excerpt, in characters.
 const EXCERPT_CHARS_MAX: usize = 300;

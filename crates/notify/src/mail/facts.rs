@@ -3,12 +3,12 @@
 //! A notice itself is small, because the script of the hot path records it. The attempts log and the error quota still
 //! have the details when the e-mail is sent.
 
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::notice::{DisableReason, Notice, NoticeKind};
-use crate::decide::policy::Policy;
-use crate::failures::{FailureCause, count_causes, recent_failures};
-use crate::store::records::{Attempt, Endpoint, Workspace};
-use crate::store::{Result, Store};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::notice::{DisableReason, Notice, NoticeKind};
+use recadero_core::decide::policy::Policy;
+use recadero_core::failures::{FailureCause, count_causes, recent_failures};
+use recadero_core::store::records::{Attempt, Endpoint, Workspace};
+use recadero_core::store::{Result, Store};
 
 /// The maximum number of other endpoints that an e-mail lists.
 const OTHERS_MAX: usize = 5;

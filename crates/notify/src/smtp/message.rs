@@ -8,9 +8,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use lettre::Address;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message, MultiPart};
+use recadero_core::decide::notice::Notice;
 
-use crate::decide::notice::Notice;
-use crate::notify::mail::EmailBody;
+use crate::mail::EmailBody;
 
 /// The sender of e-mails: `RECADERO_MAIL_FROM`, as `name@host` or `Name <name@host>`.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -16,10 +16,10 @@ use lettre::transport::smtp::client::{AsyncSmtpConnection, CertificateStore, Tls
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter};
 use percent_encoding::percent_decode_str;
+use recadero_core::decide::text;
 use url::{Host, Url};
 
-use crate::decide::text;
-use crate::notify::SendFailure;
+use crate::SendFailure;
 
 /// The time limit for sending a message. Together with [`QUIT_MAX`] it is shorter than the notifier's limit of 15
 /// seconds, which must not expire after the server has accepted the message.

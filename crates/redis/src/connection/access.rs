@@ -3,9 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use recadero_core::tls::ServerTls;
 use redis::{ClientTlsConfig, Cmd, TlsCertificates};
-
-use crate::tls::ServerTls;
 
 /// Settings in addition to the URL. The credentials in the URL are those of the primary.
 #[derive(Clone, Default)]

@@ -9,13 +9,14 @@
 //! ends the incomplete script in the AOF, because its own writes are enclosed in `MULTI` and `EXEC`. This is necessary
 //! because a rewrite starts another file, and Redis only accepts an incomplete script in the last file.
 
+use recadero_core::store::Result;
+
 use super::client::Connection;
 use super::error::store_error;
 use super::script_call::ScriptCall;
 use super::server_checks::{ServerInfo, ask_all_primaries};
-use crate::store::Result;
-use crate::store::redis::reply::number;
-use crate::store::redis::scripts;
+use crate::reply::number;
+use crate::scripts;
 
 /// Requests a rewrite if the server was restarted since the last call. `run_id_key` is where its `run_id` is stored.
 pub async fn rewrite_aof_after_restart(connection: &mut Connection, run_id_key: String) -> Result<()> {

@@ -8,6 +8,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use futures_util::future::join_all;
 use futures_util::{FutureExt as _, StreamExt as _, stream};
+use recadero_core::store::{Result, StoreError};
 use redis::cluster::{ClusterClient, NodeAddress};
 use redis::cluster_routing::Slot;
 use redis::{ConnectionInfo, Pipeline, Value};
@@ -20,7 +21,6 @@ use super::client::{CONNECT_TIMEOUT, Connection, RESPONSE_TIMEOUT};
 use super::error::{connection_error, store_error};
 use super::server::Server;
 use super::slots::{Node, SlotMap};
-use crate::store::{Result, StoreError};
 
 /// Maximum number of nodes in a message.
 const DISPLAYED_NODES_MAX: usize = 3;

@@ -1,6 +1,7 @@
 //! Opens connections to the target of the URL: one server, a Cluster, or the primary that Sentinels report.
 
 use futures_util::future::{BoxFuture, FutureExt as _};
+use recadero_core::store::{Result, StoreError};
 use redis::{ConnectionInfo, RedisResult};
 use tokio::sync::mpsc::Receiver;
 use tokio_util::sync::CancellationToken;
@@ -13,8 +14,7 @@ use super::error::{connection_error, is_command_unavailable};
 use super::sentinel::SentinelGroup;
 use super::server::Server;
 use super::subscription::subscribe;
-use crate::store::redis::reply::{array, string};
-use crate::store::{Result, StoreError};
+use crate::reply::{array, string};
 
 /// Opens connections. Its errors name the server that failed.
 pub struct Connector {

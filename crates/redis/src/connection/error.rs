@@ -6,10 +6,9 @@
 //! a script raised the error. All other errors, including unknown codes of future servers, are temporary: they affect
 //! every operation until the problem is solved.
 
+use recadero_core::store::StoreError;
+use recadero_core::tls;
 use redis::{ErrorKind, RedisError, ServerErrorKind};
-
-use crate::store::StoreError;
-use crate::tls;
 
 /// Part of every error that a script raised: `… on @user_script:<line>.` What stands before it depends on the server.
 const RAISED_BY_SCRIPT: &str = "on @user_script:";

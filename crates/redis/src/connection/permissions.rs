@@ -3,13 +3,13 @@
 //!
 //! Each command is tried. Rejected: `ACL DRYRUN`, because users without these permissions rarely have that one.
 
+use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, ServerErrorKind};
 
 use super::client::Connection;
 use super::connector::Connector;
 use super::server_checks::memory_info;
-use crate::store::redis::reply::string;
-use crate::store::{Result, StoreError};
+use crate::reply::string;
 
 struct MissingPermission {
     name: &'static str,

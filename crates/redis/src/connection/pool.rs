@@ -11,6 +11,7 @@ use std::sync::{Arc, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::{BoxFuture, FutureExt as _};
+use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Pipeline, Value};
 use tokio::sync::{Mutex, Semaphore, SemaphorePermit};
 use tokio::time::Instant;
@@ -19,7 +20,6 @@ use super::client::Connection;
 use super::connector::Connector;
 use super::error::store_error;
 use super::script_call::ScriptCall;
-use crate::store::{Result, StoreError};
 
 /// The number of connections. Concurrent operations are pipelined on them.
 const CONNECTIONS: usize = 2;

@@ -1,12 +1,12 @@
 //! A call of a Lua script.
 
 use bytes::Bytes;
+use recadero_core::store::Result;
 use redis::{Cmd, ErrorKind, ServerErrorKind, Value};
 
 use super::client::Connection;
 use super::error::store_error;
-use crate::store::Result;
-use crate::store::redis::scripts::Script;
+use crate::scripts::Script;
 
 /// A script with its keys and arguments.
 #[derive(Debug)]

@@ -16,6 +16,7 @@ use std::time::Duration;
 
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
+use recadero_core::store::{Result, StoreError};
 use redis::{RedisConnectionInfo, RedisResult, Value};
 use tokio::sync::Mutex;
 use tokio::time::{Instant, timeout};
@@ -28,8 +29,7 @@ use super::client::Connection;
 use super::error::is_command_unavailable;
 use super::server::Server;
 use super::slots::Node;
-use crate::store::redis::reply::string;
-use crate::store::{Result, StoreError};
+use crate::reply::string;
 
 /// How long to wait for the next Sentinel once one has replied, and once most have.
 const WAIT_FOR_MAJORITY: Duration = Duration::from_secs(1);

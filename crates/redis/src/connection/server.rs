@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use recadero_core::store::{Result, StoreError};
 use redis::aio::MultiplexedConnection;
 use redis::{
     AsyncConnectionConfig, Client, ConnectionAddr, ConnectionInfo, IntoConnectionInfo, ProtocolVersion,
@@ -14,7 +15,6 @@ use super::certificate_name::{Aliases, is_address, is_other_name};
 use super::client::{CONNECT_TIMEOUT, Connection, RESPONSE_TIMEOUT};
 use super::error::{connection_error, store_error};
 use super::slots::Node;
-use crate::store::{Result, StoreError};
 
 /// A server and the user's credentials for it.
 #[derive(Clone)]

@@ -5,12 +5,12 @@
 
 use std::collections::BTreeSet;
 
+use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 
 use super::client::Connection;
 use super::error::{is_command_unavailable, store_error};
-use crate::store::redis::reply::{array, bytes, string};
-use crate::store::{Result, StoreError};
+use crate::reply::{array, bytes, string};
 
 /// Fails if a server deletes events when its memory is full.
 pub async fn check_eviction_policy(connection: &mut Connection) -> Result<()> {

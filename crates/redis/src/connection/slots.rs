@@ -6,11 +6,11 @@ use std::net::IpAddr;
 use std::ops::RangeInclusive;
 use std::sync::LazyLock;
 
+use recadero_core::store::{Result, StoreError};
 use redis::cluster_routing::Slot;
 use redis::{Cmd, Value};
 
-use crate::store::redis::reply::{array, number, optional_string};
-use crate::store::{Result, StoreError};
+use crate::reply::{array, number, optional_string};
 
 /// The number of each slot, which the client library hides.
 static SLOT_NUMBERS: LazyLock<HashMap<Slot, u16>> =

@@ -5,6 +5,7 @@
 
 use std::time::Duration;
 
+use recadero_core::store::Result;
 use redis::aio::MultiplexedConnection;
 use redis::{Msg, ProtocolVersion, PushInfo, PushKind, Value};
 use tokio::sync::mpsc::{Receiver, channel};
@@ -13,7 +14,6 @@ use tokio_util::sync::CancellationToken;
 
 use super::access::Access;
 use super::server::{Server, timeouts};
-use crate::store::Result;
 
 /// Maximum number of unread messages of a subscription. Further messages are lost.
 const UNREAD_MESSAGES_MAX: usize = 1_024;

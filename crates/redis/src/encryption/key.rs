@@ -3,10 +3,9 @@
 use std::fmt;
 
 use base64::prelude::*;
+use recadero_core::decide::ids::WorkspaceId;
 use ring::aead::{AES_256_GCM, LessSafeKey, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Prk};
-
-use crate::decide::ids::WorkspaceId;
 
 const KEY_BYTES: usize = 32;
 const ID_CHARS_MAX: usize = 32;

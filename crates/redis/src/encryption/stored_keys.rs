@@ -5,11 +5,12 @@
 
 use std::collections::BTreeMap;
 
+use recadero_core::store::{Result, StoreError};
+
 use super::Encryption;
-use crate::store::redis::connection::{Connection, store_error};
-use crate::store::redis::keys::Keys;
-use crate::store::redis::reply::{array, string};
-use crate::store::{Result, StoreError};
+use crate::connection::{Connection, store_error};
+use crate::keys::Keys;
+use crate::reply::{array, string};
 
 /// Fingerprints by id.
 type StoredKeys = BTreeMap<String, String>;

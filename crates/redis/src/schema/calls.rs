@@ -1,7 +1,7 @@
 //! The records in the arguments and replies of scripts. They are not stored.
 
 use super::AttemptRecord;
-use crate::store::redis::record::record;
+use crate::record::record;
 
 record! {
     /// The beginning of the arguments of `append`.

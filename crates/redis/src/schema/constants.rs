@@ -1,20 +1,21 @@
 //! The values that scripts share with Rust. A script requests them with `--@constants <NAME> …`.
 
+use recadero_core::clock::{HOUR_MS, millis};
+use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
+use recadero_core::decide::notice::Channel;
+use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
+use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
+use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
+use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
+use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
+
 use super::texts::{
     ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,
     NumberedRowText, RowText,
 };
 use super::{AttemptRecord, HourRecord, SEEN_SETS};
-use crate::clock::{HOUR_MS, millis};
-use crate::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
-use crate::decide::notice::Channel;
-use crate::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
-use crate::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
-use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
-use crate::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
-use crate::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
-use crate::store::redis::record::{Field, field_size, size};
-use crate::store::redis::text_record::lua_string;
+use crate::record::{Field, field_size, size};
+use crate::text_record::lua_string;
 
 /// The hash of a partition is named by its kind.
 pub const PARTITION_KIND: &str = "partition";

@@ -7,18 +7,17 @@
 //! Rejected: the system's resolver (`getaddrinfo`). See `docs/adr/0014-check-the-dialled-address.md`. It is used only
 //! on machines without a usable `resolv.conf`.
 
-use std::fs;
-use std::io;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, SystemTime};
+use std::{fs, io};
 
 use async_trait::async_trait;
 use tokio::time::Instant;
 
 use super::Dns;
-use crate::deliver::resolve::{Lookup, SystemResolver};
+use crate::resolve::{Lookup, SystemResolver};
 
 /// The minimum time between two checks of the files for changes.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);

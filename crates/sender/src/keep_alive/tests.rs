@@ -1,10 +1,11 @@
-use http::HeaderValue;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
+use http::HeaderValue;
+use recadero_core::clock::TimeSource;
+
 use super::*;
-use crate::clock::TimeSource;
-use crate::deliver::send::connection::Usage;
+use crate::connection::Usage;
 
 #[test]
 fn a_connection_is_retired_one_second_before_its_timeout_or_at_half_of_it() {

@@ -9,11 +9,11 @@
 use std::collections::HashMap;
 use std::sync::{Arc, Mutex, PoisonError};
 
+use recadero_core::decide::ids::WorkspaceId;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use crate::decide::ids::WorkspaceId;
-use crate::deliver::descriptors;
-use crate::deliver::resolve::SOCKETS_PER_LOOKUP;
+use crate::descriptors;
+use crate::resolve::SOCKETS_PER_LOOKUP;
 
 /// The maximum number of concurrent lookups. The name servers of ten thousand endpoints may stop answering at the same
 /// time without delaying others (`docs/contract.md`, section 3, *Isolation*).

@@ -2,11 +2,12 @@ use std::io::Write;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use recadero_core::decide::attempt::{FailureReason, Shortage};
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::observe::operation::StoreOperation;
+
 use super::*;
-use crate::decide::attempt::{FailureReason, Shortage};
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use crate::decide::subscription::SkipReason;
-use crate::observe::operation::StoreOperation;
 
 #[derive(Clone, Default)]
 struct Buffer(Arc<Mutex<Vec<u8>>>);

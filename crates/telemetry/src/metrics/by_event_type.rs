@@ -1,10 +1,10 @@
 //! Counters with the label `event_type`, which are looked up once.
 
 use prometheus::IntCounter;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
 
 use super::factory::Factory;
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::EventType;
 
 /// One counter per event type, sorted by name.
 pub struct ByEventType(Vec<(EventType, IntCounter)>);

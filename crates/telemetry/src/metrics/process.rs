@@ -6,10 +6,10 @@
 use std::fs;
 
 use prometheus::{Counter, Gauge, IntGauge, Registry};
+use recadero_core::clock::{Clock, processor_time};
 use rustix::process::{Resource, getrlimit};
 
 use super::factory::Factory;
-use crate::clock::{Clock, processor_time};
 
 /// The metrics of the process itself.
 pub struct ProcessMetrics {

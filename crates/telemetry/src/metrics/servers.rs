@@ -1,10 +1,10 @@
 //! Metrics of what RabbitMQ and Redis do to events that Recadero cannot prevent.
 
 use prometheus::{IntCounter, IntGauge, IntGaugeVec};
+use recadero_core::observe::telemetry::{DurabilityGap, TelemetryEvent};
 
 use super::clamp;
 use super::factory::Factory;
-use crate::observe::telemetry::{DurabilityGap, TelemetryEvent};
 
 pub struct ServerMetrics {
     with_priority: IntCounter,

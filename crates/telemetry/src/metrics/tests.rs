@@ -1,11 +1,11 @@
 use std::time::Duration;
 
 use bytes::Bytes;
+use recadero_core::decide::event::Event;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::decide::subscription::SkipReason;
 
 use super::*;
-use crate::decide::event::Event;
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use crate::decide::subscription::SkipReason;
 
 fn metrics() -> Metrics {
     Metrics::new(&EventTypes::new([EventType::trusted("order.placed")]))
@@ -35,7 +35,7 @@ fn value(metrics: &Metrics, series: &str) -> String {
 
 #[test]
 fn the_metrics_are_those_of_the_contract() {
-    let contract = include_str!("../../../../../docs/contract/metrics.md");
+    let contract = include_str!("../../../../docs/contract/metrics.md");
     let rows = contract.lines().filter(|line| line.starts_with("| `"));
     let names = rows.flat_map(|row| row.split(" | ").next().expect("names").split('`').skip(1).step_by(2));
     let full_name = |name: &str| match name.starts_with("process_") {
@@ -237,7 +237,7 @@ fn the_process_is_described_as_by_other_prometheus_clients() {
         assert!(value > 0.0, "{name}: {value}");
     }
     let started_at: f64 = value(&metrics, "process_start_time_seconds").parse().expect("a number");
-    let age = crate::clock::Clock::system().unix().as_secs_f64() - started_at;
+    let age = recadero_core::clock::Clock::system().unix().as_secs_f64() - started_at;
     assert!((0.0..60.0).contains(&age), "{age}");
 }
 

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::decide::trace::Traceparent;
-use crate::sensitive::Sensitive;
+use recadero_core::decide::trace::Traceparent;
+use recadero_core::sensitive::Sensitive;
 
 /// The settings for tracing.
 #[derive(Clone, Debug)]

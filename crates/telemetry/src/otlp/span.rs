@@ -9,13 +9,13 @@ use std::time::{Duration, UNIX_EPOCH};
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks, SpanProcessor};
+use recadero_core::decide::attempt::{AttemptResult, FinishedAttempt, Outcome};
+use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::decide::trace::Traceparent;
+use recadero_core::observe::trace::{AttemptAttributes, EventAttributes, StartedSpan, Traces};
 use url::Url;
 
 use super::OtlpTraces;
-use crate::decide::attempt::{AttemptResult, FinishedAttempt, Outcome};
-use crate::decide::ids::{EventId, WorkspaceId};
-use crate::decide::trace::Traceparent;
-use crate::observe::trace::{AttemptAttributes, EventAttributes, StartedSpan, Traces};
 
 /// The contents of a span that do not depend on its time and context.
 struct SpanContents {

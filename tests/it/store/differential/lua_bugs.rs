@@ -121,7 +121,7 @@ const BUGS: &[(&str, &str)] = &[
 
 /// The number of times that the scripts contain a text.
 fn occurrences(text: &str) -> usize {
-    let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/clients/src/store/redis/lua");
+    let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src/lua");
     let files = [lua.join("include"), lua].into_iter().flat_map(|directory| directory.read_dir().expect("a directory"));
     let sources = files.filter_map(|file| std::fs::read_to_string(file.expect("a file").path()).ok());
     sources.map(|source| source.matches(text).count()).sum()

@@ -1,14 +1,15 @@
 //! Which dropped events the list shows. They are the filters of the API, and the URL of the page has them.
 
-use crate::api::Problem;
-use crate::api::dropped::DroppedFilter;
-use crate::api::page::Params;
-use crate::clock::rfc3339;
-use crate::console::texts::{Text, Texts};
-use crate::console::time_field;
-use crate::console::url_query::url_query;
-use crate::decide::ids::ContactHash;
-use crate::decide::notice::DropReason;
+use recadero_api::Problem;
+use recadero_api::dropped::DroppedFilter;
+use recadero_api::page::Params;
+use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::ContactHash;
+use recadero_core::decide::notice::DropReason;
+
+use crate::texts::{Text, Texts};
+use crate::widgets::time_field;
+use crate::widgets::url_query::url_query;
 
 /// The values of the form. An empty one matches all events.
 #[derive(Default)]

@@ -6,24 +6,24 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
+use recadero_api::idempotency::IdempotencyKey;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem, audit, fields};
+use recadero_core::decide::ids::ContactHash;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::seek::Seek;
 use uuid::Uuid;
 
 use super::filters::Filters;
 use super::show_list;
-use crate::api::idempotency::IdempotencyKey;
-use crate::api::path::EndpointPath;
-use crate::api::{Api, Problem, audit, fields};
-use crate::console::confirm::Question;
-use crate::console::flash::Flash;
-use crate::console::form::FormData;
-use crate::console::page::{Breadcrumb, Page};
-use crate::console::problem::explain;
-use crate::console::questions::endpoint_path;
-use crate::console::time_field;
-use crate::console::webhook_name::WebhookName;
-use crate::decide::ids::ContactHash;
-use crate::store::replays::{Replay, ReplayFilter, ReplayState};
-use crate::store::seek::Seek;
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page};
+use crate::frame::problem::explain;
+use crate::webhooks::questions::endpoint_path;
+use crate::widgets::confirm::Question;
+use crate::widgets::time_field;
+use crate::widgets::webhook_name::WebhookName;
 
 /// How long the result of a replay is shown.
 const RESULT_SHOWN_MS: u64 = 3_600_000;

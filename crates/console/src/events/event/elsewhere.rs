@@ -5,16 +5,16 @@
 use std::collections::HashMap;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::attempts::Filter;
+use recadero_api::path::EventPath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{EndpointId, EventType};
+use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::store::records::Endpoint;
 
-use crate::api::attempts::Filter;
-use crate::api::path::EventPath;
-use crate::api::{Api, Problem};
-use crate::console::attempt_summary::AttemptSummary;
-use crate::console::page::Page;
-use crate::console::webhook_name::WebhookName;
-use crate::decide::ids::{EndpointId, EventType};
-use crate::decide::subscription::ALL_EVENTS;
-use crate::store::records::Endpoint;
+use crate::events::attempt_summary::AttemptSummary;
+use crate::frame::page::Page;
+use crate::widgets::webhook_name::WebhookName;
 
 /// The number of webhooks whose log is searched, and of those that are searched at the same time.
 const ENDPOINTS_MAX: usize = 20;

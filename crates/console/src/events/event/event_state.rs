@@ -1,9 +1,10 @@
 //! What has become of an event at an endpoint.
 
-use crate::console::texts::{Text, Texts};
-use crate::decide::attempt::Outcome;
-use crate::store::queue_place::LocatedEvent;
-use crate::store::records::{Attempt, Endpoint};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::records::{Attempt, Endpoint};
+
+use crate::texts::{Text, Texts};
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum EventState {

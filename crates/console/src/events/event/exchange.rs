@@ -1,15 +1,17 @@
 //! An event's body, and the request and the response of an attempt.
 
-use crate::api::Api;
-use crate::api::events::visible_headers;
-use crate::console::attempt_summary::AttemptSummary;
-use crate::console::body::{self, DisplayText};
-use crate::console::page::Page;
-use crate::console::texts::{Text, Texts};
-use crate::console::timestamp::duration_ms;
-use crate::decide::text::is_invisible;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Attempt, AttemptRow, Endpoint};
+use recadero_api::Api;
+use recadero_api::events::visible_headers;
+use recadero_core::decide::text::is_invisible;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
+
+use crate::events::attempt_summary::AttemptSummary;
+use crate::frame::page::Page;
+use crate::texts::{Text, Texts};
+use crate::widgets::body;
+use crate::widgets::body::DisplayText;
+use crate::widgets::timestamp::duration_ms;
 
 /// The longest body that is part of the command. A longer one is read from the downloaded file.
 const CURL_BODY_BYTES_MAX: usize = 8 << 10;

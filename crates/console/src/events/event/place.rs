@@ -1,10 +1,11 @@
 //! The place of a waiting event in the queue, and what it waits for.
 
-use crate::api::Api;
-use crate::console::retries::{Retry, is_held, retry};
-use crate::console::texts::{Text, Texts};
-use crate::store::queue_place::QueuePlace;
-use crate::store::records::Endpoint;
+use recadero_api::Api;
+use recadero_core::store::queue_place::QueuePlace;
+use recadero_core::store::records::Endpoint;
+
+use crate::events::retries::{Retry, is_held, retry};
+use crate::texts::{Text, Texts};
 
 pub struct QueuePlaceView {
     /// The name of the lane, if the endpoint has several.

@@ -6,17 +6,17 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
+use recadero_api::path::{EndpointPath, EventPath};
+use recadero_api::{Api, Problem};
+use recadero_core::store::records::Unblock;
 
-use crate::api::path::{EndpointPath, EventPath};
-use crate::api::{Api, Problem};
-use crate::console::attempt_summary::path_segment;
-use crate::console::confirm::Question;
-use crate::console::flash::Flash;
-use crate::console::page::{Breadcrumb, Page};
-use crate::console::questions::endpoint_path;
-use crate::console::timestamp::duration;
-use crate::console::webhook_name::WebhookName;
-use crate::store::records::Unblock;
+use crate::events::attempt_summary::path_segment;
+use crate::frame::flash::Flash;
+use crate::frame::page::{Breadcrumb, Page};
+use crate::webhooks::questions::endpoint_path;
+use crate::widgets::confirm::Question;
+use crate::widgets::timestamp::duration;
+use crate::widgets::webhook_name::WebhookName;
 
 pub fn routes() -> Router<Arc<Api>> {
     Router::new()

@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use crate::api::{Api, Problem};
-use crate::clock::millis;
-use crate::console::texts::Texts;
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::{Channel, DisableReason};
-use crate::store::notice_status;
-use crate::store::records::Endpoint;
+use recadero_api::{Api, Problem};
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::{Channel, DisableReason};
+use recadero_core::store::notice_status;
+use recadero_core::store::records::Endpoint;
+
+use crate::texts::Texts;
 
 /// After this time, a notice without a result is not waiting: its result is no longer known.
 const WAITING_MAX: Duration = Duration::from_secs(24 * 60 * 60);

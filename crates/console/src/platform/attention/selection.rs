@@ -3,15 +3,16 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use crate::api::Api;
-use crate::api::page::Params;
-use crate::console::result;
-use crate::console::texts::{Text, Texts};
-use crate::console::url_query::url_query;
-use crate::console::webhook_name::WebhookName;
-use crate::decide::ids::WorkspaceId;
-use crate::failures::FailureCause;
-use crate::store::records::Endpoint;
+use recadero_api::Api;
+use recadero_api::page::Params;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::failures::FailureCause;
+use recadero_core::store::records::Endpoint;
+
+use crate::texts::{Text, Texts};
+use crate::widgets::result;
+use crate::widgets::url_query::url_query;
+use crate::widgets::webhook_name::WebhookName;
 
 /// The number of causes and hosts that are counted separately: the most frequent ones.
 const COUNTS_MAX: usize = 10;

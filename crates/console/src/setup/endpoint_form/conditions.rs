@@ -5,15 +5,15 @@
 
 use std::collections::BTreeMap;
 
+use recadero_api::{Code, Errors, Problem, ProblemReason};
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
 use serde_json::{Map, Value, json};
 
-use crate::api::{Code, Errors, Problem, ProblemReason};
-use crate::console::form::FormData;
-use crate::console::problem;
-use crate::console::texts::{Text, Texts};
-use crate::decide::conditions::Conditions;
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::EventType;
+use crate::access::form::FormData;
+use crate::frame::problem;
+use crate::texts::{Text, Texts};
 
 /// A usual condition: the value at a path must be one of several texts.
 struct Usual {

@@ -1,9 +1,10 @@
 //! What is wrong with the form. All errors are listed above it, with links to their fields, and each is shown at its field.
 
+use recadero_api::Problem;
+
 use super::conditions::field_name;
-use crate::api::Problem;
-use crate::console::problem::{Explanation, explain};
-use crate::console::texts::{Text, Texts};
+use crate::frame::problem::{Explanation, explain};
+use crate::texts::{Text, Texts};
 
 /// The errors of a form that was refused.
 #[derive(Default)]

@@ -2,19 +2,20 @@
 
 use std::collections::BTreeMap;
 
+use recadero_api::endpoints::create::Create;
+use recadero_api::endpoints::update::Patch;
+use recadero_api::rate::RateChange;
+use recadero_api::{Code, Errors, Problem, ProblemReason};
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::store::records::Config;
+
 use super::conditions::ConditionForm;
-use crate::api::endpoints::create::Create;
-use crate::api::endpoints::update::Patch;
-use crate::api::rate::RateChange;
-use crate::api::{Code, Errors, Problem, ProblemReason};
-use crate::console::client_certificate::CertificateValues;
-use crate::console::form::FormData;
-use crate::console::problem;
-use crate::console::rate::RateValues;
-use crate::console::receiver_auth::AuthValues;
-use crate::decide::event_types::EventTypes;
-use crate::decide::subscription::ALL_EVENTS;
-use crate::store::records::Config;
+use crate::access::form::FormData;
+use crate::frame::problem;
+use crate::setup::client_certificate::CertificateValues;
+use crate::setup::receiver_auth::AuthValues;
+use crate::widgets::rate::RateValues;
 
 #[derive(Default)]
 pub struct Fields {

@@ -1,7 +1,8 @@
 //! The audit log, in English.
 
-use crate::console::texts::audit::Audit;
-use crate::decide::audit::{ActorKind, AuditAction};
+use recadero_core::decide::audit::{ActorKind, AuditAction};
+
+use crate::texts::audit::Audit;
 
 pub const AUDIT: Audit = Audit {
     title: "Audit log",

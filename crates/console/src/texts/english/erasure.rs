@@ -1,6 +1,6 @@
 //! Erasing the data of a contact, in English.
 
-use crate::console::texts::erasure::Erasure;
+use crate::texts::erasure::Erasure;
 
 pub const ERASURE: Erasure = Erasure {
     title: "Erase contact data",

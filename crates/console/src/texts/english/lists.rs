@@ -1,6 +1,6 @@
 //! The pages and the order of long lists, in English.
 
-use crate::console::texts::lists::Lists;
+use crate::texts::lists::Lists;
 
 pub const LISTS: Lists = Lists {
     pages: "Pages of the list",

@@ -1,6 +1,6 @@
 //! Who gets the notices of a workspace, in English.
 
-use crate::console::texts::notices::Notices;
+use crate::texts::notices::Notices;
 
 pub const NOTICES: Notices = Notices {
     title: "Notices",

@@ -1,8 +1,8 @@
 //! A webhook's state and settings, in English.
 
 use super::{events, queued_events};
-use crate::console::texts::count;
-use crate::console::texts::webhook::{
+use crate::texts::count;
+use crate::texts::webhook::{
     Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks,
 };
 

@@ -1,6 +1,6 @@
 //! Erasing the data of a contact, in Spanish.
 
-use crate::console::texts::erasure::Erasure;
+use crate::texts::erasure::Erasure;
 
 pub const ERASURE: Erasure = Erasure {
     title: "Eliminar datos de un contacto",

@@ -1,9 +1,9 @@
 //! What became of a webhook's events, in Spanish.
 
 use super::{events, queued_events};
-use crate::console::texts::count;
-use crate::console::texts::history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
-use crate::console::texts::pace::{Delay, Rate};
+use crate::texts::count;
+use crate::texts::history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
+use crate::texts::pace::{Delay, Rate};
 
 pub const QUEUE: Queue = Queue {
     title: "Eventos en cola",

@@ -1,6 +1,6 @@
 //! Why a signature is not valid, in Spanish.
 
-use crate::webhook::sign::{KeyPart, Mistake};
+use recadero_core::webhook::sign::{KeyPart, Mistake};
 
 pub fn mistake(mistake: &Mistake) -> String {
     match mistake {

@@ -1,8 +1,9 @@
 //! The pages for administrators and the demo, in Spanish.
 
-use crate::console::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
-use crate::decide::notice::Channel;
-use crate::store::notice_status::NoticeStatus;
+use recadero_core::decide::notice::Channel;
+use recadero_core::store::notice_status::NoticeStatus;
+
+use crate::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
 
 pub const WORKSPACES: Workspaces = Workspaces {
     title: "Espacios de trabajo",

@@ -1,18 +1,18 @@
 //! What can go wrong, in Spanish.
 
-use url::ParseError;
-
-use crate::api::ProblemReason;
-use crate::console::texts::Text;
-use crate::console::timestamp::duration;
-use crate::decide::attempt::FailureReason;
-use crate::decide::event::RejectReason;
-use crate::failures::FailureCause;
-use crate::webhook::client_certificate::CertificateProblem;
-use crate::webhook::custom_headers::{
+use recadero_api::ProblemReason;
+use recadero_core::decide::attempt::FailureReason;
+use recadero_core::decide::event::RejectReason;
+use recadero_core::failures::FailureCause;
+use recadero_core::webhook::client_certificate::CertificateProblem;
+use recadero_core::webhook::custom_headers::{
     CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, HeaderProblem,
 };
-use crate::webhook::guard::{URL_BYTES_MAX, UrlProblem};
+use recadero_core::webhook::guard::{URL_BYTES_MAX, UrlProblem};
+use url::ParseError;
+
+use crate::texts::Text;
+use crate::widgets::timestamp::duration;
 
 pub fn problem(reason: &ProblemReason) -> String {
     match reason {

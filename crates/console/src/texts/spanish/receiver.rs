@@ -1,6 +1,6 @@
 //! The Spanish texts about what a receiver requires of requests.
 
-use crate::console::texts::receiver::{Auth, Certificate, Signing};
+use crate::texts::receiver::{Auth, Certificate, Signing};
 
 pub const AUTH: Auth = Auth {
     title: "Autenticación",

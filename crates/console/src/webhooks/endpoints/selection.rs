@@ -1,18 +1,18 @@
 //! Which of a workspace's webhooks are listed, and in which order.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_api::page::Params;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::seek::Seek;
 
 use super::CONCURRENT_READS;
-use crate::api::page::Params;
-use crate::api::{Api, Problem};
-use crate::console::chart;
-use crate::console::sort::{Column as _, Sort};
-use crate::console::state::State;
-use crate::console::url_query::url_query;
-use crate::console::webhook_name::WebhookName;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::store::records::Endpoint;
-use crate::store::seek::Seek;
+use crate::webhooks::state::State;
+use crate::widgets::chart;
+use crate::widgets::sort::{Column as _, Sort};
+use crate::widgets::url_query::url_query;
+use crate::widgets::webhook_name::WebhookName;
 
 /// What the list can be sorted by.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -27,7 +27,7 @@ pub enum Column {
     Queued,
 }
 
-impl crate::console::sort::Column for Column {
+impl crate::widgets::sort::Column for Column {
     const ALL: &'static [(Self, &'static str)] = &[
         (Self::Created, "created"),
         (Self::Name, "name"),

@@ -6,9 +6,8 @@
 use std::borrow::Cow;
 use std::fmt;
 
-use super::number;
 use super::tree::{Member, Node};
-use super::{Document, compact};
+use super::{Document, compact, number};
 
 /// A JSON library, with options that are common for signatures.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -2,11 +2,12 @@
 
 use std::sync::Arc;
 
+use recadero_core::store::lease::Pool;
+
 use super::{SchedulerFixture, count_due, lane, stopped, until_given_back};
-use crate::deliver::permits::AttemptSlot;
-use crate::deliver::scheduler::{PendingWake, SchedulerEvent, Worker};
-use crate::deliver::worker::Yielded;
-use crate::store::lease::Pool;
+use crate::permits::AttemptSlot;
+use crate::scheduler::{PendingWake, SchedulerEvent, Worker};
+use crate::worker::Yielded;
 
 /// A fixture in which an append has leased the lane although worker `id` has not left it yet.
 async fn pre_leased_while_busy(id: u64) -> SchedulerFixture {

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
+use recadero_core::decide::ids::LaneId;
 use tokio::time::{Instant, sleep};
 
 use super::{SchedulerFixture, event, lane, until_delivered};
-use crate::decide::ids::LaneId;
 
 /// The time until a delivery is recorded, if an append to `next` begins after two milliseconds.
 async fn recorded_after(next: LaneId) -> Duration {

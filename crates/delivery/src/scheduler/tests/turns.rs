@@ -5,12 +5,12 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
+use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::store::lease::{Lease, Pool};
 
 use super::{SchedulerFixture, append, endpoint_config, home, lane, until_delivered};
-use crate::decide::ids::{LaneId, WorkspaceId};
-use crate::deliver::per_pool::PerPool;
-use crate::deliver::worker::skipped_commit;
-use crate::store::lease::{Lease, Pool};
+use crate::per_pool::PerPool;
+use crate::worker::skipped_commit;
 
 /// A lane of another workspace.
 fn lane_of(workspace: &str, index: u16) -> LaneId {

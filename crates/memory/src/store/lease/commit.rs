@@ -2,19 +2,20 @@
 
 use std::time::Duration;
 
-use crate::clock::millis;
-use crate::decide::attempt::Outcome;
-use crate::decide::health::{FailureScope, Turn, failure_scope};
-use crate::decide::notice::{DisableReason, DropReason, Notice, NoticeKind, WarningReason};
-use crate::decide::policy::QuotaScope;
-use crate::decide::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
-use crate::decide::retry::AfterFailure;
-use crate::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Pool, Token};
-use crate::store::memory::state::{
+use recadero_core::clock::millis;
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::health::{FailureScope, Turn, failure_scope};
+use recadero_core::decide::notice::{DisableReason, DropReason, Notice, NoticeKind, WarningReason};
+use recadero_core::decide::policy::QuotaScope;
+use recadero_core::decide::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
+use recadero_core::decide::retry::AfterFailure;
+use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Pool, Token};
+use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::testing::{Bug, is_active};
+
+use crate::store::state::{
     Admission, EndpointState, ErrorQuota, Lane, LastCommit, Operation, WorkspaceState, is_wanted, number,
 };
-use crate::store::records::{Attempt, AttemptRow};
-use crate::testing::{Bug, is_active};
 
 /// Records the outcome of an attempt.
 pub fn commit(workspace: &mut WorkspaceState, commit: &Commit, operation: &mut Operation<'_>) -> CommitResult {

@@ -2,10 +2,10 @@
 
 use std::collections::VecDeque;
 
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::ContactHash;
-use crate::decide::policy::Limits;
-use crate::store::records::{Attempt, AttemptRow};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::ids::ContactHash;
+use recadero_core::decide::policy::Limits;
+use recadero_core::store::records::{Attempt, AttemptRow};
 
 /// The attempts log of an endpoint.
 #[derive(Default)]

@@ -2,12 +2,13 @@
 
 use std::collections::VecDeque;
 
+use recadero_core::clock::millis;
+use recadero_core::decide::audit::{AuditAction, AuditEntry};
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::notice::Notice;
+use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX, AuditRow};
+
 use super::Operation;
-use crate::clock::millis;
-use crate::decide::audit::{AuditAction, AuditEntry};
-use crate::decide::ids::WorkspaceId;
-use crate::decide::notice::Notice;
-use crate::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX, AuditRow};
 
 /// The entries of a workspace, newest first.
 #[derive(Default)]

@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::decide::ids::{ContactHash, EventId};
-use crate::decide::notice::DropReason;
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records;
-use crate::store::seek::Seek;
+use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records;
+use recadero_core::store::seek::Seek;
 
 /// Events that were dropped and can be resent. Each id is in the list only once.
 #[derive(Default)]

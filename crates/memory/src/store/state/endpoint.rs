@@ -3,6 +3,19 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::health::Health;
+use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::decide::notice::{DropReason, Notice, NoticeKind};
+use recadero_core::decide::route::Route;
+use recadero_core::decide::subscription;
+use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Config, Disabled, Endpoint};
+use recadero_core::store::replays::Replay;
+use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::testing::{Bug, is_active};
+
 use super::Operation;
 use super::attempts_log::{AttemptsLog, push_bounded};
 use super::dropped_list::DroppedList;
@@ -10,18 +23,6 @@ use super::error_quota::ErrorQuota;
 use super::lane::{Lane, NumberedEvents, number};
 use super::lane_generations::LaneGenerations;
 use super::statistics::Statistics;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::health::Health;
-use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use crate::decide::notice::{DropReason, Notice, NoticeKind};
-use crate::decide::route::Route;
-use crate::decide::subscription;
-use crate::store::history::{EventState, PastEvent};
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{Config, Disabled, Endpoint};
-use crate::store::replays::Replay;
-use crate::store::retrying_lane::RetryingLane;
-use crate::testing::{Bug, is_active};
 
 /// The data of an endpoint.
 pub struct EndpointState {

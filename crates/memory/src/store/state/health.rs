@@ -1,18 +1,19 @@
-//! Applies the rules of [`decide::health`](crate::decide::health) to the lanes of an endpoint.
+//! Applies the rules of [`decide::health`](recadero_core::decide::health) to the lanes of an endpoint.
 
 use std::sync::Arc;
+
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::audit::{ActorKind, AuditAction, AuditEntry};
+use recadero_core::decide::health::{Probe, Turn, recovery_ms, resume_ms};
+use recadero_core::decide::ids::LaneId;
+use recadero_core::decide::notice::{DisableReason, EnableReason, Notice, NoticeKind};
+use recadero_core::decide::pace::{Pace, Rate};
+use recadero_core::store::records::{Config, Disabled};
+use recadero_core::testing::{Bug, is_active};
 
 use super::endpoint::EndpointState;
 use super::lane::{Lane, number};
 use super::{ErrorQuota, Operation};
-use crate::decide::attempt::Outcome;
-use crate::decide::audit::{ActorKind, AuditAction, AuditEntry};
-use crate::decide::health::{Probe, Turn, recovery_ms, resume_ms};
-use crate::decide::ids::LaneId;
-use crate::decide::notice::{DisableReason, EnableReason, Notice, NoticeKind};
-use crate::decide::pace::{Pace, Rate};
-use crate::store::records::{Config, Disabled};
-use crate::testing::{Bug, is_active};
 
 /// Whether a lane can be leased.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

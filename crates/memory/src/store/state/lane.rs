@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use crate::decide::health::{Health, LaneNumber};
-use crate::decide::ids::LaneId;
-use crate::store::lease::{Commit, CommitResult, Lease, Pool, ReadAhead, Token};
-use crate::store::queued_event::QueuedEvent;
-use crate::store::records::Config;
-use crate::testing::{Bug, is_active};
+use recadero_core::decide::health::{Health, LaneNumber};
+use recadero_core::decide::ids::LaneId;
+use recadero_core::store::lease::{Commit, CommitResult, Lease, Pool, ReadAhead, Token};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Config;
+use recadero_core::testing::{Bug, is_active};
 
 /// Events by their numbers at the endpoint.
 pub type NumberedEvents = BTreeMap<u64, Arc<QueuedEvent>>;
@@ -29,7 +29,7 @@ pub struct Lane {
     due_ms: Option<u64>,
     /// Since when the lane is held, if it is.
     held_since_ms: u64,
-    /// Whether the next attempt already has its token. See [`decide::pace`](crate::decide::pace).
+    /// Whether the next attempt already has its token. See [`decide::pace`](recadero_core::decide::pace).
     pub has_token: bool,
     /// The event that was leased, until it is delivered, skipped or dropped.
     pub current: Option<CurrentEvent>,

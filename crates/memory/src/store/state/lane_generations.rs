@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::store::records::LANE_GENERATIONS_MAX;
+use recadero_core::store::records::LANE_GENERATIONS_MAX;
 
 /// The lane generations of an endpoint.
 pub struct LaneGenerations {

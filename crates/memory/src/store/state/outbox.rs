@@ -2,10 +2,10 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::notice::{Channel, DropReason, Notice, NoticeKind};
-use crate::store::notice_urls::NoticeUrls;
-use crate::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::notice::{Channel, DropReason, Notice, NoticeKind};
+use recadero_core::store::notice_urls::NoticeUrls;
+use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 
 /// The notices of a partition that have to be sent.
 #[derive(Default)]

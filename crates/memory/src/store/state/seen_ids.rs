@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::decide::ids::EventId;
+use recadero_core::decide::ids::EventId;
 
 /// The number of buckets in a dedupe window.
 const BUCKETS_PER_WINDOW: u64 = 4;

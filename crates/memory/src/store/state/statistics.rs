@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use crate::clock::HOUR_MS;
-use crate::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
+use recadero_core::clock::HOUR_MS;
+use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
 
 /// The statistics of an endpoint, by the number of the hour since the Unix epoch.
 #[derive(Default)]

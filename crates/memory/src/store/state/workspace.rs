@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use recadero_core::decide::ids::{EndpointId, EventId};
+use recadero_core::decide::route::{Routing, next_routing_version};
+use recadero_core::store::records::Workspace;
+
 use super::endpoint::EndpointState;
 use super::error_quota::ErrorQuota;
 use super::seen_ids::SeenIds;
-use crate::decide::ids::{EndpointId, EventId};
-use crate::decide::route::{Routing, next_routing_version};
-use crate::store::records::Workspace;
 
 /// The routing version of a workspace that never had a plan or an endpoint.
 const ROUTING_VERSION_FIRST: u64 = 1;

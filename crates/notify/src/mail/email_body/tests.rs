@@ -1,13 +1,14 @@
 use std::time::Duration;
 
+use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
+use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::decide::health::Health;
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::signing::{Secrets, SignedBy};
+use recadero_core::decide::text::is_invisible;
+use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, Workspace};
+
 use super::*;
-use crate::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::health::Health;
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::decide::signing::{Secrets, SignedBy};
-use crate::decide::text::is_invisible;
-use crate::store::records::{Attempt, AttemptRow, Config, Disabled, Workspace};
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
 

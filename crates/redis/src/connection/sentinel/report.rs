@@ -2,13 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, RedisResult, Value};
 
-use crate::store::redis::connection::client::Connection;
-use crate::store::redis::connection::server::Server;
-use crate::store::redis::connection::slots::Node;
-use crate::store::redis::reply::{array, array_of, string};
-use crate::store::{Result, StoreError};
+use crate::connection::client::Connection;
+use crate::connection::server::Server;
+use crate::connection::slots::Node;
+use crate::reply::{array, array_of, string};
 
 /// What one Sentinel knows.
 pub struct Report {

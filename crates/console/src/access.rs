@@ -1,0 +1,8 @@
+//! Who may see a page: sessions, signing in, and the checks of forms.
+
+pub(crate) mod customer_view;
+pub(crate) mod form;
+pub(crate) mod gate;
+pub(crate) mod session;
+pub(crate) mod sign_in;
+pub(crate) mod view_as_customer;

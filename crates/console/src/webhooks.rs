@@ -1,0 +1,15 @@
+//! The list of a workspace's webhooks, and the state and actions of each.
+
+pub(crate) mod actions;
+pub(crate) mod delay;
+pub(crate) mod endpoint;
+pub(crate) mod endpoint_head;
+pub(crate) mod endpoint_tab;
+pub(crate) mod endpoints;
+pub(crate) mod failures_by_webhook;
+pub(crate) mod live;
+pub(crate) mod questions;
+pub(crate) mod quota;
+pub(crate) mod state;
+pub(crate) mod story;
+pub(crate) mod test_event;

@@ -1,0 +1,15 @@
+//! Parts that several pages show.
+
+pub(crate) mod body;
+pub(crate) mod chart;
+pub(crate) mod confirm;
+pub(crate) mod event_names;
+pub(crate) mod list_page;
+pub(crate) mod panel;
+pub(crate) mod rate;
+pub(crate) mod result;
+pub(crate) mod sort;
+pub(crate) mod time_field;
+pub(crate) mod timestamp;
+pub(crate) mod url_query;
+pub(crate) mod webhook_name;

@@ -1,0 +1,6 @@
+//! The settings and the audit log of a workspace.
+
+pub(crate) mod audit;
+pub(crate) mod erasure;
+pub(crate) mod notices;
+pub(crate) mod workspace_rate;
