@@ -1,0 +1,37 @@
+# The two tiers of tests/run, and the minimum version of Rust. This workflow has not run on GitHub.
+name: test
+
+on:
+  push:
+    branches: [main]
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  tests:
+    # The long tier runs at night and on request.
+    runs-on: ubuntu-24.04
+    # tests/run installs Debian's packages.
+    container: rust:1-bookworm
+    timeout-minutes: 180
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+      - uses: taiki-e/install-action@nextest
+      - run: rustup component add clippy rustfmt
+      - if: github.event_name == 'push' || github.event_name == 'pull_request'
+        run: tests/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: tests/run --all
+
+  minimum-rust:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 30
+    steps:
+      - uses: actions/checkout@v4
+      - run: tests/minimum-rust
