@@ -9,11 +9,13 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use ipnet::IpNet;
 use recadero_amqp::AmqpUrl;
+use recadero_api::{AccentColor, Spanish, Theme};
 use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::event_types::Description;
 use recadero_core::decide::ids::EventType;
 use recadero_core::decide::policy::{GoneRule, Plans, QuotaScope};
 use recadero_core::sensitive::Sensitive;
+use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Durability, EncryptionKey};
 use recadero_sender::EgressProxy;
 use recadero_telemetry::log::LogFormat;
@@ -21,12 +23,6 @@ use url::Url;
 
 use super::parse::{choice, count, duration, size};
 use super::{check, event_types_file};
-
-mod console;
-mod mail;
-
-pub use console::Console;
-pub use mail::Mail;
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -232,6 +228,36 @@ pub struct Api {
     pub public_url: Option<Url>,
 }
 
+/// How the console looks, and which sites may embed it.
+#[derive(Args, Clone)]
+#[command(next_help_heading = "Console")]
+pub struct Console {
+    /// Sites that may show the console in a frame, such as https://app.example.com
+    #[arg(long, env = "RECADERO_CONSOLE_EMBED_ORIGINS", value_name = "LIST")]
+    #[arg(value_delimiter = ',', value_parser = check::origin)]
+    pub console_embed_origins: Vec<String>,
+    /// Name in the console's header and titles
+    #[arg(long, env = "RECADERO_CONSOLE_NAME", value_name = "TEXT", default_value = "Recadero")]
+    pub console_name: String,
+    /// Logo in the console's header
+    #[arg(long, env = "RECADERO_CONSOLE_LOGO_URL", value_name = "URL", value_parser = check::web_url)]
+    pub console_logo_url: Option<Url>,
+    /// Colour of links and buttons, such as #3b3bd6; it is adjusted where its contrast is too low
+    #[arg(long, env = "RECADERO_CONSOLE_ACCENT", value_name = "COLOR")]
+    pub console_accent: Option<AccentColor>,
+    /// Colours of the console: auto (as the browser prefers), light or dark
+    #[arg(long, env = "RECADERO_CONSOLE_THEME", value_name = "THEME", default_value = "auto")]
+    #[arg(value_parser = choice(&[("auto", Theme::Auto), ("light", Theme::Light), ("dark", Theme::Dark)]))]
+    pub console_theme: Theme,
+    /// Spanish of the console: es-ES (the button "Añadir webhook") or es-419 ("Agregar webhook")
+    #[arg(long, env = "RECADERO_CONSOLE_SPANISH", value_name = "LOCALE", default_value = "es-ES")]
+    #[arg(value_parser = choice(&[("es-ES", Spanish::Spain), ("es-419", Spanish::LatinAmerica)]))]
+    pub console_spanish: Spanish,
+    /// Page of the platform that the console links back to
+    #[arg(long, env = "RECADERO_CONSOLE_BACK_URL", value_name = "URL", value_parser = check::web_url)]
+    pub console_back_url: Option<Url>,
+}
+
 /// The delivery policy.
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Rules")]
@@ -396,4 +422,23 @@ pub struct Deliveries {
     #[arg(long, env = "RECADERO_EGRESS_PROXY", hide_env_values = true, value_name = "URL")]
     #[arg(value_parser = EgressProxy::parse)]
     pub egress_proxy: Option<EgressProxy>,
+}
+
+/// E-mail notices.
+#[derive(Args, Clone)]
+#[command(next_help_heading = "E-mail")]
+pub struct Mail {
+    /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic) or smtps://host.
+    /// Without it, notices only go to the log, the console and AMQP
+    #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = SmtpRelay::parse)]
+    pub smtp_url: Option<SmtpRelay>,
+    /// User for the SMTP server, if it is not in the URL; not percent-encoded
+    #[arg(long, env = "RECADERO_SMTP_USERNAME", hide_env_values = true, value_name = "TEXT")]
+    pub smtp_username: Option<String>,
+    /// Password for the SMTP server, if it is not in the URL; not percent-encoded
+    #[arg(long, env = "RECADERO_SMTP_PASSWORD", hide_env_values = true, value_name = "TEXT")]
+    pub smtp_password: Option<String>,
+    /// Sender of e-mails, such as Webhooks <webhooks@example.com>
+    #[arg(long, env = "RECADERO_MAIL_FROM", value_name = "ADDRESS", value_parser = check::sender)]
+    pub mail_from: Option<Sender>,
 }

@@ -7,27 +7,27 @@
 //! Rejected: workers that compete for a shared queue. All lanes would share its lock, and nothing would see which
 //! attempt is the oldest (`docs/adr/0001-one-lease-per-lane.md`).
 
-mod dispatch;
 mod known_configs;
-mod polls;
-mod pre_leases;
-mod queues;
-mod slowness;
 #[cfg(test)]
 mod tests;
+mod timers;
 mod waker;
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use rand::SeedableRng;
 use rand::rngs::StdRng;
+use rand::{Rng, SeedableRng};
 use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::decide::takeover::StoreAvailability;
+use recadero_core::observe::telemetry::{InflightPool, TelemetryEvent};
 use recadero_core::store::append::PreLease;
-use recadero_core::store::lease::{Claim, ClaimRequest, Pool, Token};
+use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Lease, Pool, Token};
+use recadero_core::testing::{Bug, is_active};
 use recadero_core::webhook::PreparedEndpoints;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -35,9 +35,8 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use self::known_configs::{KnownConfigs, RoutingVersions};
-use self::queues::Timers;
+use self::timers::Timers;
 pub use self::waker::Waker;
-use crate::claims;
 use crate::claims::PollResult;
 use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
@@ -45,10 +44,11 @@ use crate::components::Components;
 use crate::members::Members;
 use crate::options::Options;
 use crate::per_pool::PerPool;
-use crate::permits::{AttemptSlot, Permits};
+use crate::permits::{AttemptSlot, Permits, SLOW_AFTER, SLOW_AFTER_CONTENDED};
 use crate::predecessors::Predecessors;
 use crate::ready::ReadyQueue;
 use crate::worker::{WorkerContext, Yielded};
+use crate::{claims, worker};
 
 /// How often this process polls its partitions. A poll finds the lanes whose notification was lost.
 const POLL_EVERY: Duration = Duration::from_millis(500);
@@ -61,6 +61,21 @@ const RESERVATION_CHECK_EVERY: Duration = Duration::from_millis(10);
 
 /// The maximum number of notifications in the channel to the scheduler. Any others are lost, and polls find the lanes.
 const READY_NOTIFICATIONS_MAX: usize = 4096;
+
+/// One in this many polls includes the partitions of other deliverers.
+const POLL_OTHERS_EVERY: u32 = 2;
+
+/// The minimum and maximum number of lanes that a poll returns for one partition and pool. The minimum applies when
+/// there are no free permits, and is enough to see which other workspaces have lanes that are due.
+const DUE_PER_POLL_MIN: usize = 16;
+const DUE_PER_POLL_MAX: usize = 256;
+
+/// The maximum number of lanes in one call.
+const CLAIMS_PER_CALL_MAX: usize = 32;
+
+/// The maximum number of lanes of a pool that are claimed at the same time. Further lanes stay in the queue, where workspaces take
+/// turns. In the store, a lane would have to wait for all claims before its own.
+const CLAIMING_MAX: usize = 4 * CLAIMS_PER_CALL_MAX;
 
 /// What the scheduler's own tasks and reservations report to it.
 enum SchedulerEvent {
@@ -339,6 +354,328 @@ impl Scheduler {
 
     fn now(&self) -> Duration {
         self.context.components.clock.monotonic()
+    }
+}
+
+// Puts lanes into the ready queues, at once or when they are due.
+impl Scheduler {
+    fn enqueue_all(&mut self, pool: Pool, lanes: Vec<LaneId>) {
+        for lane in lanes {
+            self.enqueue_ready(pool, lane);
+        }
+    }
+
+    /// Adds a lane to a ready queue, after a delay if it is cold. The pool may be wrong; the claim returns the right one.
+    fn enqueue_ready(&mut self, pool: Pool, lane: LaneId) {
+        self.enqueue(pool, lane, true);
+    }
+
+    /// Adds a lane without a delay. It has waited already, or a retry delay or its endpoint's rate has set its time. A
+    /// delayed attempt could be too close to the next one and exceed the rate.
+    fn enqueue_now(&mut self, pool: Pool, lane: LaneId) {
+        self.enqueue(pool, lane, false);
+    }
+
+    fn enqueue(&mut self, pool: Pool, lane: LaneId, may_delay: bool) {
+        if let Some(pending) = self.busy.get_mut(&lane) {
+            if let PendingWake::Nothing = pending {
+                *pending = PendingWake::Ready;
+            }
+        } else if self.queued.insert(lane.clone()) {
+            let delay = if may_delay { self.cold_starts.reserve(&lane, self.now()) } else { Duration::ZERO };
+            if !delay.is_zero() && self.delayed.set(pool, lane.clone(), delay) {
+                *self.delayed_count(&lane) += 1;
+            } else {
+                self.push_ready(pool, &lane);
+            }
+        }
+    }
+
+    /// Sets a timer for a lane that is due later.
+    fn wait(&mut self, pool: Pool, lane: LaneId, wait: Duration) {
+        self.waiting.set(pool, lane, wait);
+    }
+
+    fn enqueue_due_lanes(&mut self) {
+        while let Some((pool, lane)) = self.waiting.pop_due() {
+            self.enqueue_now(pool, lane);
+        }
+        while let Some((pool, lane)) = self.delayed.pop_due() {
+            *self.delayed_count(&lane) -= 1;
+            self.push_ready(pool, &lane);
+        }
+    }
+
+    fn push_ready(&mut self, pool: Pool, lane: &LaneId) {
+        if !self.ready[pool].push(lane.clone()) {
+            self.queued.remove(lane);
+        }
+    }
+
+    fn delayed_count(&mut self, lane: &LaneId) -> &mut usize {
+        &mut self.delayed_counts[usize::from(Partition::of(&lane.workspace, self.context.partitions).0)]
+    }
+}
+
+// Polls the store for lanes that are due.
+impl Scheduler {
+    fn poll(&mut self) {
+        self.report_permits();
+        if self.is_polling || is_active(Bug::NoPoll) {
+            return;
+        }
+        self.poll_count = self.poll_count.wrapping_add(1);
+        let includes_others = self.poll_count.is_multiple_of(POLL_OTHERS_EVERY);
+        let partitions = (0..self.context.partitions).map(Partition);
+        let targets = partitions
+            .filter(|partition| includes_others || self.context.members.is_mine(*partition))
+            .flat_map(|partition| [(partition, Pool::Healthy), (partition, Pool::Suspect)])
+            .collect();
+        self.start_poll(targets);
+    }
+
+    /// Polls again where the last poll could not return all lanes.
+    fn poll_truncated(&mut self) {
+        let targets = mem::take(&mut self.truncated).into_iter().collect();
+        self.start_poll(targets);
+    }
+
+    fn handle_poll(&mut self, result: PollResult) {
+        self.is_polling = false;
+        if result.covers_store {
+            self.store_availability.record_reply(self.now());
+        }
+        for (partition, at_ms) in result.polled_at_ms {
+            self.store_availability.record_due_lanes(partition, at_ms);
+        }
+        for (pool, lane) in result.lanes {
+            match self.context.members.is_mine(Partition::of(&lane.workspace, self.context.partitions)) {
+                true => self.enqueue_now(pool, lane),
+                // It may be overdue because its owner spreads out cold lanes.
+                false => self.enqueue_ready(pool, lane),
+            }
+        }
+        // Delayed lanes are still due, so another poll would return them again.
+        let has_no_delayed = |(partition, _): &(Partition, Pool)| self.delayed_counts[usize::from(partition.0)] == 0;
+        self.truncated.extend(result.truncated.into_iter().filter(has_no_delayed));
+    }
+
+    fn start_poll(&mut self, targets: Vec<(Partition, Pool)>) {
+        if mem::replace(&mut self.is_polling, true) {
+            return;
+        }
+        let queries = targets
+            .into_iter()
+            .map(|(partition, pool)| {
+                let limit = (self.permits.free(pool) * 2).clamp(DUE_PER_POLL_MIN, DUE_PER_POLL_MAX);
+                DueQuery { partition, pool, limit }
+            })
+            .collect();
+        let (context, events) = (self.context.clone(), self.events.0.clone());
+        self.tasks.spawn(async move {
+            let result = claims::poll(&context, queries).await;
+            // At shutdown the scheduler no longer receives events, and does not need this one.
+            let _ = events.send(SchedulerEvent::Polled(result));
+        });
+    }
+}
+
+// Claims ready lanes with free permits, and starts a worker for each lease.
+impl Scheduler {
+    /// Claims as many ready lanes as there are free permits.
+    fn dispatch(&mut self) {
+        for pool in [Pool::Healthy, Pool::Suspect] {
+            self.dispatch_pool(pool);
+            let waits_for_claims = self.claiming[pool] >= CLAIMING_MAX && self.permits.free_for_all(pool) > 0;
+            let is_contended = !self.ready[pool].is_empty() && !waits_for_claims;
+            self.context.contended[pool].store(is_contended, Ordering::Relaxed);
+        }
+        let can_take_more = |pool: Pool| self.permits.free(pool) > 0 && self.ready[pool].is_empty();
+        let has_more = self.truncated.iter().any(|(_, pool)| can_take_more(*pool));
+        if has_more && self.claiming.healthy == 0 && self.claiming.suspect == 0 {
+            self.poll_truncated();
+        }
+    }
+
+    fn dispatch_pool(&mut self, pool: Pool) {
+        let mut requests = Vec::new();
+        while self.claiming[pool] + requests.len() < CLAIMING_MAX
+            && self.permits.free(pool) > 0
+            && let Some(lane) = self.ready[pool].pop(&self.permits)
+        {
+            self.request_claim(pool, lane, &mut requests);
+        }
+        if !requests.is_empty() {
+            self.claim_all(pool, requests, &RoutingVersions::default());
+        }
+    }
+
+    fn request_claim(&mut self, pool: Pool, lane: LaneId, requests: &mut Vec<ClaimRequest>) {
+        self.queued.remove(&lane);
+        let partition = Partition::of(&lane.workspace, self.context.partitions);
+        if self.busy.contains_key(&lane) || self.context.commits.is_retrying(partition) {
+            return; // A later poll finds the lane again.
+        }
+        if !self.permits.try_acquire(pool, &lane.workspace) {
+            self.enqueue_now(pool, lane); // An append has just reserved the last permit.
+            return;
+        }
+        let token = Token(self.random.next_u64());
+        let takeover_until_ms = self.store_availability.takeover_until_ms(partition, self.now());
+        requests.push(ClaimRequest { lane, token, config: None, takeover_until_ms });
+    }
+
+    /// Claims lanes. Each of them already has a permit of `pool`. `routings` are those of the append that has leased them.
+    fn claim_all(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: &RoutingVersions) {
+        let mut groups: BTreeMap<u16, Vec<ClaimRequest>> = BTreeMap::new();
+        for request in requests {
+            let partition = Partition::of(&request.lane.workspace, self.context.partitions);
+            groups.entry(self.context.components.store.call_group(partition)).or_default().push(request);
+        }
+        for group in groups.values() {
+            for chunk in group.chunks(CLAIMS_PER_CALL_MAX) {
+                self.claim(pool, chunk.to_vec(), routings.clone());
+            }
+        }
+    }
+
+    fn claim(&mut self, pool: Pool, requests: Vec<ClaimRequest>, routings: RoutingVersions) {
+        let (context, events) = (self.context.clone(), self.events.0.clone());
+        self.claiming[pool] += requests.len();
+        self.tasks.spawn(async move {
+            let requested_at = context.components.clock.monotonic();
+            let claims = claims::claim(&context, &requests, requested_at).await;
+            if let Err(unsent) = events.send(SchedulerEvent::Claimed { pool, requests, claims, routings, requested_at })
+                && let SchedulerEvent::Claimed { claims, .. } = unsent.0
+            {
+                claims::give_back(context, claims::leases(&claims)).await;
+            }
+        });
+    }
+
+    /// Starts the worker for a lease. If the lane belongs to another pool than its permit, the permit is exchanged. If
+    /// that pool has none for it, the lane is given back.
+    fn start_worker(&mut self, permit_pool: Pool, lease: Box<Lease>, requested_at: Duration) {
+        let (pool, workspace) = (lease.pool, lease.lane.workspace.clone());
+        if pool != permit_pool {
+            self.permits.release(permit_pool, &workspace);
+            let must_wait = self.ready[pool].must_wait(&workspace, &self.permits);
+            if must_wait || !self.permits.try_acquire(pool, &workspace) {
+                self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lease.lane, lease.token)]));
+                return;
+            }
+        }
+        self.cold_starts.record_start(workspace, requested_at);
+        self.last_worker_id += 1;
+        let id = self.last_worker_id;
+        let slot = Arc::new(AttemptSlot::default());
+        self.busy.insert(lease.lane.clone(), PendingWake::Nothing);
+        self.workers.insert(id, Worker { slot: slot.clone(), pool, lane: lease.lane.clone() });
+        let (context, events) = (self.context.clone(), self.events.0.clone());
+        self.tasks.spawn(async move {
+            let yielded = worker::work(&context, &slot, lease, requested_at).await;
+            // At shutdown the scheduler no longer receives events, and does not need this one.
+            let _ = events.send(SchedulerEvent::Yielded { worker: id, yielded });
+        });
+    }
+
+    /// Removes a worker that has ended and releases its permit. Also returns what happened to its lane in the meantime.
+    fn remove_worker(&mut self, id: u64) -> (Worker, PendingWake) {
+        let worker = if let Some(worker) = self.workers.remove(&id) {
+            self.permits.release(worker.pool, &worker.lane.workspace);
+            worker
+        } else {
+            let worker = self.slow_workers.remove(&id).expect("a worker ends once, and is in one of the two maps");
+            self.permits.release_slow(&worker.lane.workspace);
+            worker
+        };
+        let pending = self.busy.remove(&worker.lane).unwrap_or(PendingWake::Nothing);
+        (worker, pending)
+    }
+}
+
+// Accepts the lanes that an append has leased. Each of them comes with a reserved permit.
+impl Scheduler {
+    /// Starts workers for pre-leased lanes.
+    fn accept_pre_leases(&mut self, leases: Vec<PreLease>, routings: &RoutingVersions, requested_at: Duration) {
+        let mut unknown_configs = Vec::new();
+        for lease in leases {
+            let PreLease { lane, token, config_version, .. } = &lease;
+            self.permits.use_reserved(&lane.workspace);
+            if let Some(pending) = self.busy.get_mut(lane) {
+                // The worker has committed the lane's last event and is about to end.
+                *pending = PendingWake::Leased(*token);
+                self.permits.release(Pool::Healthy, &lane.workspace);
+                continue;
+            }
+            match routings.get(&lane.workspace).and_then(|version| self.known_configs.get(&lane.endpoint, version)) {
+                Some(config) if config.version == *config_version => {
+                    self.start_worker(Pool::Healthy, Box::new(lease.lease(config)), requested_at);
+                }
+                _ => unknown_configs.push(ClaimRequest {
+                    lane: lane.clone(),
+                    token: *token,
+                    config: None,
+                    takeover_until_ms: 0,
+                }),
+            }
+        }
+        // A claim with the token of the lease returns the same lease with its configuration.
+        self.claim_all(Pool::Healthy, unknown_configs, routings);
+    }
+
+    /// Continues with a lane that an append leased before the lane's previous worker had ended.
+    fn claim_pre_leased(&mut self, lane: LaneId, token: Token) {
+        if !self.permits.try_acquire(Pool::Healthy, &lane.workspace) {
+            self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lane, token)]));
+            return;
+        }
+        let request = ClaimRequest { lane, token, config: None, takeover_until_ms: 0 };
+        self.claim_all(Pool::Healthy, vec![request], &RoutingVersions::default());
+    }
+}
+
+// Moves long attempts to the slow pool, which frees their permits.
+impl Scheduler {
+    /// Moves all attempts that have lasted longer than 500 ms. If lanes wait for a permit, it also moves attempts that
+    /// have lasted longer than 50 ms, the oldest first, but only as many as are needed.
+    fn move_slow_attempts(&mut self) {
+        let now = self.now();
+        let mut needed = PerPool::from_fn(|pool| {
+            let lanes = self.ready[pool].len();
+            lanes.saturating_sub(self.permits.free_for_all(pool))
+        });
+        let age = |worker: &Worker| worker.slot.age(now).unwrap_or_default();
+        let mut candidates: Vec<(Duration, u64)> = self
+            .workers
+            .iter()
+            .map(|(id, worker)| (age(worker), *id))
+            .filter(|(age, _)| *age > SLOW_AFTER_CONTENDED)
+            .collect();
+        candidates.sort_by_key(|(age, id)| (Reverse(*age), *id));
+        for (age, id) in candidates {
+            let worker = &self.workers[&id];
+            let pool = worker.pool;
+            let is_slow = age > SLOW_AFTER || needed[pool] > 0;
+            if is_slow && self.permits.move_to_slow(&worker.slot, pool, &worker.lane.workspace) {
+                needed[pool] = needed[pool].saturating_sub(1);
+                if let Some(worker) = self.workers.remove(&id) {
+                    self.slow_workers.insert(id, worker);
+                }
+            }
+        }
+        self.report_permits();
+    }
+
+    fn report_permits(&self) {
+        let permits = &self.permits;
+        for (pool, count, max) in [
+            (InflightPool::Healthy, permits.in_use(Pool::Healthy), permits.size(Pool::Healthy)),
+            (InflightPool::Suspect, permits.in_use(Pool::Suspect), permits.size(Pool::Suspect)),
+            (InflightPool::Slow, permits.slow(), permits.slow_max()),
+        ] {
+            self.context.components.telemetry.emit(&TelemetryEvent::Inflight { pool, count, max });
+        }
     }
 }
 
