@@ -12,6 +12,7 @@ mod man;
 mod openapi;
 pub mod publish;
 mod rejected;
+mod scripts;
 pub mod serve;
 pub mod topology;
 mod unknown_variables;
@@ -54,6 +55,7 @@ enum Command {
     Keys(keys::Options),
     Openapi(openapi::Options),
     Asyncapi(asyncapi::Options),
+    Scripts(scripts::Options),
     Bench(bench::Options),
     Completions(completions::Options),
     Man(man::Options),
@@ -64,7 +66,7 @@ const GROUPS: [(&str, &[&str]); 4] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology"]),
     ("Manage and measure it", &["endpoints", "rejected", "keys", "bench"]),
-    ("Generate documents", &["openapi", "asyncapi", "completions", "man"]),
+    ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
 
 const EXAMPLES: &str = "\
@@ -110,6 +112,7 @@ pub fn main() -> ExitCode {
         Command::Keys(options) => keys::run(options),
         Command::Openapi(options) => openapi::run(options),
         Command::Asyncapi(options) => asyncapi::run(options),
+        Command::Scripts(options) => scripts::run(options),
         Command::Bench(options) => bench::run(options),
         Command::Completions(options) => completions::run(options),
         Command::Man(options) => man::run(options),

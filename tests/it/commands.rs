@@ -435,3 +435,19 @@ async fn completions_and_man_pages_cover_every_command_and_option() {
     let (_, page) = run(&["man", "serve"], &[]).await;
     assert!(page.contains("retry\\-delays") && page.contains("RECADERO_RETRY_DELAYS"), "{page}");
 }
+
+#[tokio::test]
+async fn the_line_of_an_error_of_redis_is_found_in_the_printed_script() {
+    let redis = crate::rig::redis::Redis::start_with(&[]).await;
+    let (_, text) = run(&["scripts", "heartbeat"], &[]).await;
+    redis.cli(&["SET", "members", "a string"]).await;
+    let error = redis.query(&["EVAL", &text, "1", "members", "", "3000", "m"]).await.unwrap_err().to_string();
+    let (_, line) = error.split_once("@user_script:").expect(&error);
+    let line: usize = line.split(|c: char| !c.is_ascii_digit()).next().unwrap().parse().unwrap();
+    assert!(text.lines().nth(line - 1).unwrap().contains("'ZADD'"), "{error}\n{text}");
+
+    let hash: String = redis::from_redis_value(redis.cli(&["SCRIPT", "LOAD", &text]).await).unwrap();
+    assert!(run(&["scripts"], &[]).await.1.contains(&format!("{hash} heartbeat\n")));
+    assert_eq!(run(&["scripts", &hash[..8]], &[]).await, (0, text));
+    assert_eq!(run(&["scripts", ""], &[]).await.0, 1, "all hashes begin like that");
+}

@@ -76,7 +76,7 @@ pub use self::reencrypt::Rotation;
 use self::replication::Replication;
 use self::reply::{array, corrupt, string};
 pub use self::schema::SCHEMA_VERSION;
-use self::scripts::Script;
+pub use self::scripts::{Script, scripts};
 use self::writers::Writers;
 
 /// The store in Redis. Clones share its connections.

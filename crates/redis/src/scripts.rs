@@ -13,7 +13,8 @@
 //! The header of a script lists its own arguments. Arguments before them belong to the files that it includes:
 //! `ARGV[1]` to `time.lua`, `ARGV[2]` to `policy.lua` and `ARGV[3]` to `frame.lua`.
 //!
-//! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time.
+//! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time. An error of
+//! Redis names that hash and a line of the final text, which `recadero scripts` prints.
 //!
 //! Rejected: transactions (`docs/adr/0004-one-script-per-operation.md`), and a function library
 //! (`docs/adr/0025-calls-span-partitions.md`).
@@ -49,9 +50,13 @@ macro_rules! scripts {
         $(pub(super) static $name: LazyLock<Script> =
             LazyLock::new(|| Script::new(include_str!(concat!("lua/", $file, ".lua"))));)+
 
-        #[cfg(test)]
-        const ALL: &[(&str, &LazyLock<Script>)] = &[$(($file, &$name)),+];
+        static ALL: &[(&str, &LazyLock<Script>)] = &[$(($file, &$name)),+];
     };
+}
+
+/// All scripts as Redis gets them, each with the name of its file.
+pub fn scripts() -> impl Iterator<Item = (&'static str, &'static Script)> {
+    ALL.iter().map(|(name, script)| (*name, LazyLock::force(script)))
 }
 
 scripts! {
