@@ -14,7 +14,7 @@
 //! | [`observe`] | log, metrics, health checks and traces | `telemetry` |
 //! | [`api`], [`public_port`] | the HTTP API and the web console | `api`, `console` |
 //!
-//! `docs/contract.md` defines the behaviour. `ARCHITECTURE.md` has the invariants and a map of the code.
+//! `docs/reference/contract.md` defines the behaviour. `ARCHITECTURE.md` has the invariants and a map of the code.
 
 pub mod app;
 mod asyncapi;

@@ -93,7 +93,7 @@ roles:
       limits: {memory: 256Mi}
 
 # Options of `recadero serve`, named like its flags. Empty values are treated as unset, and lists can be written as YAML
-# lists. See docs/contract.md.
+# lists. See docs/reference/contract.md.
 config:
   # URL of RabbitMQ without user and password. With them, use `secrets`.
   amqp-url: ""
@@ -106,7 +106,7 @@ config:
   # Topic exchange that publishers send events to.
   # @schema {pattern: "^(?<a_name_of_letters_digits_dots_dashes_and_underscores>[A-Za-z0-9._-]+)$"}
   amqp-exchange: recadero.events
-  # Number of queues for events. Read docs/operating.md before you change it.
+  # Number of queues for events. Read docs/operations/upgrades.md before you change it.
   # @schema {minimum: 1, maximum: 256}
   amqp-queues: 1
   # Declare missing exchanges and queues at startup. If false, they are only checked.
@@ -273,7 +273,7 @@ config:
   # @schema {$ref: "#/definitions/webUrl"}
   otel-exporter-otlp-endpoint: ""
 
-# Descriptions of event types, as in docs/event-types.md: `event_type`, `names`, `uses`, `sample`, `schema`,
+# Descriptions of event types, as in docs/guides/event-types.md: `event_type`, `names`, `uses`, `sample`, `schema`,
 # `deprecated` and `plans`.
 # @schema {items: {type: object, required: [event_type]}}
 eventTypes: []

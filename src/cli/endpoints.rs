@@ -34,7 +34,7 @@ enum Command {
     Export(Export),
 }
 
-/// Shown in the help and in `docs/api.md`.
+/// Shown in the help and in `docs/guides/api.md`.
 const FORMAT: &str = concat!(
     "Format of the file, with all fields:\n\n",
     include_str!("endpoints/example.yaml"),
@@ -194,7 +194,7 @@ mod tests {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");
         }
-        let guide = include_str!("../../docs/api.md");
-        assert!(guide.contains(&format!("```yaml\n{EXAMPLE}```")), "docs/api.md has another example");
+        let guide = include_str!("../../docs/guides/api.md");
+        assert!(guide.contains(&format!("```yaml\n{EXAMPLE}```")), "docs/guides/api.md has another example");
     }
 }

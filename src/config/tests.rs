@@ -78,7 +78,7 @@ fn durations_and_sizes_have_units() {
 
 #[test]
 fn names_and_defaults_match_the_contract() {
-    let contract = include_str!("../../docs/contract/configuration.md");
+    let contract = include_str!("../../docs/reference/configuration.md");
     let mut promised = BTreeMap::new();
     let mut previous = String::new();
     for row in contract.lines().filter(|row| row.starts_with("| `RECADERO_") || row.starts_with("| `OTEL_")) {

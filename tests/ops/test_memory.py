@@ -1,4 +1,4 @@
-"""Measures how much Redis memory a waiting event takes (see docs/operating.md), and checks that it is bounded."""
+"""Measures how much Redis memory a waiting event takes (docs/operations/sizing.md), and checks that it is bounded."""
 
 import re
 import unittest

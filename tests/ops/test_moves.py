@@ -1,5 +1,5 @@
-"""Follows the steps in docs/operating.md and docs/recovery.md for moving and restoring an installation, and checks that no
-event is lost and that order is kept."""
+"""Follows the steps in docs/operations (upgrades.md, recovery.md) for moving and restoring an installation, and
+checks that no event is lost and that order is kept."""
 
 import json
 import re

@@ -10,8 +10,8 @@ from project import CHART, TOP, alerts, dashboards, load, queries, read
 BINARY = os.environ.get("RECADERO_BINARY", str(TOP / "target/debug/recadero"))
 # Options that the chart sets itself, from its layout and the ports of the container.
 SET_BY_CHART = {"roles", "http-addr", "ops-addr"}
-# Variables that are not options: those of tests, of `recadero listen`, and of examples in guides and the contract.
-NOT_OPTIONS = re.compile(r"RECADERO_((TEST|SIM|DIFF|FUZZ)_\w+|FAULTS|SECRET|API|X_FILE|X)$")
+# Variables that are not options: those of tests, of other commands, and of examples in guides and the contract.
+NOT_OPTIONS = re.compile(r"RECADERO_((TEST|SIM|DIFF|FUZZ)_\w+|FAULTS|SECRET|API_URL|API_TOKEN|X_FILE|X)$")
 HISTOGRAM = re.compile(r"_(bucket|sum|count)$")
 
 
@@ -32,7 +32,7 @@ def options():
 
 def contract(section):
     """Returns a section of the contract."""
-    return read(f"docs/contract/{section}.md")
+    return read(f"docs/reference/{section}.md")
 
 
 def contract_metrics():

@@ -1,5 +1,5 @@
-//! Checks a trace against sections 2 to 4 of `docs/contract.md`, and against nothing else: the checker uses none of the
-//! service's types and has its own model of the service.
+//! Checks a trace against sections 2 to 4 of `docs/reference/contract.md`, and against nothing else: the checker uses
+//! none of the service's types and has its own model of the service.
 //!
 //! - [`model`] follows the trace entry by entry, and reports a violation where it happens.
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
@@ -41,7 +41,7 @@ pub struct QuotaSettings {
     pub per_endpoint: bool,
 }
 
-/// What must hold in every trace, with the sections of `docs/contract.md` that promise it.
+/// What must hold in every trace, with the sections of `docs/reference/contract.md` that promise it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Invariant {
     /// Section 2, *Intake*: no message is left in RabbitMQ some minutes after the last fault.

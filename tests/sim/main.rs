@@ -15,8 +15,8 @@
 //!
 //! # What is checked
 //!
-//! [`check::Invariant`] lists the invariants, each with its section of `docs/contract.md`. Two other tests use the same
-//! simulations:
+//! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
+//! use the same simulations:
 //!
 //! - [`mutations`] switches on the deliberate bugs of `recadero::testing` one by one. Each must violate an invariant.
 //! - [`replay`] applies the store's operations to Redis, which must give the same replies.

@@ -358,7 +358,7 @@ fn a_reference_to_a_machine_is_found() {
     assert!(refers_to_a_machine(&File::new("a.md", "a network/worker, shared")).is_empty());
 }
 
-// docs/reliability.md names every fault test, and no other tests.
+// docs/operations/reliability.md names every fault test, and no other tests.
 
 /// Attacks on the public port. They are not in the folder of the fault tests.
 const ATTACKS: &str = "tests/it/public_port.rs";
@@ -383,7 +383,7 @@ fn is_fault(path: &str) -> bool {
 #[test]
 fn the_reliability_page_names_every_fault_test() {
     let files = files();
-    let page = files.iter().find(|file| file.path == "docs/reliability.md").expect("docs/reliability.md exists");
+    let page = files.iter().find(|file| file.path == "docs/operations/reliability.md").expect("the page exists");
     let mut named = named_tests(&page.text);
     let mut existing: Vec<_> = files.iter().filter(|file| is_fault(&file.path)).flat_map(fault_tests).collect();
     named.sort();
@@ -411,7 +411,7 @@ fn long_names(text: &str) -> impl Iterator<Item = &str> {
 #[test]
 fn tests_named_in_the_architecture_exist() {
     let files = files();
-    let is_document = |file: &&File| file.path == "ARCHITECTURE.md" || file.path.starts_with("docs/adr/");
+    let is_document = |file: &&File| file.path == "ARCHITECTURE.md" || file.path == "docs/design.md";
     let exists = |name: &str| files.iter().any(|file| file.path.ends_with(".rs") && file.text.contains(name));
     let named: Vec<_> = files.iter().filter(is_document).flat_map(|file| long_names(&file.text)).collect();
     let missing: Vec<_> = named.iter().filter(|name| !exists(name)).collect();

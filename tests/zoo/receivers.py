@@ -51,7 +51,7 @@ class Receiver:
         return [path for path in self.needs if not glob.glob(str(path))]
 
     def restarted_by(self):
-        """Describes the restart for the table in docs/reliability.md."""
+        """Describes the restart for the table in docs/operations/reliability.md."""
         names = {
             SIGHUP: "SIGHUP", SIGUSR1: "SIGUSR1", SIGUSR2: "SIGUSR2", None: "stop, start", CHAIN_RELOAD: "chain reload",
             CADDY_RELOAD: "`caddy reload`",

@@ -22,7 +22,7 @@ from keeper import Keeper
 sys.path.insert(0, str(receivers.TOP / "tests/ops"))
 from servers import Site, free_port  # noqa: E402
 
-DOC = receivers.TOP / "docs/reliability.md"
+DOC = receivers.TOP / "docs/operations/reliability.md"
 TOKEN = "compose-admin-token-for-trying-only"
 EVENTS = {"short": 100, "long": 1000}
 # The limit for the sum of all pauses of one receiver.
@@ -279,7 +279,7 @@ def table(visits):
 
 def write(visits, form):
     page = DOC.read_text()
-    note = f"a machine of {os.cpu_count()} cores, {platform.freedesktop_os_release()['PRETTY_NAME']}, {time.strftime('%Y-%m-%d')}, the {form} form"
+    note = f"a machine of {os.cpu_count()} cores, {platform.freedesktop_os_release()['PRETTY_NAME']}, the {form} form"
     page = re.sub(r"(<!-- zoo -->\n).*?(<!-- /zoo -->)", lambda match: match[1] + table(visits) + "\n" + match[2], page, flags=re.S)
     page = re.sub(r"(<!-- zoo machine -->).*?(<!-- /zoo machine -->)", lambda match: f"{match[1]} {note} {match[2]}", page)
     DOC.write_text(page)

@@ -18,7 +18,7 @@
 //! connections that publish, which would also block acknowledgements. Periodic checks have a third connection, because
 //! the one for consuming is not read while its messages wait for memory. lapin's automatic recovery is off: it would keep
 //! the delivery tags of a lost connection, although RabbitMQ has already requeued their messages. See
-//! `docs/adr/0008-single-active-consumer.md`.
+//! `docs/design.md#one-active-consumer`.
 
 mod content_header;
 mod entity;

@@ -7,7 +7,7 @@
 //! - Removing a key revokes all tokens that it signed.
 //! - Increasing the token generation of a workspace revokes the workspace's tokens (`token_generations`).
 //!
-//! Rejected: JSON Web Tokens. See `docs/adr/0018-tokens-and-sessions.md`.
+//! Rejected: JSON Web Tokens. See `docs/design.md#tokens-and-sessions`.
 
 use std::fmt;
 use std::sync::Arc;

@@ -2,7 +2,7 @@
 //! administrators.
 //!
 //! Pages are rendered on the server from the templates in `templates/console` and work without scripts. Why, and what
-//! was rejected: [ADR 19](../docs/adr/0019-server-rendered-console.md).
+//! was rejected: `docs/design.md#console`.
 //!
 //! Each page has a module, which defines its routes, and a template. All texts are in `texts`. `gate` and the
 //! extractors of `api::path` check access before a handler runs. Handlers call methods of [`Api`].

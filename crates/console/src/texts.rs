@@ -7,7 +7,7 @@
 //! [`EventTypes`](recadero_core::decide::event_types::EventTypes), because the API returns them as well.
 //!
 //! Rejected: message catalogues that are read at run time, and a template per language
-//! ([ADR 19](../../docs/adr/0019-server-rendered-console.md)).
+//! (`docs/design.md#console`).
 
 use recadero_api::{ProblemReason, Spanish};
 use recadero_core::decide::event::RejectReason;

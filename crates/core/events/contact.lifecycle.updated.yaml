@@ -1,5 +1,5 @@
-# An example for RECADERO_EVENT_TYPES_FILE, which describes event types that are not built in. docs/event-types.md
-# explains the fields.
+# An example for RECADERO_EVENT_TYPES_FILE, which describes event types that are not built in.
+# docs/guides/event-types.md explains the fields.
 event_types:
   - event_type: contact.lifecycle.updated
     names:

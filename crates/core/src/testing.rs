@@ -3,7 +3,7 @@
 //! Code that a bug can change calls [`is_active`]. Without the feature `testing`, it is the constant `false` and costs
 //! nothing. With it, a bug is active on one thread while [`with_bug`] runs, so tests can run in parallel.
 //!
-//! Rejected: a mutation testing tool. See `docs/adr/0022-simulation-with-deliberate-bugs.md`.
+//! Rejected: a mutation testing tool. See `docs/design.md#simulation`.
 
 /// The deliberate bugs. Each changes the code in one place.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

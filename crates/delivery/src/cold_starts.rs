@@ -6,7 +6,7 @@
 //! begin.
 //!
 //! Warm lanes never wait here, and neither does a workspace that has the process to itself.
-//! `docs/adr/0029-bursts-are-spread-out.md` has the alternatives.
+//! `docs/design.md#bursts` has the alternatives.
 
 use std::collections::{HashMap, HashSet};
 use std::mem;

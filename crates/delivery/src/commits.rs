@@ -15,7 +15,7 @@
 //! fail at once would delay the next events of everyone else.
 //!
 //! Rejected: a connection per worker, which costs a round trip for each attempt
-//! (`docs/adr/0004-one-script-per-operation.md`).
+//! (`docs/design.md#shared-calls`).
 
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering};

@@ -1,7 +1,7 @@
 //! Permits for attempts: how many may be in progress, and for whom (contract, section 3, *Isolation*).
 //!
 //! The scheduler counts permits in [`Permits`], without a lock. It shares an [`AttemptSlot`] with each worker, and
-//! [`PoolPermits`] with the routers of its process. `docs/adr/0006-permits.md` explains the three pools.
+//! [`PoolPermits`] with the routers of its process. `docs/design.md#permits` explains the three pools.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,8 +1,8 @@
 //! Ready lanes that wait for a permit, and the order in which they get one.
 //!
 //! Workspaces take turns, however many lanes each of them has. While other workspaces wait, none gets more than its
-//! share of the suspect permits (`docs/contract.md`, section 3, *Isolation*). A workspace that waits alone can have all
-//! of them.
+//! share of the suspect permits (`docs/reference/contract.md`, section 3, *Isolation*). A workspace that waits alone
+//! can have all of them.
 
 use recadero_core::decide::ids::{LaneId, WorkspaceId};
 use recadero_core::store::lease::Pool;

@@ -5,7 +5,7 @@
 //! and however long their backlogs.
 //!
 //! Rejected: workers that compete for a shared queue. All lanes would share its lock, and nothing would see which
-//! attempt is the oldest (`docs/adr/0001-one-lease-per-lane.md`).
+//! attempt is the oldest (`docs/design.md#one-lease-per-lane`).
 
 mod known_configs;
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! again with the same id.
 //!
 //! Rejected: sending from the task that disables the endpoint, because a crash would silence it
-//! (docs/adr/0020-notices-through-an-outbox.md).
+//! (docs/design.md#notices).
 
 mod channel_backoff;
 pub mod mail;

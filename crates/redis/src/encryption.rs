@@ -6,7 +6,7 @@
 //!
 //! Scripts never see the plaintext. Values are encrypted and decrypted where this module's parent writes and reads them.
 //!
-//! Rejected: random data keys that are stored in Redis, wrapped by the key ring (`docs/adr/0028-encryption-at-rest.md`).
+//! Rejected: random data keys that are stored in Redis, wrapped by the key ring (`docs/design.md#encryption`).
 
 mod key;
 mod stored_keys;

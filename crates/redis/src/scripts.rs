@@ -16,8 +16,7 @@
 //! Redis identifies a script by the hash of its text, so two releases can use one Redis at the same time. An error of
 //! Redis names that hash and a line of the final text, which `recadero scripts` prints.
 //!
-//! Rejected: transactions (`docs/adr/0004-one-script-per-operation.md`), and a function library
-//! (`docs/adr/0025-calls-span-partitions.md`).
+//! Rejected: transactions, and a function library (`docs/design.md#one-script-per-operation`).
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;

@@ -1,6 +1,6 @@
 //! The HTTP client: hyper-util's connection pool on top of this module's [`Connector`].
 //!
-//! Rejected: reqwest. See `docs/adr/0013-hyper-for-deliveries.md`.
+//! Rejected: reqwest. See `docs/design.md#http-client`.
 
 use std::time::Duration;
 

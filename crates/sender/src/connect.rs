@@ -1,7 +1,7 @@
 //! Opens connections for deliveries: a [`Route`] provides the TCP connection, and this module adds TLS.
 //!
 //! HTTP/1.1 is used wherever the receiver supports it, because each attempt then has a connection of its own
-//! (`docs/adr/0013-hyper-for-deliveries.md`). Given a choice, most receivers pick HTTP/2, so TLS offers only
+//! (`docs/design.md#http-client`). Given a choice, most receivers pick HTTP/2, so TLS offers only
 //! `http/1.1`. A receiver that supports only HTTP/2 replies with the alert `no_application_protocol`. It is then
 //! offered `h2` on a new connection. No part of the request has been sent by then.
 

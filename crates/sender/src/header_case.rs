@@ -8,7 +8,7 @@
 //! type is private. [`HeaderCase`] therefore has hyper parse one request at startup and copies its extensions to each
 //! request.
 //!
-//! Rejected: changing the names in the bytes of the connection. See `docs/adr/0013-hyper-for-deliveries.md`.
+//! Rejected: changing the names in the bytes of the connection. See `docs/design.md#http-client`.
 
 use std::convert::Infallible;
 use std::fmt::Write as _;

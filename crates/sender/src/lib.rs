@@ -6,7 +6,7 @@
 //! # Repeated requests
 //!
 //! A request is sent a second time only if its reused connection ended before a response began (`send/repeat.rs`,
-//! reasons in `docs/adr/0012-repeat-on-a-reused-connection.md`). The repeat uses a new connection and counts towards
+//! reasons in `docs/design.md#repeats-on-reused-connections`). The repeat uses a new connection and counts towards
 //! the same time limit. The receiver may have read both requests, which at-least-once delivery allows.
 //!
 //! Nothing else sends a request twice:

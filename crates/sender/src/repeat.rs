@@ -5,7 +5,7 @@
 //! read the request. It may therefore get the event twice, with the same `webhook-id`, which at-least-once delivery
 //! allows.
 //!
-//! See `docs/adr/0012-repeat-on-a-reused-connection.md`.
+//! See `docs/design.md#repeats-on-reused-connections`.
 
 use std::error::Error;
 

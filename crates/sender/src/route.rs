@@ -2,7 +2,7 @@
 //!
 //! Host names are resolved here, and only addresses that the guard permits are dialled. hyper-util's connector, which
 //! opens the individual connections, cannot resolve names. No other address can therefore be reached
-//! (`docs/adr/0014-check-the-dialled-address.md`).
+//! (`docs/design.md#checked-addresses`).
 
 use std::error::Error;
 use std::io;

@@ -3,7 +3,7 @@
 //! Series whose labels are known in advance start at 0. Otherwise, `rate()` would miss the first increase. Their
 //! handles are looked up once, so an event costs only a few atomic additions.
 //!
-//! Rejected: the `metrics` facade with global macros. See `docs/adr/0021-one-telemetry-event.md`.
+//! Rejected: the `metrics` facade with global macros. See `docs/design.md#telemetry`.
 
 mod buckets;
 mod by_event_type;

@@ -19,7 +19,7 @@ fn the_example_is_valid() {
 
 #[test]
 fn the_yaml_in_the_guide_is_valid() {
-    let guide = include_str!("../../../docs/event-types.md");
+    let guide = include_str!("../../../docs/guides/event-types.md");
     let blocks: Vec<_> = guide.split("```yaml\n").skip(1).map(|rest| rest.split("```").next()).collect();
     assert_eq!(blocks.len(), 2);
     for block in blocks.into_iter().flatten() {

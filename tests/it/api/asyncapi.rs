@@ -76,7 +76,7 @@ async fn the_document_describes_the_event_types_of_a_file_with_their_schemas() {
 #[tokio::test]
 async fn the_document_agrees_with_the_contract() {
     let document = document().await;
-    let contract = include_str!("../../../docs/contract/events.md");
+    let contract = include_str!("../../../docs/reference/events.md");
     let strings = |list: &Value| -> Vec<String> {
         list.as_array().unwrap().iter().map(|word| word.as_str().unwrap().to_owned()).collect()
     };
@@ -103,7 +103,7 @@ async fn the_document_agrees_with_the_contract() {
             .find(&format!("`{word}`"))
             .unwrap_or_else(|| panic!("{word} is missing in the contract, or in another order"));
     }
-    let api = include_str!("../../../docs/contract/api.md");
+    let api = include_str!("../../../docs/reference/api.md");
     let is_in_contract = |kind: &String| match kind.strip_prefix("audit.") {
         Some(action) => api.contains(&format!("`{action}`")),
         None => contract.contains(&format!("`{kind}`")),

@@ -57,7 +57,7 @@ async fn the_document_is_valid_and_has_every_route_of_the_contract() {
 
     let document: Value = serde_json::from_str(&document).unwrap();
     let paths = document["paths"].as_object().unwrap();
-    let contract = include_str!("../../../docs/contract/api.md");
+    let contract = include_str!("../../../docs/reference/api.md");
     let cells = contract.lines().filter_map(|line| line.strip_prefix("| `")?.split(" | ").next());
     let mut routes = 0;
     for cell in cells {

@@ -1,4 +1,4 @@
-//! Requests do not take CPU time from deliveries (ARCHITECTURE.md, *Shared resources*).
+//! Requests do not take CPU time from deliveries (docs/design.md#the-public-port).
 
 use std::fs;
 

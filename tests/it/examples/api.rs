@@ -1,4 +1,5 @@
-//! `docs/api.md`: runs its command lines one after the other. `docs/receiving.md`: finds events that a receiver has missed.
+//! `docs/guides/api.md`: runs its command lines one after the other. `docs/guides/receiving.md`: finds events that a
+//! receiver has missed.
 
 use std::io::Write;
 use std::process::{Command, Stdio};
@@ -27,13 +28,13 @@ fn script(guide: &str) -> String {
 async fn the_command_lines_of_the_api_guide_work() {
     let service = Service::start(&[("RECADERO_TOKEN_KEYS", "a-key-for-tokens-of-tests-0123456789")]).await;
     let receiver = Receiver::ok().await;
-    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/api.md")).unwrap();
+    let guide = std::fs::read_to_string(concat!(env!("CARGO_MANIFEST_DIR"), "/docs/guides/api.md")).unwrap();
     // The receiver in the guide does not exist.
     let script = script(&guide).replace("https://hooks.acme.example", &receiver.url());
     let directory = tempfile::tempdir().unwrap();
     let mut bash = Command::new("bash");
     bash.args(["-c", &script]).current_dir(directory.path()).stderr(Stdio::inherit());
-    bash.env("RECADERO_API", service.process.http()).env("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN);
+    bash.env("RECADERO_API_URL", service.process.http()).env("RECADERO_API_TOKEN", ADMIN_TOKEN);
     let result = tokio::task::spawn_blocking(move || bash.output().unwrap()).await.unwrap();
     let output = String::from_utf8(result.stdout).unwrap();
     assert!(result.status.success(), "{}\n{output}", result.status);

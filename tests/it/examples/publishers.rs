@@ -1,4 +1,5 @@
-//! `docs/publishing.md`: the events that the publishers report as confirmed arrive in order, with their trace context.
+//! `docs/guides/publishing.md`: the events that the publishers report as confirmed arrive in order, with their trace
+//! context.
 
 use std::collections::BTreeSet;
 use std::process::{Command, Stdio};

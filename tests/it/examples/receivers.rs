@@ -1,4 +1,4 @@
-//! `docs/receiving.md`: the example receivers accept signed events once, and refuse everything else.
+//! `docs/guides/receiving.md`: the example receivers accept signed events once, and refuse everything else.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! Prints the figures of a test as one line of JSON. `tests/reliability` writes them into `docs/reliability.md`.
+//! Prints the figures of a test as one line of JSON. `tests/reliability` writes them into
+//! `docs/operations/reliability.md`.
 
 use serde_json::{Value, json};
 

@@ -47,7 +47,7 @@ pub struct Options {
     /// Whether tests can damage the append-only file with [`Redis::truncate_unsynced`] and
     /// [`Redis::kill_during_write`].
     pub faulty_disk: bool,
-    /// Whether to start without repairing the append-only file first (see docs/operating.md).
+    /// Whether to start without repairing the append-only file first (see docs/operations/servers.md).
     pub skip_repair: bool,
 }
 

@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn codes_and_statuses_match_the_contract() {
-        let contract = include_str!("../../../../docs/contract/api.md");
+        let contract = include_str!("../../../../docs/reference/api.md");
         let listed = contract.split("\nCodes: ").nth(1).expect("the codes").split("\n\n").next().expect("their end");
         let mut promised = BTreeMap::new();
         for piece in listed.split(',') {

@@ -9,7 +9,7 @@
 //! A lone surrogate (`\ud83d` without its other half) is valid JSON. `JSON.stringify` writes it for a string that was
 //! cut inside an emoji. It does not stand for any character, so its escape is copied unchanged.
 //!
-//! Rejected alternatives: `docs/adr/0015-events-are-copied-not-reserialised.md`.
+//! Rejected alternatives: `docs/design.md#event-bodies`.
 
 use std::borrow::Cow;
 use std::ops::Range;

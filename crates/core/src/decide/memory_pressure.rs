@@ -3,7 +3,7 @@
 //! Backlog limits apply to single endpoints, so many dead endpoints can still fill Redis and stop the intake for
 //! everyone. Under memory pressure, the largest backlogs of inactive endpoints are trimmed first.
 //!
-//! Rejected: a memory limit per workspace. See `docs/adr/0011-evict-inactive-backlogs.md`.
+//! Rejected: a memory limit per workspace. See `docs/design.md#memory-pressure`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

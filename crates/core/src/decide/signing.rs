@@ -13,7 +13,7 @@
 //!   skew shifts the moment at which a process switches secrets.
 //! - [`Secrets::finish`] does not depend on any clock. It takes effect with the configuration that contains it.
 //!
-//! Rejected alternatives: `docs/adr/0017-secret-rotation.md`.
+//! Rejected alternatives: `docs/design.md#secret-rotation`.
 
 use serde::{Deserialize, Serialize};
 

@@ -4,7 +4,7 @@
 //! type is no longer subscribed is skipped then.
 //!
 //! Rejected: removing waiting events when the subscriptions change. See
-//! `docs/adr/0016-subscriptions-apply-at-the-head.md`.
+//! `docs/design.md#changed-subscriptions`.
 
 use serde::{Deserialize, Serialize};
 

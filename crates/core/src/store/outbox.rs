@@ -2,7 +2,7 @@
 //!
 //! A notice is recorded in the same atomic step as its cause, once for each channel. It leaves the outbox only after
 //! its result was recorded, so it is sent at least once, always with the same id
-//! (docs/adr/0020-notices-through-an-outbox.md).
+//! (docs/design.md#notices).
 //!
 //! | notice | id | due |
 //! |---|---|---|

@@ -9,7 +9,7 @@
 //!   that is dialled
 //!
 //! Rejected: checking the host name first and letting the HTTP client resolve it again. See
-//! `docs/adr/0014-check-the-dialled-address.md`.
+//! `docs/design.md#checked-addresses`.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};

@@ -2,7 +2,7 @@
 //! for appends.
 //!
 //! An append with reserved permits can lease idle lanes at once, which saves a claim
-//! (`docs/adr/0005-appends-lease-idle-lanes.md`).
+//! (`docs/design.md#pre-leases`).
 
 use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;

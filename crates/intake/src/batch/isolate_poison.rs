@@ -24,7 +24,7 @@
 //!   event, it follows the later one.
 //!
 //! Rejected: a synthetic control event. It has no lane, so it would be stored even if every event with a lane is
-//! refused. The whole queue would be rejected. See `docs/adr/0010-quarantine-needs-a-control-event.md`.
+//! refused. The whole queue would be rejected. See `docs/design.md#quarantine`.
 
 use std::collections::{BTreeMap, BTreeSet};
 

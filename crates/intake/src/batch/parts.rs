@@ -1,5 +1,5 @@
 //! Divides an event for many lanes into parts, so events of other workspaces can be appended in between
-//! (`docs/adr/0029-bursts-are-spread-out.md`).
+//! (`docs/design.md#bursts`).
 //!
 //! Parts follow the order of the endpoints' ids, which stays the same when endpoints are created or deleted. Only the store
 //! knows for certain which parts it has. If the router is wrong, the store ignores the part and says where to continue.

@@ -3,7 +3,7 @@
 //! A power failure or `SIGKILL` can cut off the AOF in the middle of a script. At the next start, Redis skips the
 //! incomplete script but leaves it in the file, and appends new writes after it. At the start after that, it applies
 //! the incomplete script. A rewritten AOF no longer contains it. On a Cluster, the operator has to repair the AOF; see
-//! `docs/operating.md`.
+//! `docs/operations/servers.md`.
 //!
 //! A restart is recognised by the server's `run_id`, which is stored in the database. The script that compares it also
 //! ends the incomplete script in the AOF, because its own writes are enclosed in `MULTI` and `EXEC`. This is necessary

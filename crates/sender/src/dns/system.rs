@@ -4,7 +4,7 @@
 //! both files take effect while the process runs, because a machine's name servers change with its network.
 //! `nsswitch.conf` is not supported, so names from multicast DNS or a directory do not resolve.
 //!
-//! Rejected: the system's resolver (`getaddrinfo`). See `docs/adr/0014-check-the-dialled-address.md`. It is used only
+//! Rejected: the system's resolver (`getaddrinfo`). See `docs/design.md#checked-addresses`. It is used only
 //! on machines without a usable `resolv.conf`.
 
 use std::net::{IpAddr, SocketAddr};

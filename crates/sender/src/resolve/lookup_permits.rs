@@ -16,7 +16,7 @@ use crate::descriptors;
 use crate::resolve::SOCKETS_PER_LOOKUP;
 
 /// The maximum number of concurrent lookups. The name servers of ten thousand endpoints may stop answering at the same
-/// time without delaying others (`docs/contract.md`, section 3, *Isolation*).
+/// time without delaying others (`docs/reference/contract.md`, section 3, *Isolation*).
 const LOOKUPS_MAX: usize = 12_288;
 
 /// Lookups may use one in this many of the process's file descriptors.

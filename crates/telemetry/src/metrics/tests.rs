@@ -35,7 +35,7 @@ fn value(metrics: &Metrics, series: &str) -> String {
 
 #[test]
 fn the_metrics_are_those_of_the_contract() {
-    let contract = include_str!("../../../../docs/contract/metrics.md");
+    let contract = include_str!("../../../../docs/reference/metrics.md");
     let rows = contract.lines().filter(|line| line.starts_with("| `"));
     let names = rows.flat_map(|row| row.split(" | ").next().expect("names").split('`').skip(1).step_by(2));
     let full_name = |name: &str| match name.starts_with("process_") {

@@ -1,5 +1,5 @@
 //! Pre-leases: leases that an append takes, which saves a claim for each idle lane
-//! (docs/adr/0005-appends-lease-idle-lanes.md).
+//! (docs/design.md#pre-leases).
 
 use std::sync::Arc;
 
