@@ -61,7 +61,7 @@ pub enum UrlProblem {
     #[error("{}", describe_parse_error(*.0))]
     NotAUrl(url::ParseError),
     /// The scheme is not `https`.
-    #[error("the URL must begin with https://")]
+    #[error("the URL must begin with https://; only the operator can allow http://, with RECADERO_ALLOW_HTTP")]
     NotHttps,
     /// The scheme is neither `https` nor `http`.
     #[error("the URL must begin with https:// or http://")]
@@ -86,7 +86,7 @@ pub enum UrlProblem {
     #[allow(missing_docs, reason = "the names say it")]
     Port { port: u16, allowed: AllowedPorts },
     /// The host is a forbidden IP address.
-    #[error("the URL's host is {0}; use a public one")]
+    #[error("the URL's host is {0}; use a public one, or ask the operator to add it to RECADERO_ALLOW_NETS")]
     Address(#[from] Blocked),
 }
 

@@ -248,7 +248,9 @@ fn an_invalid_url_is_refused_with_its_problem() {
         assert_eq!(open(&[]).check_url(url), Err(UrlProblem::NotHttp), "{url}");
     }
     let message = guard().check_url("https://10.0.0.1/").unwrap_err().to_string();
-    assert_eq!(message, "the URL's host is a non-public address (private use, RFC 1918); use a public one");
+    assert!(message.starts_with("the URL's host is a non-public address (private use, RFC 1918); use a public one"));
+    assert!(message.ends_with("RECADERO_ALLOW_NETS"), "{message}");
+    assert!(UrlProblem::NotHttps.to_string().ends_with("RECADERO_ALLOW_HTTP"));
 }
 
 #[test]
