@@ -32,13 +32,14 @@ class FirstEvent(unittest.TestCase):
         program.write_text(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {shlex.quote(BINARY)} "$@"\n')
         program.chmod(0o755)
         # A reader types one command at a time, so a program in the background is up before the next command.
+        port = site.ports["receiver"]
         wait = {
             "recadero serve": f"until curl -sf {site.url('ops', '/readyz')} >/dev/null; do sleep 0.1; done",
-            "recadero listen": f"until (: </dev/tcp/127.0.0.1/{site.ports['receiver']}) 2>/dev/null; do sleep 0.1; done",
+            "recadero listen": f"until (: </dev/tcp/127.0.0.1/{port}) 2>/dev/null; do sleep 0.1; done",
         }
         script = ["set -euo pipefail", f"PATH={shlex.quote(str(site.etc))}:$PATH"]
         for command in commands():
-            script.append(command.replace("127.0.0.1:3000", f"127.0.0.1:{site.ports['receiver']}"))
+            script.append(command.replace("127.0.0.1:3000", f"127.0.0.1:{port}"))
             script.extend(line for start, line in wait.items() if start in command)
         (site.etc / "commands.sh").write_text("\n".join([*script, "wait"]))
         shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
