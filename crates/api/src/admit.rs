@@ -18,15 +18,13 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use bytes::Bytes;
 use http_body_util::BodyExt;
-use recadero_core::keyed_permits::Exhausted;
+use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
 
 use self::share::{Client, Permit, Shares};
-use self::turns::Turns;
 use crate::serve::{CHUNK_BYTES_MAX, with_guard};
 use crate::{Api, Caller, Code, Problem, ProblemReason, auth, body};
 
 mod share;
-mod turns;
 
 /// The maximum time that a request may take, including the arrival of its body.
 pub const REQUEST_TIME_MAX: Duration = Duration::from_secs(20);
@@ -38,6 +36,10 @@ const ANONYMOUS_BODY_TIME_MAX: Duration = Duration::from_secs(5);
 #[derive(Clone)]
 pub struct SessionCaller(pub Caller);
 
+/// The maximum number of requests of one client that are processed at the same time. Redis executes one command at a
+/// time, so a client with a command in its queue for each of its requests would delay every delivery by all of them.
+const CONCURRENT_REQUESTS_MAX: usize = 4;
+
 /// The limits that requests are admitted by.
 pub struct Admission {
     event_bytes_max: usize,
@@ -47,8 +49,8 @@ pub struct Admission {
     body_bytes: Shares,
     /// Requests whose body has arrived. Beyond the limit they are refused, and do not wait for others.
     requests: Shares,
-    /// Requests that are being processed.
-    turns: Turns,
+    /// Requests that are being processed. `requests` limits the total, and the number that wait.
+    turns: KeyedPermits<Client>,
     /// The memory for large responses that have not been read, in bytes.
     response_bytes: Shares,
 }
@@ -61,7 +63,7 @@ impl Admission {
             // Room for two of the largest events: a buffer grows by doubling its size.
             body_bytes: share::BODY_BYTES.shares(2 * event_bytes_max),
             requests: share::REQUESTS.shares(1),
-            turns: Turns::default(),
+            turns: KeyedPermits::new(usize::MAX, CONCURRENT_REQUESTS_MAX),
             response_bytes: share::RESPONSE_BYTES.shares(2 * event_bytes_max),
         })
     }
@@ -98,7 +100,8 @@ impl Admission {
         };
         let permit = self.requests.acquire(&client, 1).map_err(too_many_requests)?;
         // A test event waits for its receiver for seconds, and has a limit of its own.
-        let turn = if request.uri().path().ends_with("/test") { None } else { Some(self.turns.wait(&client).await) };
+        let is_test = request.uri().path().ends_with("/test");
+        let turn = if is_test { None } else { Some(self.turns.acquire(client.clone()).await) };
         let response = next.run(request).await;
         drop((turn, permit, body_permit));
         // A small response goes into the connection's own buffer at once.

@@ -1,30 +1,32 @@
 //! A counting semaphore with a total limit and a lower limit per key.
 //!
-//! It protects resources that tenants share. A tenant that has reached its own limit is refused, while permits remain
-//! for the others. Dropping a permit returns it, so cancelled requests return theirs as well. A key takes memory only
-//! while it holds permits.
+//! It protects resources that tenants share. A tenant that has reached its own limit is refused or waits, while permits
+//! remain for the others. Dropping a permit returns it, so cancelled requests return theirs as well. A key takes memory
+//! only while it holds permits or waits for one.
 //!
-//! Rejected alternatives:
-//!
-//! - A semaphore per key. Unused ones would have to be cleaned up.
-//! - Waiting for a permit. The callers can tell their clients to retry, and a queue would need its own limit.
+//! A caller waits for a permit of its key first, and only then for one of the total. However many callers a key has, at
+//! most its share of them are therefore ahead of another key's. Callers that wait need a limit of their own.
 
 use std::collections::HashMap;
 use std::hash::Hash;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
+use tokio::sync::Semaphore;
+
 /// A semaphore with a limit per key.
 pub struct KeyedPermits<K: Eq + Hash + Clone>(Arc<Shared<K>>);
 
 struct Shared<K> {
-    total: usize,
+    total: Semaphore,
     share: usize,
-    held: Mutex<Held<K>>,
+    by_key: Mutex<HashMap<K, Share>>,
 }
 
-struct Held<K> {
-    total: usize,
-    by_key: HashMap<K, usize>,
+/// The permits of one key.
+struct Share {
+    free: Arc<Semaphore>,
+    /// The number of [`Permit`] values of the key, including those that are still being acquired.
+    users: usize,
 }
 
 /// Why no permit is available.
@@ -40,13 +42,15 @@ pub enum Exhausted {
 pub struct Permit<K: Eq + Hash + Clone> {
     shared: Arc<Shared<K>>,
     key: K,
+    share: Arc<Semaphore>,
     count: usize,
 }
 
 impl<K: Eq + Hash + Clone> KeyedPermits<K> {
     /// Creates `total` permits, of which one key can hold at most `share`.
     pub fn new(total: usize, share: usize) -> Self {
-        Self(Arc::new(Shared { total, share, held: Mutex::new(Held { total: 0, by_key: HashMap::new() }) }))
+        let [total, share] = [total, share].map(|limit| limit.min(Semaphore::MAX_PERMITS));
+        Self(Arc::new(Shared { total: Semaphore::new(total), share, by_key: Mutex::default() }))
     }
 
     /// The maximum number of permits for one key.
@@ -61,57 +65,58 @@ impl<K: Eq + Hash + Clone> KeyedPermits<K> {
 
     /// Acquires `count` permits, or none.
     pub fn try_acquire_many(&self, key: K, count: usize) -> Result<Permit<K>, Exhausted> {
-        let mut permit = Permit { shared: Arc::clone(&self.0), key, count: 0 };
+        let mut permit = self.empty_permit(key);
         permit.try_grow(count)?;
         Ok(permit)
     }
 
-    /// The number of permits in use, by all keys and by this one.
-    #[cfg(test)]
-    fn held(&self, key: &K) -> (usize, usize) {
-        let held = self.0.lock();
-        (held.total, held.by_key.get(key).copied().unwrap_or_default())
+    /// Waits for one permit. The callers of a key get theirs in the order of their calls.
+    pub async fn acquire(&self, key: K) -> Permit<K> {
+        const OPEN: &str = "the semaphores are never closed";
+        let mut permit = self.empty_permit(key);
+        let of_key = permit.share.acquire().await.expect(OPEN);
+        self.0.total.acquire().await.expect(OPEN).forget();
+        of_key.forget();
+        permit.count = 1;
+        permit
+    }
+
+    fn empty_permit(&self, key: K) -> Permit<K> {
+        let mut by_key = self.0.lock();
+        let new = || Share { free: Arc::new(Semaphore::new(self.0.share)), users: 0 };
+        let share = by_key.entry(key.clone()).or_insert_with(new);
+        share.users += 1;
+        Permit { shared: Arc::clone(&self.0), key, share: Arc::clone(&share.free), count: 0 }
     }
 }
 
 impl<K: Eq + Hash + Clone> Permit<K> {
     /// Acquires `more` permits in addition, or none.
     pub fn try_grow(&mut self, more: usize) -> Result<(), Exhausted> {
-        if more == 0 {
-            return Ok(());
-        }
-        let mut held = self.shared.lock();
-        let of_key = held.by_key.get(&self.key).copied().unwrap_or_default();
-        if more > self.shared.share - of_key {
-            return Err(Exhausted::Share);
-        }
-        if more > self.shared.total - held.total {
-            return Err(Exhausted::Total);
-        }
-        held.by_key.insert(self.key.clone(), of_key + more);
-        held.total += more;
+        let count = u32::try_from(more).map_err(|_| Exhausted::Share)?;
+        let of_key = self.share.try_acquire_many(count).map_err(|_| Exhausted::Share)?;
+        self.shared.total.try_acquire_many(count).map_err(|_| Exhausted::Total)?.forget();
+        of_key.forget();
         self.count += more;
         Ok(())
     }
 }
 
 impl<K> Shared<K> {
-    fn lock(&self) -> MutexGuard<'_, Held<K>> {
-        self.held.lock().unwrap_or_else(PoisonError::into_inner)
+    fn lock(&self) -> MutexGuard<'_, HashMap<K, Share>> {
+        self.by_key.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
 impl<K: Eq + Hash + Clone> Drop for Permit<K> {
     fn drop(&mut self) {
-        if self.count == 0 {
-            return;
-        }
-        let mut held = self.shared.lock();
-        held.total -= self.count;
-        if let Some(of_key) = held.by_key.get_mut(&self.key) {
-            *of_key -= self.count;
-            if *of_key == 0 {
-                held.by_key.remove(&self.key);
+        self.shared.total.add_permits(self.count);
+        self.share.add_permits(self.count);
+        let mut by_key = self.shared.lock();
+        if let Some(share) = by_key.get_mut(&self.key) {
+            share.users -= 1;
+            if share.users == 0 {
+                by_key.remove(&self.key);
             }
         }
     }

@@ -2,7 +2,7 @@
 //!
 //! Customers choose the names. A name server that never answers may fail the attempts of its own endpoints, but must
 //! not affect others. A lookup is therefore a future with a few sockets, answers are cached for a short time, and the
-//! number of concurrent lookups is limited (`deliver/resolve/lookup_permits.rs`).
+//! number of concurrent lookups is limited (`resolve/lookup_permits.rs`).
 //!
 //! hickory-resolver is the DNS client. This module itself handles:
 //!

@@ -215,7 +215,7 @@ impl HttpSender {
             let wait_max = request.begin_by.saturating_sub(self.clock.monotonic());
             match shortage {
                 Shortage::Lookups => {
-                    let permit = timeout(wait_max, self.lookups.acquire(&request.workspace)).await;
+                    let permit = timeout(wait_max, self.lookups.acquire(request.workspace.clone())).await;
                     lookup_permit = Some(permit.map_err(|_| Postponed(shortage))?);
                 }
                 Shortage::Descriptors | Shortage::Ports | Shortage::Memory => {

@@ -87,7 +87,7 @@ impl Resolver {
         let answer = match self.lookup.known(host) {
             Some(known) => known,
             None => {
-                let permit = permit.or_else(|| self.permits.try_acquire(workspace));
+                let permit = permit.or_else(|| self.permits.try_acquire(workspace.clone()).ok());
                 let _permit = permit.ok_or(ResolveError::Postponed(Shortage::Lookups))?;
                 self.lookup.lookup(host).await
             }

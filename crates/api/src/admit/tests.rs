@@ -115,7 +115,7 @@ async fn a_body_that_does_not_arrive_takes_no_permit_and_times_out() {
         let begun = tokio::time::Instant::now();
         let slow = in_progress(&admission, &client, "/console/echo", never, uploads).await;
         assert_eq!(code(&send(&admission, &client, "/console/echo", never()).await), Some(Code::RateLimited));
-        let count = turns::CONCURRENT_REQUESTS_MAX - 1;
+        let count = CONCURRENT_REQUESTS_MAX - 1;
         let hanging = in_progress(&admission, &client, "/console/hang", Body::empty, count).await;
         assert_eq!(
             send(&admission, &client, "/console/echo", Body::empty()).await.status(),
