@@ -6,13 +6,11 @@ use std::time::Duration;
 use recadero_core::broker::Broker;
 use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::decide::notice::Channel;
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::Publisher;
 use recadero_core::store::Store;
-use recadero_core::store::append::{Append, PermitReservation, ReadyNotifier};
 use recadero_core::webhook::Sender;
 use recadero_delivery::Deliverer;
 use recadero_delivery::announce::Announcer;
@@ -83,23 +81,6 @@ pub struct Options {
     pub grace: Duration,
     /// Seeds all randomness. The simulation sets it to repeat a run.
     pub seed: [u8; 32],
-}
-
-/// Announces the lanes that this process's routers fill.
-struct AnnouncingNotifier(Announcer);
-
-impl ReadyNotifier for AnnouncingNotifier {
-    fn notify_ready(&self, lanes: Vec<LaneId>) {
-        self.0.notify_ready(lanes);
-    }
-
-    fn may_reserve(&self, partition: Partition) -> bool {
-        self.0.may_reserve(partition)
-    }
-
-    fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
-        self.0.reserve(events)
-    }
 }
 
 /// Runs the components until `stop` is cancelled. Then the routers and the deliverer finish their current work, and the
@@ -222,11 +203,10 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         store_wait_max: router::STORE_WAIT_MAX,
         seed: u64::from_le_bytes([a, b, c, d, e, f, g, h]).wrapping_add(queue as u64),
     };
-    let ready_notifier = Arc::new(AnnouncingNotifier(announcer));
     Router::new(
         components.broker.clone(),
         components.store.clone(),
-        ready_notifier,
+        Arc::new(announcer),
         components.telemetry.clone(),
         router_options,
     )

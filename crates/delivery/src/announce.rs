@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::store::Store;
-use recadero_core::store::append::{Append, PermitReservation};
+use recadero_core::store::append::{Append, PermitReservation, ReadyNotifier};
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
@@ -75,5 +75,19 @@ impl Announcer {
             // If the channel is full, a poll finds the lanes.
             let _ = self.remote.try_send(notification);
         }
+    }
+}
+
+impl ReadyNotifier for Announcer {
+    fn notify_ready(&self, lanes: Vec<LaneId>) {
+        Announcer::notify_ready(self, lanes);
+    }
+
+    fn may_reserve(&self, partition: Partition) -> bool {
+        Announcer::may_reserve(self, partition)
+    }
+
+    fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
+        Announcer::reserve(self, events)
     }
 }
