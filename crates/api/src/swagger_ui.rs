@@ -2,8 +2,8 @@
 //!
 //! The binary contains the archive of a release of Swagger UI. The first request unpacks the files of the page.
 //!
-//! Rejected: utoipa-swagger-ui, which unpacks the same archive at compile time. It adds 37 compilation units and about
-//! 5 % to the build time.
+//! Rejected: utoipa-swagger-ui, which embeds and serves the archive's whole folder `dist`. That is more than twice the
+//! size of the archive, and puts pages on the public port that nothing needs.
 
 use std::io::Read as _;
 use std::sync::{Arc, LazyLock};

@@ -1,7 +1,8 @@
 //! The metrics `process_*`, with the names and units of Prometheus' own clients. They are read from `/proc` when the
 //! metrics are scraped, and stay 0 on systems without it.
 //!
-//! Rejected: the `process` feature of the crate `prometheus`. It would add a second version of `rustix`.
+//! Rejected: the `process` feature of the crate `prometheus`. It counts processor time in whole seconds, so the rate of
+//! a lightly loaded process would jump between scrapes.
 
 use std::fs;
 
