@@ -79,15 +79,15 @@ async fn with_cluster(replicas: usize, failovers: usize) {
         let command: [&[&str]; 3] = [&["TAKEOVER"], &["FORCE"], &[]];
         let (command, mut polls) = ([&["CLUSTER", "FAILOVER"], command[round % 3]].concat(), 0);
         until("the replica is promoted", TIMEOUT, async || {
-            // The primaries refuse to vote soon after the last election, so the command is repeated.
+            // The command is repeated: the primaries refuse to vote soon after the last election, and after a TAKEOVER,
+            // whose epoch no one has agreed to, the previous primary can get the slots back.
             if polls % 300 == 0 {
                 let _ = successor.query(&command).await;
             }
             polls += 1;
-            is_primary(successor).await
+            is_primary(successor).await && until_replicated(&shard).await.port() == successor.port()
         })
         .await;
-        assert_eq!(until_replicated(&shard).await.port(), successor.port());
     };
     under_traffic(&cluster.urls(), failovers, fail_over).await;
 }
