@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 use super::failover::start_replica;
 use super::installation::{Installation, create_endpoints, key, metric, set_plan, until_idle};
 use super::upstream::{Traffic, TrafficPlan};
-use super::{TIMEOUT, ms, sized};
+use super::{TIMEOUT, sized};
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::Process;
 use crate::rig::receiver::Receiver;
@@ -129,8 +129,7 @@ async fn under_traffic(redis_url: &str, failovers: usize, fail_over: impl AsyncF
     let disabled = format!("/v1/workspaces/w0/endpoints/{}", list["data"][0]["id"].as_str().unwrap());
     assert_eq!(api.api("POST", &format!("{disabled}/disable"), None).await.0, 200);
 
-    // A batch every 80 ms, if a confirm takes 10 ms.
-    let traffic = Traffic::start(rabbit.url(), TrafficPlan { pause: ms(70), ..TrafficPlan::endless(LANES.len()) });
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(500), ..TrafficPlan::endless(LANES.len()) });
     let (stop, began) = (CancellationToken::new(), std::time::Instant::now());
     let changes = RefCell::new(Changes::default());
     let failing_over = async {

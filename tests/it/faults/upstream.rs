@@ -26,6 +26,8 @@ pub struct TrafficPlan {
     pub batch: usize,
     /// The delay after a batch.
     pub pause: Duration,
+    /// Events per second, however long confirms take. It replaces `pause`.
+    pub rate: Option<u32>,
     /// The number of contacts per workspace. They take turns.
     pub contacts: u64,
     /// The number of bytes to add to each body.
@@ -38,7 +40,7 @@ impl TrafficPlan {
     /// Small events for this many workspaces.
     pub fn new(tenants: usize, events: usize) -> Self {
         let pause = Duration::from_millis(20);
-        Self { tenants, events, batch: 40, pause, contacts: 5, filler: 0, id_prefix: "e" }
+        Self { tenants, events, batch: 40, pause, rate: None, contacts: 5, filler: 0, id_prefix: "e" }
     }
 
     /// Small events at a lower rate, until publishing is stopped.
@@ -81,7 +83,7 @@ impl Traffic {
 async fn publish(url: String, plan: TrafficPlan, stop: CancellationToken) -> Ledger {
     let mut ledger = Ledger::default();
     let mut publisher = None;
-    let filler = "x".repeat(plan.filler);
+    let (filler, began) = ("x".repeat(plan.filler), Instant::now());
     for first in (0..plan.events).step_by(plan.batch) {
         if stop.is_cancelled() {
             break;
@@ -104,7 +106,8 @@ async fn publish(url: String, plan: TrafficPlan, stop: CancellationToken) -> Led
         }
         let confirmed_at = Instant::now();
         ledger.0.extend(batch.into_iter().map(|(entry, ..)| ConfirmedEvent { confirmed_at, ..entry }));
-        tokio::time::sleep(plan.pause).await;
+        let due = |rate| Duration::from_secs(ledger.0.len() as u64) / rate;
+        tokio::time::sleep(plan.rate.map_or(plan.pause, |rate| due(rate).saturating_sub(began.elapsed()))).await;
     }
     ledger
 }

@@ -39,7 +39,9 @@ impl RedisCluster {
     /// Starts a cluster in which each primary has this many replicas, and is replaced only on request.
     /// `replicas[n]` replicates `primaries[n % 3]`.
     pub async fn start_with_replicas(count: usize) -> Self {
-        Self::launch((1 + count) * PRIMARIES, &["--cluster-node-timeout", "8000"]).await
+        // Without the barrier, a replica can move to a new primary that has none for a moment.
+        let arguments = ["--cluster-node-timeout", "8000", "--cluster-migration-barrier", "99"];
+        Self::launch((1 + count) * PRIMARIES, &arguments).await
     }
 
     /// Starts only the primaries, for tests without a failover.
