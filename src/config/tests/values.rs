@@ -94,8 +94,8 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("extra-event-types", &["order.placed", "a,b"], &["*", "order placed"]),
     (
         "event-types-file",
-        &["../core/events/contact.lifecycle.updated.yaml"],
-        &["/nonexistent/types.yaml", "Cargo.toml", "../core/events/message.sent.json"],
+        &["crates/core/events/contact.lifecycle.updated.yaml"],
+        &["/nonexistent/types.yaml", "Cargo.toml", "crates/core/events/message.sent.json"],
     ),
     ("max-event-bytes", &["1", "256KiB", "16MiB", "256KB", "1.5 MiB"], &["0", "17MiB", "256XB", "MiB"]),
     ("dedupe-window", &["1h"], &["0s", "1"]),
