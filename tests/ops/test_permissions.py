@@ -12,7 +12,7 @@ from servers import BINARY, PATIENCE_SECONDS, Site, free_port, get, until
 PASSWORDS = {user["name"]: user["password"] for user in load("deploy/rabbitmq/users.json")["users"]}
 USERS = read("deploy/redis/users.conf")
 # Commands that use neither server, or the HTTP API alone. test_names.py checks the list of all commands.
-WITHOUT_SERVERS = {"dev", "listen", "openapi", "asyncapi", "completions", "man"}
+WITHOUT_SERVERS = {"dev", "listen", "openapi", "asyncapi", "completions", "man", "scripts"}
 
 
 class Restricted(Site):

@@ -285,6 +285,11 @@ impl Appender for RedisAppender {
         }
         let persist = async {
             let keys = self.store.counter_keys(unconfirmed.keys().copied());
+            // A Cluster redirects to its new primaries, so the error can say how many events they lack.
+            let redirected = self.connection.lock().await.clone().filter(|it| it.is_outdated() && !it.is_one_server());
+            if let Some(connection) = redirected {
+                self.check_known(&connection, &unconfirmed).await?;
+            }
             let connection = self.connection().await?;
             if let Some(check) = self.store.durability_check {
                 check.confirm(&connection, &keys).await?;

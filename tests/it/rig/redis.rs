@@ -220,12 +220,12 @@ impl Redis {
     /// Removes an incomplete script from the end of the append-only file, as left by a kill.
     fn repair(&self) {
         let manifest = self.directory.path().join("appendonlydir/appendonly.aof.manifest");
-        if !manifest.exists() {
-            return;
-        }
+        let Ok(files) = std::fs::read_to_string(&manifest) else { return };
+        // Only the last file is written to. Given the manifest, the tool of Valkey 9.1 refuses that server's own snapshot.
+        let last = files.lines().last().and_then(|line| line.split(' ').nth(1)).expect("the manifest names a file");
         // The server's binary behaves like redis-check-aof under that name.
         let mut command = Command::new(program());
-        command.arg0("redis-check-aof").arg("--fix").arg(manifest);
+        command.arg0("redis-check-aof").arg("--fix").arg(manifest.with_file_name(last));
         let mut check = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         // It asks for confirmation only if there is something to remove, and may have exited already.
         let _ = check.stdin.take().unwrap().write_all(b"y\n");
