@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -21,6 +22,7 @@ use recadero_core::store::{Result, StoreError};
 use tokio::sync::Mutex;
 
 use crate::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
+use crate::durability::SYNC_BEGUN_AFTER;
 use crate::encryption::Owner;
 use crate::frame::{Frame, number as to_number};
 use crate::keys::Keys;
@@ -292,6 +294,9 @@ impl Appender for RedisAppender {
             }
             let connection = self.connection().await?;
             if let Some(check) = self.store.durability_check {
+                if self.store.confirms_early.load(Ordering::Relaxed) && !keys.is_empty() {
+                    tokio::time::sleep(SYNC_BEGUN_AFTER).await;
+                }
                 check.confirm(&connection, &keys).await?;
             } else if let Some(replication) = replication {
                 replication.confirm(self.store.connections.connector(), &connection, &keys).await?;

@@ -6,6 +6,7 @@ use futures_util::future::try_join_all;
 use recadero_core::decide::ids::Partition;
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
+use tokio::time::Instant;
 
 use crate::connection::{Connection, Primary, RESPONSE_TIMEOUT, is_command_unavailable, server_checks, store_error};
 use crate::keys::Keys;
@@ -14,6 +15,12 @@ use crate::reply::number;
 /// Time limit for the confirmation by a disk or a replica. The server must reply before the client gives up.
 const CONFIRMATION_TIMEOUT: Duration = Duration::from_secs(4);
 const _: () = assert!(CONFIRMATION_TIMEOUT.as_millis() < RESPONSE_TIMEOUT.as_millis());
+
+/// With `appendfsync everysec`, two writes in a row cannot both be synced in less time.
+const TWO_SYNCS_MIN: Duration = Duration::from_millis(900);
+
+/// With `appendfsync everysec`, the sync of a write has begun after this time, unless an earlier sync still lasts.
+pub(super) const SYNC_BEGUN_AFTER: Duration = Duration::from_millis(1_200);
 
 /// A write that leaves nothing behind, and that a full Redis accepts.
 const TRIAL_WRITE: &str = "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
@@ -121,6 +128,25 @@ impl DurabilityCheck {
         };
         let keys: Vec<_> = (0..partitions).map(|index| keys.of_partition(Partition(index), "trial")).collect();
         try_join_all(connection.by_primary(&keys).into_iter().map(try_out)).await.map(drop)
+    }
+
+    /// Tries whether `WAITAOF` confirms writes that are not on disk. With `appendfsync everysec`, Valkey 9.1 and some
+    /// versions of Redis do that whenever no sync is in progress or due. Their reply is true for the writes that are
+    /// older than [`SYNC_BEGUN_AFTER`].
+    pub async fn confirms_early(self, connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<bool> {
+        if !matches!(self, Self::Wait(Destination::Disk))
+            || !server_checks::setting(connection, "appendfsync").await?.is_some_and(|it| it.contains("everysec"))
+        {
+            return Ok(false);
+        }
+        let began = Instant::now();
+        for _ in 0..2 {
+            self.try_out(connection, keys, partitions).await?;
+            if began.elapsed() >= TWO_SYNCS_MIN {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 }
 

@@ -51,6 +51,7 @@ mod watch;
 mod writers;
 
 use std::sync::Arc;
+use std::sync::atomic::AtomicBool;
 
 use bytes::Bytes;
 use recadero_core::clock::Clock;
@@ -93,6 +94,8 @@ pub struct RedisStore {
     spans_partitions: bool,
     /// How appends are confirmed with the durabilities `disk` and `replica`.
     durability_check: Option<DurabilityCheck>,
+    /// Whether [`Self::try_durability`] found that the server confirms writes before they are on disk.
+    confirms_early: Arc<AtomicBool>,
     /// Confirms the changes of users with the durabilities `auto` and `replica`, and appends with `auto`.
     replication: Option<Arc<Replication>>,
     _watch: Arc<DropGuard>,

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use recadero_core::clock::Clock;
 use recadero_core::decide::policy::Policy;
@@ -109,6 +110,7 @@ impl RedisStore {
             partitions: options.partitions,
             encryption,
             durability_check,
+            confirms_early: Arc::default(),
             writers: Writers::default(),
             clock: Clock::system(),
             script_clock,
@@ -124,7 +126,13 @@ impl RedisStore {
     /// - `Unavailable`, if it is worth trying again
     pub async fn try_durability(&self) -> Result<()> {
         let Some(check) = self.durability_check else { return Ok(()) };
-        check.try_out(&self.connections.connector().connect().await?, &self.keys, self.partitions).await
+        let mut connection = self.connections.connector().connect().await?;
+        check.try_out(&connection, &self.keys, self.partitions).await?;
+        if check.confirms_early(&mut connection, &self.keys, self.partitions).await? {
+            tracing::info!("this server's WAITAOF replies before the sync; each batch of events also waits for that");
+            self.confirms_early.store(true, Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     /// Deletes all keys with the prefix, even if other processes use them. For benchmarks; does not support a Cluster.
