@@ -9,6 +9,7 @@ mod health;
 mod keys;
 mod listen;
 mod man;
+mod migrate;
 mod openapi;
 pub mod publish;
 mod rejected;
@@ -53,6 +54,7 @@ enum Command {
     Doctor(doctor::Options),
     Endpoints(endpoints::Options),
     Keys(keys::Options),
+    Migrate(migrate::Options),
     Openapi(openapi::Options),
     Asyncapi(asyncapi::Options),
     Scripts(scripts::Options),
@@ -64,7 +66,7 @@ enum Command {
 /// The commands in the order of the help, by purpose.
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Try it out", &["dev", "publish", "listen"]),
-    ("Run the service", &["serve", "doctor", "health", "topology"]),
+    ("Run the service", &["serve", "doctor", "health", "topology", "migrate"]),
     ("Manage and measure it", &["endpoints", "rejected", "keys", "bench"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
@@ -110,6 +112,7 @@ pub fn main() -> ExitCode {
         Command::Doctor(options) => doctor::run(options),
         Command::Endpoints(options) => endpoints::run(options),
         Command::Keys(options) => keys::run(options),
+        Command::Migrate(options) => migrate::run(options),
         Command::Openapi(options) => openapi::run(options),
         Command::Asyncapi(options) => asyncapi::run(options),
         Command::Scripts(options) => scripts::run(options),

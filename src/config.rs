@@ -216,6 +216,13 @@ impl ServeOptions {
     }
 }
 
+impl ServeOptions {
+    /// Validates the options of the store alone. The name of the connections contains `command`.
+    pub fn check_store(&self, command: &str) -> Result<StoreSettings, ConfigError> {
+        self.only::<options::Store>().check(command)
+    }
+}
+
 impl Settings {
     /// Validates the combination of values.
     fn validate(&self) -> Result<(), ConfigError> {

@@ -2,7 +2,6 @@
 
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::Telemetry;
-use recadero_core::store::StoreError;
 use recadero_redis::{RedisStore, Rotation};
 
 use crate::config::{ConfigError, StoreOptions};
@@ -41,10 +40,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     super::block_on(async {
         let options = super::serve::store_options(&settings, &Policy::default());
         let rotate = async { RedisStore::open(options, Telemetry::default()).await?.rotate_keys().await };
-        let Rotation { values, retired } = rotate.await.map_err(|error| match error {
-            StoreError::Refused(detail) => ConfigError::reported("redis-url", detail).into(),
-            error => anyhow::Error::from(error),
-        })?;
+        let Rotation { values, retired } = rotate.await.map_err(super::serve::refused)?;
         println!("{values} values encrypted with the first key");
         match retired.is_empty() {
             true => println!("no other key is in use"),

@@ -30,6 +30,7 @@ use recadero_telemetry::health::{Health, ops_routes};
 use recadero_telemetry::log;
 use recadero_telemetry::log::LogSink;
 use recadero_telemetry::metrics::Metrics;
+use recadero_telemetry::no_workspaces::UnmatchedEvents;
 use recadero_telemetry::otlp::OtlpTraces;
 use tokio::net::TcpListener;
 use tokio_util::sync::CancellationToken;
@@ -102,7 +103,8 @@ async fn run_service(
             tracing::info!(signal, attempts, grace, "stopping; finishing attempts in progress");
         }
     })?;
-    let sinks: [Arc<dyn Sink>; 3] = [metrics.clone(), health.clone(), Arc::new(LogSink::default())];
+    let unmatched = Arc::new(UnmatchedEvents::default());
+    let sinks: [Arc<dyn Sink>; 4] = [metrics.clone(), health.clone(), Arc::new(LogSink::default()), unmatched.clone()];
     let mut telemetry = Telemetry::new(sinks.clone());
     if let Some(checks) = SchemaChecks::start(&settings.event_types, telemetry.clone())? {
         telemetry = Telemetry::new(sinks.into_iter().chain([Arc::new(checks) as Arc<dyn Sink>]));
@@ -126,8 +128,15 @@ async fn run_service(
 
     let result = match connect_store(&settings, &telemetry, &stop).await? {
         Some(store) => {
-            let components = build_components(&settings, store, telemetry)?;
-            serve_components(&settings, name, components, http_listener, &health, stop).await
+            tokio::spawn(unmatched.watch(store.clone(), telemetry.clone()));
+            let components = build_components(&settings, store.clone(), telemetry)?;
+            let service = serve_components(&settings, name, components, http_listener, &health, stop);
+            // Finishing the work in progress would write more data in the wrong format.
+            tokio::select! {
+                biased;
+                error = store.until_format_is_unknown() => Err(refused(error)),
+                result = service => result,
+            }
         }
         None => Ok(()),
     };
@@ -205,7 +214,7 @@ async fn connect_store(
             None => return Ok(None),
             // The store's first heartbeat reports the connection.
             Some(Ok(store)) => return Ok(Some(Arc::new(store))),
-            Some(Err(StoreError::Refused(detail))) => return Err(ConfigError::reported("redis-url", detail).into()),
+            Some(Err(error @ StoreError::Refused(_))) => return Err(refused(error)),
             Some(Err(error)) => {
                 telemetry.emit(&TelemetryEvent::Store { connected: false, detail: Some(&error.to_string()) });
             }
@@ -213,6 +222,14 @@ async fn connect_store(
         if stop.run_until_cancelled(tokio::time::sleep(backoff.next_delay())).await.is_none() {
             return Ok(None);
         }
+    }
+}
+
+/// A store that refuses its options is an error of the configuration.
+pub(super) fn refused(error: StoreError) -> anyhow::Error {
+    match error {
+        StoreError::Refused(detail) => ConfigError::reported("redis-url", detail).into(),
+        error => error.into(),
     }
 }
 

@@ -119,6 +119,11 @@ impl<T: Args> RawOptions<T> {
         self.0.iter().map(|(name, value)| (variable_of::<T>(name), value.as_os_str()))
     }
 
+    /// The options that are also in `U`. The others are not read.
+    pub(super) fn only<U>(&self) -> RawOptions<U> {
+        RawOptions(self.0.clone(), PhantomData)
+    }
+
     /// Parses the values into their types.
     pub(super) fn parse(&self) -> Result<T, ConfigError> {
         let mut flags = Vec::new();

@@ -16,7 +16,7 @@ mod durability;
 mod enabling;
 mod failover;
 pub mod figures;
-mod installation;
+pub mod installation;
 mod isolation;
 mod ledger;
 mod network;

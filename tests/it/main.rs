@@ -27,6 +27,7 @@ mod failure_reasons;
 mod fairness;
 mod faults;
 mod fixtures;
+mod formats;
 mod in_process_service;
 mod intake_stopped;
 mod json_writers;

@@ -36,6 +36,7 @@ mod redis_cost;
 mod redis_data;
 mod redis_durability;
 mod redis_encryption;
+mod redis_later_data;
 mod redis_lists;
 mod redis_open;
 mod store_fixture;

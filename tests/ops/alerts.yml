@@ -376,6 +376,15 @@ cases:
     at: 40m
     fires: []
 
+  - name: events arrive at an empty store
+    set: {'recadero_store_without_workspaces{S,instance="a"}': 0x20 1x60}
+    at: 26m
+    fires: [RecaderoStoreWithoutWorkspaces]
+  - name: the first workspace is created just after the first event
+    set: {'recadero_store_without_workspaces{S,instance="a"}': 0x21 1 0x60}
+    at: 22m
+    fires: []
+
   - name: nobody looks at rejected messages
     set: {'recadero_rejected_queue_messages{S,instance="a"}': 0x10 4x110}
     at: 1h20m

@@ -80,6 +80,7 @@ pub mod audit;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;
+pub mod format;
 pub mod history;
 pub mod lease;
 pub mod maintenance;

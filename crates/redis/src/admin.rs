@@ -21,9 +21,9 @@ use redis::Value;
 use crate::append::read_routing;
 use crate::connection::ScriptCall;
 use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
-use crate::json::to_json;
 use crate::reply::{array_of, bytes, number, string};
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
+use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, scripts, stored_config};
 
 /// The maximum number of events that one step of discarding drops.
@@ -131,6 +131,13 @@ struct StoredWorkspace {
     regains_webhooks: bool,
 }
 
+/// The routing of a workspace, as it is stored, and the version that a change gives it.
+struct RoutingToChange {
+    routing: Routing,
+    stored: String,
+    next_version: u64,
+}
+
 /// The result of deleting an endpoint or a workspace.
 struct Deletion {
     routes: Vec<Route>,
@@ -141,7 +148,7 @@ struct Deletion {
 /// The methods that begin with `try_` return `None` if the routing or the lanes have changed since they read them.
 impl RedisStore {
     async fn try_put_workspace(&self, workspace: &WorkspaceId, record: &Workspace) -> Result<Option<StoredWorkspace>> {
-        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
+        let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
         let (plans, plan) = (&self.policy.plans, Some(record.plan.as_str()));
         let regains_webhooks = !plans.includes_webhooks(routing.plan.as_deref()) && plans.includes_webhooks(plan);
@@ -152,8 +159,11 @@ impl RedisStore {
         let mut frame = self.frame();
         frame.add_workspace(workspace);
         let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
-        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-        call.arg(to_json(record)).arg(record.plan.clone()).arg(flag(regains_webhooks));
+        call.arg(read_version.to_string())
+            .arg(routing.version.to_string())
+            .arg(to_json_over(&routing, stored.as_bytes()));
+        let previous = self.workspace_field(workspace, "record").await?.unwrap_or_default();
+        call.arg(to_json_over(record, previous.as_bytes())).arg(record.plan.clone()).arg(flag(regains_webhooks));
         call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
         let to_apply = match string(self.connections.run(&call).await?)?.as_str() {
             "changed" => return Ok(None),
@@ -169,7 +179,7 @@ impl RedisStore {
         endpoint: &EndpointId,
         config: &Config,
     ) -> Result<Option<PutResult>> {
-        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
+        let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
         let generations = self.generations(workspace, endpoint).await?;
         let generation = generation_for(&generations, config.lanes);
         let read_version = routing.version;
@@ -189,8 +199,11 @@ impl RedisStore {
             return Ok(Some(PutResult::ConditionsLimit));
         }
         let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
-        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
-        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config));
+        call.arg(read_version.to_string())
+            .arg(routing.version.to_string())
+            .arg(to_json_over(&routing, stored.as_bytes()));
+        let previous = if config.version > 1 { self.stored_config(workspace, endpoint).await? } else { None };
+        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config, &previous.unwrap_or_default()));
         call.arg(config.version.to_string());
         call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
         call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
@@ -239,25 +252,27 @@ impl RedisStore {
         Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
     }
 
-    /// The routing of a workspace, and the version that a change gives it.
-    async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<(Routing, u64)> {
+    async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<RoutingToChange> {
         let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
         let call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
         let [routing, now_ms] = array_of(self.connections.run(&call).await?)?;
-        let routing = read_routing(&string(routing)?)?;
+        let stored = string(routing)?;
+        let routing = read_routing(&stored)?;
         let next_version = next_routing_version(routing.version, number(now_ms)?);
-        Ok((routing, next_version))
+        Ok(RoutingToChange { routing, stored, next_version })
     }
 
     /// Whether an endpoint has this configuration. Scripts cannot compare it, because encrypted values always differ.
     async fn has_config(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<bool> {
+        let Some(stored) = self.stored_config(workspace, endpoint).await? else { return Ok(false) };
+        Ok(*stored_config::decode(&self.encryption, workspace, endpoint, &stored)? == *config)
+    }
+
+    async fn stored_config(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Vec<u8>>> {
         let mut command = redis::cmd("HGET");
         command.arg(self.keys.configs(self.partition(workspace), workspace)).arg(endpoint.as_str());
-        let stored = match self.connections.send(&command).await? {
-            Value::Nil => return Ok(false),
-            stored => bytes(stored)?,
-        };
-        Ok(*stored_config::decode(&self.encryption, workspace, endpoint, &stored)? == *config)
+        let stored = self.connections.send(&command).await?;
+        (stored != Value::Nil).then(|| bytes(stored)).transpose()
     }
 
     /// Deletes an endpoint, or a workspace with all of its endpoints. Returns the number of dropped events.
@@ -271,7 +286,7 @@ impl RedisStore {
 
     async fn try_delete(&self, workspace: &WorkspaceId, endpoint: Option<&EndpointId>) -> Result<Option<Deletion>> {
         const NOTHING: Deletion = Deletion { routes: Vec::new(), dropped: None };
-        let (mut routing, next_version) = self.routing_to_change(workspace).await?;
+        let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
         let read_version = routing.version;
         let is_deleted = |route: &Route| endpoint.is_none_or(|endpoint| route.endpoint == *endpoint);
         let routes: Vec<Route> = routing.routes.extract_if(.., |route| is_deleted(route)).collect();
@@ -285,7 +300,9 @@ impl RedisStore {
         frame.add_workspace(workspace);
         routes.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
         let mut call = self.call(&scripts::DELETE, &frame.sorted());
-        call.arg(read_version.to_string()).arg(routing.version.to_string()).arg(to_json(&routing));
+        call.arg(read_version.to_string())
+            .arg(routing.version.to_string())
+            .arg(to_json_over(&routing, stored.as_bytes()));
         call.arg(flag(endpoint.is_none()));
         let [result, dropped] = array_of(self.connections.run(&call).await?)?;
         Ok(match string(result)?.as_str() {

@@ -28,19 +28,22 @@ impl AuditStore for RedisStore {
     }
 
     async fn audit_log(&self, workspace: Option<&WorkspaceId>, seek: Seek<u64>, limit: usize) -> Result<Vec<AuditRow>> {
-        let workspace = log_of(workspace);
-        let keys = vec![self.keys.audit_log(self.partition(&workspace), &workspace)];
-        let mut call = ScriptCall { script: &scripts::AUDIT_LOG, keys, arguments: vec![self.now()] };
-        add_position(&mut call, seek);
-        call.arg(limit.min(PAGE_ROWS_MAX).to_string()).arg(millis(AUDIT_AGE_MAX).to_string());
-        let reply = array(self.timed(StoreOperation::AuditLog, self.connections.run(&call)).await?)?;
-        let mut reply = reply.into_iter();
-        let mut rows = Vec::new();
-        while let (Some(entry), Some(number)) = (reply.next(), reply.next()) {
-            let entry = parse_entry(&string(entry)?).ok_or_else(|| corrupt("an entry of the audit log"))?;
-            let number = string(number)?.parse().map_err(|_| corrupt("the number of an audit log's entry"))?;
-            rows.push(AuditRow { number, entry });
-        }
+        let (workspace, limit) = (&log_of(workspace), limit.min(PAGE_ROWS_MAX));
+        let read = |position| async move {
+            let keys = vec![self.keys.audit_log(self.partition(workspace), workspace)];
+            let mut call = ScriptCall { script: &scripts::AUDIT_LOG, keys, arguments: vec![self.now()] };
+            add_position(&mut call, seek, position);
+            call.arg(limit.to_string()).arg(millis(AUDIT_AGE_MAX).to_string());
+            let reply = array(self.timed(StoreOperation::AuditLog, self.connections.run(&call)).await?)?;
+            let mut reply = reply.into_iter();
+            let mut rows = Vec::new();
+            while let (Some(entry), Some(number)) = (reply.next(), reply.next()) {
+                let number = string(number)?.parse().map_err(|_| corrupt("the number of an audit log's entry"))?;
+                rows.push((number, parse_entry(&string(entry)?).map(|entry| AuditRow { number, entry })));
+            }
+            Ok(rows)
+        };
+        let mut rows = self.known_page("audit", limit, read).await?;
         if seek.is_backward() {
             rows.reverse();
         }

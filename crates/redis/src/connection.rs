@@ -34,6 +34,7 @@ mod slots;
 mod subscription;
 
 pub use self::access::Access;
+pub(super) use self::access::FORMAT_IN_NAME;
 pub use self::address::Address;
 pub(super) use self::client::{Connection, Primary, RESPONSE_TIMEOUT};
 pub(super) use self::connector::{Connector, Witnesses};

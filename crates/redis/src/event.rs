@@ -15,8 +15,9 @@ use crate::schema::texts::{ABSENT, MetadataText};
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
 pub(super) fn encode(event: &Append) -> String {
     let contact = contact_text(event.contact);
-    // A line feed would break other formats that contain the metadata.
-    let traceparent = event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains('\n'));
+    // White space would end the field.
+    let traceparent =
+        event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains(char::is_whitespace));
     let metadata = MetadataText {
         seq: 0,
         at_ms: 0,
@@ -27,6 +28,7 @@ pub(super) fn encode(event: &Append) -> String {
         id: event.id.as_str(),
         traceparent: traceparent.unwrap_or(ABSENT),
         body_id: None,
+        unknown: None,
     };
     metadata.text_from("bytes")
 }
@@ -75,7 +77,7 @@ impl StoredEvent {
             resend: metadata.resent == 1,
             body: Bytes::from(body),
         };
-        Some(Self { seq: metadata.seq, shared_body: metadata.body_id.map(str::to_owned), event })
+        Some(Self { seq: metadata.seq, shared_body: metadata.body_id.map(|id| id.to_string()), event })
     }
 }
 
@@ -105,6 +107,14 @@ mod tests {
         let stored = stored.expect("it is complete");
         assert_eq!((stored.shared_body.as_deref(), &stored.event.body[..]), (Some("3"), &b"{}"[..]));
         assert_eq!((stored.event.contact, stored.event.traceparent), (None, None));
+    }
+
+    #[test]
+    fn words_of_a_later_release_are_not_taken_for_a_shared_body() {
+        let shared_body =
+            |metadata: &[u8]| StoredEvent::decode(metadata, Vec::new()).expect("it is complete").shared_body;
+        assert_eq!(shared_body(b"1 2 2 0 - t i - later=1"), None);
+        assert_eq!(shared_body(b"1 2 2 0 - t i - 3 later=1").as_deref(), Some("3"));
     }
 
     #[test]

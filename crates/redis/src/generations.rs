@@ -48,7 +48,7 @@ impl Generations {
         let [record, current, ended] = array_of(reply)?;
         let Some(current) = optional_string(current)? else { return Ok(Self::default()) };
         let list = GenerationListText::parse(&current).ok_or_else(|| corrupt("lane generations"))?;
-        let record = EndpointRecord::decode(&mut &bytes(record)?[..]).ok_or_else(|| corrupt("an endpoint"))?;
+        let record = EndpointRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("an endpoint"))?;
         Ok(Self {
             version: list.version.to_owned(),
             current: parse_list(list.generations)?,

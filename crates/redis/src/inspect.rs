@@ -14,10 +14,12 @@ use crate::connection::server_checks::ServerInfo;
 use crate::connection::{Connection, Connector, is_command_unavailable, permissions, server_checks};
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::check_stored_keys;
+use crate::format::StoredFormat;
 use crate::keys::Keys;
-use crate::open::{Options, UNUSED_DELIVERER, check_stored_schema};
+use crate::open::{Options, UNUSED_DELIVERER};
 use crate::replication;
 use crate::reply::{array, number, string};
+use crate::schema::SCHEMA_VERSION;
 
 const SUBJECT: &str = "redis";
 
@@ -87,10 +89,8 @@ impl Inspector {
         if let Err(error) = server_checks::check_eviction_policy(&mut self.connection).await {
             self.add(Severity::Problem, error.to_string());
         }
-        match check_stored_schema(&mut self.connection, &self.keys, options.partitions).await {
-            Ok(true) => self.add(Severity::Ok, "the stored data fits this release and its options"),
-            Ok(false) => self.add(Severity::Ok, "no data with this prefix yet"),
-            Err(error) => self.add(Severity::Problem, error.to_string()),
+        if let Err(error) = self.check_format(options.partitions).await {
+            self.add(Severity::Problem, error.to_string());
         }
         match check_stored_keys(&mut self.connection, &self.keys, &options.encryption).await {
             Ok(()) => self.add(Severity::Ok, options.encryption.summary()),
@@ -106,6 +106,22 @@ impl Inspector {
         }
         self.check_latency().await;
         self.check_clock(clock).await;
+        Ok(())
+    }
+
+    async fn check_format(&mut self, partitions: u16) -> Result<()> {
+        let Some(stored) = StoredFormat::read(&mut self.connection, &self.keys).await? else {
+            self.add(Severity::Ok, "no data with this prefix yet");
+            return Ok(());
+        };
+        stored.check_start()?;
+        stored.check_partitions(partitions)?;
+        self.add(Severity::Ok, "the stored data fits this release and its options");
+        let format = format!("the store has format {}, and the newest is {SCHEMA_VERSION}", stored.format());
+        match stored.pending() {
+            Some(step) => self.add(Severity::Warning, format!("{format}; {}", step.advice())),
+            None => self.add(Severity::Ok, format),
+        }
         Ok(())
     }
 

@@ -31,9 +31,14 @@ impl Keys {
         format!("{}:*", self.prefix)
     }
 
-    /// A hash with the schema version and the number of partitions.
+    /// A hash with the format, the number of partitions and the processes; see `format`.
     pub fn meta(&self) -> String {
         format!("{}:meta", self.prefix)
+    }
+
+    /// A counter in the slot of [`Keys::meta`], which is written before waiting for replicas.
+    pub fn meta_counter(&self) -> String {
+        format!("{}:{{{}}}:durability", self.prefix, self.meta())
     }
 
     /// A hash with the keys that have encrypted data; see `encryption`.

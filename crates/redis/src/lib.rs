@@ -11,6 +11,7 @@
 //!   explains their directives.
 //! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`.
 //! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
+//! - `format` says which releases can use the data, and [`migrate`] brings it to the newest format.
 
 mod admin;
 mod all_partitions;
@@ -25,6 +26,7 @@ mod erasure;
 mod event;
 mod event_reader;
 mod failures;
+mod format;
 mod frame;
 mod generations;
 mod inspect;
@@ -34,6 +36,7 @@ mod lease;
 mod log_row;
 mod maintenance;
 mod membership;
+pub mod migrate;
 mod open;
 mod outbox;
 mod queries;
@@ -47,6 +50,8 @@ mod schema;
 mod scripts;
 mod stored_config;
 mod text_record;
+mod unknown_fields;
+mod unknown_rows;
 mod watch;
 mod writers;
 
@@ -69,6 +74,7 @@ pub use self::durability::Durability;
 use self::durability::DurabilityCheck;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
+use self::format::Registration;
 use self::frame::Frame;
 pub use self::inspect::inspect;
 use self::keys::Keys;
@@ -90,6 +96,7 @@ pub struct RedisStore {
     policy_argument: Bytes,
     partitions: u16,
     encryption: Encryption,
+    registration: Registration,
     /// Whether one call may use the keys of several partitions.
     spans_partitions: bool,
     /// How appends are confirmed with the durabilities `disk` and `replica`.

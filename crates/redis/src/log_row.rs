@@ -17,6 +17,7 @@ use crate::event::{contact_text, parse_contact};
 use crate::json::to_json;
 use crate::reply::corrupt;
 use crate::schema::texts::{NumberedRowText, RowText};
+use crate::unknown_rows::Row;
 
 /// The fields that only complete rows have.
 #[derive(Serialize, Deserialize)]
@@ -60,20 +61,24 @@ impl LogRows<'_> {
         text
     }
 
-    /// Reads a row with its times.
-    pub fn decode(&self, number: u64, text: &str) -> Result<Attempt> {
+    /// Reads a row with its times. `None` if its outcome is unknown.
+    pub fn decode(&self, number: u64, text: &str) -> Result<Option<Attempt>> {
         let (summary, details) = text.split_once('\n').unwrap_or((text, NO_DETAILS));
+        let summary = RowText::parse(summary).ok_or_else(|| corrupt("an attempt"))?;
+        let (name, reason) = summary.outcome.split_once(':').unzip();
+        let Some(outcome) = Outcome::parse(name.unwrap_or(summary.outcome), reason) else { return Ok(None) };
+        let event = EventId::trusted(summary.event_id);
         let details = match decode_encrypted(details)? {
             None => Cow::Borrowed(details.as_bytes()),
-            Some(encrypted) => self.encryption.decrypt(self.owner(&event_of(summary)), encrypted)?.into(),
+            Some(encrypted) => self.encryption.decrypt(self.owner(&event), encrypted)?.into(),
         };
-        parse(number, summary, &details).ok_or_else(|| corrupt("an attempt"))
+        parse(number, &summary, outcome, &details).map(Some).ok_or_else(|| corrupt("an attempt"))
     }
 
     /// Reads a row with its number and times.
-    pub fn decode_numbered(&self, text: &str) -> Result<Attempt> {
+    pub fn decode_numbered(&self, text: &str) -> Result<Row<Attempt>> {
         let NumberedRowText { number, row } = NumberedRowText::parse(text).ok_or_else(|| corrupt("an attempt"))?;
-        self.decode(number, row)
+        Ok((number, self.decode(number, row)?))
     }
 
     /// Encrypts a row, with anything in front of it, with the first key. Returns `None` if there is nothing to do.
@@ -95,9 +100,10 @@ impl LogRows<'_> {
     }
 }
 
-/// The event of a summary.
+/// The event of a summary, which may have its number in front.
 fn event_of(summary: &str) -> EventId {
-    EventId::trusted(summary.rsplit(' ').next().unwrap_or_default())
+    let row = RowText::parse(summary).or_else(|| RowText::parse(NumberedRowText::parse(summary)?.row));
+    EventId::trusted(row.map_or("", |row| row.event_id))
 }
 
 /// The encrypted details of a row. `None` if they are JSON.
@@ -149,13 +155,10 @@ impl<'a> Details<'a> {
     }
 }
 
-fn parse(number: u64, summary: &str, details: &[u8]) -> Option<Attempt> {
+fn parse(number: u64, summary: &RowText<'_>, outcome: Outcome, details: &[u8]) -> Option<Attempt> {
     let details: Details<'_> = serde_json::from_slice(details).ok()?;
-    let summary = RowText::parse(summary)?;
-    let outcome = summary.outcome;
-    let (outcome, reason) = outcome.split_once(':').map_or((outcome, None), |(name, reason)| (name, Some(reason)));
     let row = AttemptRow {
-        outcome: Outcome::parse(outcome, reason)?,
+        outcome,
         status: Some(summary.status).filter(|status| *status > 0),
         attempt: summary.attempt,
         duration_ms: summary.duration_ms,
@@ -216,11 +219,11 @@ mod tests {
         );
         assert_eq!(text, format!("{summary}\n{details}"));
         let attempt = Attempt { number: 9, seq: 7, at_ms: 1_000, next_attempt_ms: Some(2_000), row: row() };
-        assert_eq!(rows.decode(9, &format!("1000 2000 {text}")).expect("a row"), attempt);
+        assert_eq!(rows.decode(9, &format!("1000 2000 {text}")).expect("a row").as_ref(), Some(&attempt));
         let summary = Attempt { row: row().summary(), ..attempt };
         assert_eq!(
             rows.decode_numbered(&format!("9 1000 2000 {}", text.lines().next().expect("a line"))).expect("a row"),
-            summary
+            (9, Some(summary))
         );
         assert!(rows.decode(1, "1000 0 7 delivered 200 1").is_err() && rows.decode_numbered("9").is_err());
     }

@@ -10,11 +10,12 @@ use tokio::sync::mpsc;
 
 use crate::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
 use crate::encryption::register_key;
+use crate::format::check_served;
 use crate::reply::{array, string};
 use crate::{RedisStore, scripts};
 
 /// A deliverer without a heartbeat for this long is considered dead.
-const MEMBER_TIMEOUT_MS: u64 = 3_000;
+pub(super) const MEMBER_TIMEOUT_MS: u64 = 3_000;
 /// The number of notifications that can wait for a deliverer. Further ones are lost.
 const NOTIFICATIONS_MAX: usize = 16;
 
@@ -29,10 +30,19 @@ impl MembershipStore for RedisStore {
             if let Err(error) = register_key(connection, &self.keys, &self.encryption).await {
                 tracing::debug!(%error, "could not register the encryption key; the next heartbeat tries again");
             }
+            // On a Cluster, another node may have the format. The members do not depend on it.
+            if let Err(error) = self.register(connection, member).await {
+                tracing::debug!(%error, "could not register the process; the next heartbeat tries again");
+            }
+            check_served(self.format())?;
             call.run(connection).await
         });
         let alive = self.timed(StoreOperation::Heartbeat, heartbeat).await?;
         array(alive)?.into_iter().map(string).collect()
+    }
+
+    fn format(&self) -> u64 {
+        self.registration.format()
     }
 
     async fn leave(&self, member: &str) -> Result<()> {

@@ -9,15 +9,14 @@ use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::store::{Result, StoreError};
-use redis::Value;
 
-use crate::connection::{Access, Connection, ConnectionPool, Connector, permissions, server_checks, store_error};
+use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
+use crate::format::{Registration, StoredFormat};
 use crate::keys::Keys;
 use crate::replication::Replication;
-use crate::reply::{array, array_of, number, string};
-use crate::schema::SCHEMA_VERSION;
+use crate::reply::{array, array_of, string};
 use crate::writers::Writers;
 use crate::{RedisStore, schema, watch};
 
@@ -74,12 +73,15 @@ impl RedisStore {
     async fn open_with(options: Options, telemetry: Telemetry, script_clock: Option<Clock>) -> Result<Self> {
         let keys = Keys::new(&options.prefix);
         let encryption = options.encryption;
+        let client_name = options.access.client_name.clone();
         let (connector, mut connection) = Connector::parse(&options.url, options.access)?.open().await?;
         let address = connection.address().to_owned();
         let checks = async {
             server_checks::check_eviction_policy(&mut connection).await?;
             check_stored_keys(&mut connection, &keys, &encryption).await?;
-            check_schema(&mut connection, &keys, options.partitions).await?;
+            let format = StoredFormat::read_or_start(&mut connection, &keys, options.partitions).await?;
+            format.check_start()?;
+            format.check_partitions(options.partitions)?;
             register_key(&mut connection, &keys, &encryption).await?;
             // Another process may have registered a different key with the same id at the same time.
             check_stored_keys(&mut connection, &keys, &encryption).await?;
@@ -87,9 +89,9 @@ impl RedisStore {
             let (channel, channels) = (keys.ready_channel(UNUSED_DELIVERER), keys.all());
             permissions::warn_if_missing(&connector, &mut connection, &channel, &channels).await?;
             let all_partitions = keys.all_partitions(options.partitions);
-            Ok((durability_check, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
+            Ok((format, durability_check, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
         };
-        let (durability_check, spans_partitions) =
+        let (format, durability_check, spans_partitions) =
             checks.await.map_err(|error: StoreError| error.with_address(&address))?;
         if connection.is_one_server() && !spans_partitions {
             tracing::info!(server = address, "Redis is sharded behind a proxy; each call covers one partition");
@@ -101,6 +103,7 @@ impl RedisStore {
         Ok(Self {
             keys,
             connections,
+            registration: Registration::new(format, client_name, &telemetry),
             spans_partitions,
             replication,
             _watch: Arc::new(watch.await),
@@ -155,65 +158,5 @@ impl RedisStore {
                 return Ok(());
             }
         }
-    }
-}
-
-/// Checks the schema version and the number of partitions. On first use, they are stored.
-async fn check_schema(connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<()> {
-    compare_version(stored_or_set(connection, keys, "schema", SCHEMA_VERSION).await?)?;
-    compare_partitions(stored_or_set(connection, keys, "partitions", partitions.into()).await?, partitions)
-}
-
-/// Checks them like [`check_schema`], but stores nothing. Returns whether the store was used before.
-pub(super) async fn check_stored_schema(connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<bool> {
-    let Some(version) = stored(connection, keys, "schema").await? else { return Ok(false) };
-    compare_version(version)?;
-    let stored_partitions = stored(connection, keys, "partitions").await?;
-    compare_partitions(stored_partitions.unwrap_or(partitions.into()), partitions)?;
-    Ok(true)
-}
-
-fn compare_version(version: u64) -> Result<()> {
-    if version != SCHEMA_VERSION {
-        let advice = if version > SCHEMA_VERSION {
-            "use a newer release"
-        } else {
-            "set RECADERO_REDIS_PREFIX to a new prefix, or use an older release to deliver its events"
-        };
-        return Err(StoreError::Refused(format!(
-            "the store has schema version {version}, but this release needs version {SCHEMA_VERSION}; {advice}"
-        )));
-    }
-    Ok(())
-}
-
-fn compare_partitions(stored_partitions: u64, partitions: u16) -> Result<()> {
-    if stored_partitions != u64::from(partitions) {
-        return Err(StoreError::Refused(format!(
-            "the store has {stored_partitions} partitions, not {partitions}; RECADERO_PARTITIONS is fixed at the first \
-             start"
-        )));
-    }
-    Ok(())
-}
-
-/// The stored value of a field. If there is none, stores this one.
-async fn stored_or_set(connection: &mut Connection, keys: &Keys, field: &str, value: u64) -> Result<u64> {
-    if let Some(stored) = stored(connection, keys, field).await? {
-        return Ok(stored);
-    }
-    // Another process may set the field at the same time. Its value applies if it was first.
-    let mut command = redis::cmd("HSETNX");
-    command.arg(keys.meta()).arg(field).arg(value);
-    connection.send(&command).await.map_err(store_error)?;
-    Ok(stored(connection, keys, field).await?.unwrap_or(value))
-}
-
-async fn stored(connection: &mut Connection, keys: &Keys, field: &str) -> Result<Option<u64>> {
-    let mut command = redis::cmd("HGET");
-    command.arg(keys.meta()).arg(field);
-    match connection.send(&command).await.map_err(store_error)? {
-        Value::Nil => Ok(None),
-        value => number(value).map(Some),
     }
 }

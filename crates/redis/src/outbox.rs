@@ -24,7 +24,9 @@ impl OutboxStore for RedisStore {
         let arguments = vec![limit.to_string(), millis(NOTICE_LEASE).to_string()];
         let call = self.outbox_call(&scripts::LEASE_NOTICES, partition, arguments);
         let notices = self.timed(StoreOperation::LeaseNotices, self.connections.run(&call)).await?;
-        array(notices)?.into_iter().map(read_leased).collect()
+        // An unknown notice is due again when its lease has ended, for a process that knows it.
+        let notices = array(notices)?.into_iter().map(read_leased).collect::<Result<Vec<_>>>()?;
+        Ok(self.known_rows("notices", notices.into_iter()))
     }
 
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, result: NoticeResult) -> Result<()> {
@@ -79,11 +81,12 @@ impl RedisStore {
     }
 }
 
-fn read_leased(reply: Value) -> Result<LeasedNotice> {
+/// `None` if its channel, kind or action is unknown.
+fn read_leased(reply: Value) -> Result<Option<LeasedNotice>> {
     let [id, channel, tries, text] = array_of(reply)?;
-    let channel = Channel::parse(&string(channel)?).ok_or_else(|| corrupt("the channel of a notice"))?;
-    let notice = parse_notice(string(id)?, &string(text)?).ok_or_else(|| corrupt("a notice"))?;
-    Ok(LeasedNotice { notice, channel, tries: small_number(tries)? })
+    let (channel, tries) = (Channel::parse(&string(channel)?), small_number(tries)?);
+    let notice = parse_notice(string(id)?, &string(text)?);
+    Ok(notice.zip(channel).map(|(notice, channel)| LeasedNotice { notice, channel, tries }))
 }
 
 fn parse_notice(id: String, text: &str) -> Option<Notice> {

@@ -24,7 +24,7 @@ use crate::event::StoredEvent;
 use crate::generations::retry_on_change;
 use crate::log_row::LogRows;
 use crate::query_replies::{
-    read_attempts, read_dropped_event, read_endpoint, read_history, read_queue_place, read_retrying_lane, sum_hours,
+    read_attempts, read_dropped_event, read_endpoint, read_past_events, read_queue_place, read_retrying_lane, sum_hours,
 };
 use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
 use crate::schema::texts::FailureText;
@@ -111,10 +111,14 @@ impl QueryStore for RedisStore {
         if limit == 0 {
             return Ok(Vec::new());
         }
-        let mut call = self.endpoint_call(&scripts::ATTEMPTS, workspace, endpoint);
-        call.arg(optional(before)).arg(limit.min(PAGE_ROWS_MAX).to_string());
-        let rows = self.timed(StoreOperation::Attempts, self.connections.run(&call)).await?;
-        read_attempts(&self.log_rows(workspace, endpoint), rows, limit.min(PAGE_ROWS_MAX))
+        let limit = limit.min(PAGE_ROWS_MAX);
+        let read = |position: Option<u64>| async move {
+            let mut call = self.endpoint_call(&scripts::ATTEMPTS, workspace, endpoint);
+            call.arg(optional(position.or(before))).arg(limit.to_string());
+            let rows = self.timed(StoreOperation::Attempts, self.connections.run(&call)).await?;
+            read_attempts(&self.log_rows(workspace, endpoint), rows, limit)
+        };
+        self.known_page("attempts", limit, read).await
     }
 
     async fn history(
@@ -129,14 +133,15 @@ impl QueryStore for RedisStore {
             let generations = self.generations(workspace, endpoint).await?;
             let mut call = self.all_lanes_call(&scripts::HISTORY, workspace, endpoint, &generations);
             call.arg(generations.version).arg(after.to_string()).arg(limit.to_string());
-            let mut reply = array(self.connections.run(&call).await?)?;
+            let reply = array(self.connections.run(&call).await?)?;
             match reply.len() {
                 0 => Ok(Some(History::default())),
                 1 => Ok(None),
                 _ => {
-                    reply.remove(0);
-                    let rows = self.log_rows(workspace, endpoint);
-                    read_history(&rows, array_of(Value::Array(reply))?, after, limit).map(Some)
+                    let [_, last_seq, lists @ ..] = array_of::<6>(Value::Array(reply))?;
+                    let events = read_past_events(&self.log_rows(workspace, endpoint), lists)?;
+                    let events = self.known_rows("events", events.into_iter());
+                    Ok(Some(History::part(events, after, limit, number(last_seq)?)))
                 }
             }
         });
@@ -176,16 +181,16 @@ impl QueryStore for RedisStore {
         seek: Seek<u64>,
         limit: usize,
     ) -> Result<Vec<DroppedEvent>> {
-        let mut call = self.endpoint_call(&scripts::DROPPED, workspace, endpoint);
-        add_position(&mut call, seek);
-        call.arg(limit.min(PAGE_ROWS_MAX).to_string());
-        let page = self.timed(StoreOperation::Dropped, self.connections.run(&call)).await?;
-        let decrypted = |dropped: DroppedEvent| {
-            let event = self.encryption.decrypt_event(workspace, dropped.event)?;
-            Ok(DroppedEvent { event, ..dropped })
+        let limit = limit.min(PAGE_ROWS_MAX);
+        let read = |position| async move {
+            let mut call = self.endpoint_call(&scripts::DROPPED, workspace, endpoint);
+            add_position(&mut call, seek, position);
+            call.arg(limit.to_string());
+            let rows = array(self.timed(StoreOperation::Dropped, self.connections.run(&call)).await?)?;
+            let decrypt = |event| self.encryption.decrypt_event(workspace, event);
+            rows.into_iter().map(|row| read_dropped_event(row, decrypt)).collect()
         };
-        let page = array(page)?.into_iter().map(|reply| read_dropped_event(reply).and_then(decrypted));
-        let mut page = page.collect::<Result<Vec<_>>>()?;
+        let mut page = self.known_page("dropped", limit, read).await?;
         if seek.is_backward() {
             page.reverse();
         }
@@ -259,7 +264,7 @@ impl QueryStore for RedisStore {
 }
 
 impl RedisStore {
-    async fn workspace_field(&self, workspace: &WorkspaceId, field: &str) -> Result<Option<String>> {
+    pub(super) async fn workspace_field(&self, workspace: &WorkspaceId, field: &str) -> Result<Option<String>> {
         let mut command = redis::cmd("HGET");
         command.arg(self.keys.workspace(self.partition(workspace), workspace)).arg(field);
         optional_string(self.connections.send(&command).await?)
@@ -269,7 +274,7 @@ impl RedisStore {
         LogRows { encryption: &self.encryption, workspace, endpoint }
     }
 
-    pub(super) async fn read_routing(&self, workspace: &WorkspaceId) -> Result<Routing> {
+    async fn read_routing(&self, workspace: &WorkspaceId) -> Result<Routing> {
         read_routing(&self.workspace_field(workspace, "routing").await?.unwrap_or_default())
     }
 
@@ -350,13 +355,15 @@ impl RedisStore {
     }
 }
 
-/// Adds the arguments of a script that reads a page: the side of the position, and the position.
-pub(super) fn add_position(call: &mut ScriptCall, seek: Seek<u64>) {
-    match seek {
-        Seek::First => call.arg("after").arg(""),
-        Seek::After(position) => call.arg("after").arg(position.to_string()),
-        Seek::Before(position) => call.arg("before").arg(position.to_string()),
+/// Adds the arguments of a script that reads a page: the side of the position, and the position. A page that
+/// is read in parts continues behind `last_read`.
+pub(super) fn add_position(call: &mut ScriptCall, seek: Seek<u64>, last_read: Option<u64>) {
+    let (side, position) = match seek {
+        Seek::First => ("after", None),
+        Seek::After(position) => ("after", Some(position)),
+        Seek::Before(position) => ("before", Some(position)),
     };
+    call.arg(side).arg(optional(last_read.or(position)));
 }
 
 fn optional(number: Option<u64>) -> String {

@@ -9,7 +9,7 @@ use recadero_core::decide::ids::{EventId, EventType, LaneId};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::pace::{GentleStart, Pace};
 use recadero_core::store::Result;
-use recadero_core::store::history::{EventState, History, PastEvent};
+use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Disabled, DroppedEvent, Endpoint, HourStats, STATS_HOURS};
@@ -24,22 +24,23 @@ use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
 use crate::stored_config;
+use crate::unknown_rows::Row;
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: bool) -> Result<Endpoint> {
     let [_, config, record, health, waiting, reason, disabled_ms, last_attempt, oldest_ms, next_probe_ms] =
         array_of(Value::Array(fields))?;
-    let record = EndpointRecord::decode(&mut &bytes(record)?[..]).ok_or_else(|| corrupt("an endpoint"))?;
+    let record = EndpointRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("an endpoint"))?;
     let disabled = if record.is_enabled == 1 {
         None
     } else {
-        let reason =
-            DisableReason::parse(&string(reason)?).ok_or_else(|| corrupt("the reason of a disabled endpoint"))?;
+        // The endpoint stays in its list. As after `manual`, this release does not enable it by itself.
+        let reason = DisableReason::parse(&string(reason)?).unwrap_or(DisableReason::Manual);
         Some(Disabled { reason, at_ms: number(disabled_ms)? })
     };
     let config = stored_config::decode(rows.encryption, rows.workspace, rows.endpoint, &bytes(config)?)?;
     let last_attempt = string(last_attempt)?;
-    let last_attempt = if last_attempt.is_empty() { None } else { Some(rows.decode_numbered(&last_attempt)?) };
+    let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(&last_attempt)?.1 };
     Ok(Endpoint {
         id: rows.endpoint.clone(),
         config: Arc::unwrap_or_clone(config),
@@ -58,7 +59,7 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
     if record.is_empty() {
         return Ok(Health { counted_failures, ..Health::default() });
     }
-    let health = HealthRecord::decode(&mut &record[..]).ok_or_else(|| corrupt("the health of an endpoint"))?;
+    let health = HealthRecord::decode_stored(record).ok_or_else(|| corrupt("the health of an endpoint"))?;
     let lane = health.prober.split_once('.');
     let lane = lane.and_then(|(generation, index)| Some((generation.parse().ok()?, index.parse().ok()?)));
     let start = GentleStart {
@@ -81,45 +82,45 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
 }
 
 /// Reads a page of the attempts log, newest first.
-pub(super) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Attempt>> {
+pub(super) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Row<Attempt>>> {
     let [newest, recent, failures, summaries] = array_of(reply)?;
     let (newest, recent) = (number(newest)?, array(recent)?);
     let mut attempts = Vec::with_capacity(limit);
     for (age, row) in (0..).zip(recent.into_iter().rev()) {
-        attempts.push(rows.decode(newest - age, &string(row)?)?);
+        attempts.push((newest - age, rows.decode(newest - age, &string(row)?)?));
     }
     let old = array(failures)?.into_iter().chain(array(summaries)?);
     let mut old = old.map(|row| rows.decode_numbered(&string(row)?)).collect::<Result<Vec<_>>>()?;
-    old.sort_by_key(|row| Reverse(row.number));
+    old.sort_by_key(|(number, _)| Reverse(*number));
     attempts.extend(old);
     attempts.truncate(limit);
     Ok(attempts)
 }
 
-/// Reads a part of an endpoint's history from the reply of the script, without its first element.
-pub(super) fn read_history(rows: &LogRows<'_>, fields: [Value; 5], after: u64, limit: usize) -> Result<History> {
-    let [last_seq, waiting, recent, summaries, drops] = fields;
+/// Reads the events in the reply of `history`. Those with an unknown outcome or reason are `None`.
+pub(super) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 4]) -> Result<Vec<Option<PastEvent>>> {
+    let [waiting, recent, summaries, drops] = lists;
     let mut events = Vec::new();
     for metadata in array(waiting)? {
         let StoredEvent { seq, event, .. } = StoredEvent::decode(&bytes(metadata)?, Vec::new())?;
         let QueuedEvent { id, event_type, at_ms, .. } = event;
-        events.push(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms });
+        events.push(Some(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms }));
     }
-    for row in array(recent)? {
-        events.extend(PastEvent::of_attempt(&rows.decode(0, &string(row)?)?));
-    }
-    for row in array(summaries)? {
-        events.extend(PastEvent::of_attempt(&rows.decode_numbered(&string(row)?)?));
+    let recent = array(recent)?.into_iter().map(|row| rows.decode(0, &string(row)?));
+    let summaries = array(summaries)?.into_iter().map(|row| Ok(rows.decode_numbered(&string(row)?)?.1));
+    for attempt in recent.chain(summaries) {
+        match attempt? {
+            Some(attempt) => events.extend(PastEvent::of_attempt(&attempt).map(Some)),
+            None => events.push(None),
+        }
     }
     for drop in array(drops)? {
-        events.push(read_drop(&string(drop)?).ok_or_else(|| corrupt("a dropped event"))?);
+        events.push(read_drop(DropText::parse(&string(drop)?).ok_or_else(|| corrupt("a dropped event"))?));
     }
-    Ok(History::part(events, after, limit, number(last_seq)?))
+    Ok(events)
 }
 
-/// Parses an element of the list `drops`.
-fn read_drop(text: &str) -> Option<PastEvent> {
-    let DropText { seq, dropped_ms, reason, event_type, id } = DropText::parse(text)?;
+fn read_drop(DropText { seq, dropped_ms, reason, event_type, id }: DropText<'_>) -> Option<PastEvent> {
     let state = EventState::Dropped(DropReason::parse(reason)?);
     Some(PastEvent {
         seq,
@@ -135,7 +136,7 @@ pub(super) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStat
     let first_hour = (now_ms / HOUR_MS).saturating_sub(STATS_HOURS - 1);
     let mut stats: Vec<HourStats> = Vec::new();
     for record in records {
-        let record = HourRecord::decode(&mut &bytes(record)?[..]).ok_or_else(|| corrupt("statistics"))?;
+        let record = HourRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("statistics"))?;
         if u64::from(record.hour) >= first_hour {
             add_hour(&mut stats, &record);
         }
@@ -191,19 +192,20 @@ pub(super) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
     }))
 }
 
-/// Splits an entry of the dropped list into the time, the reason and the metadata of the event.
-pub(super) fn split_dropped(entry: &str) -> Result<(u64, DropReason, &str)> {
-    let split = || {
-        let DroppedEventText { dropped_ms, reason, metadata } = DroppedEventText::parse(entry)?;
-        Some((dropped_ms, DropReason::parse(reason)?, metadata))
-    };
-    split().ok_or_else(|| corrupt("a dropped event"))
+/// Splits an entry of the dropped list into the time, the reason if it is known, and the metadata of the event.
+pub(super) fn split_dropped(entry: &str) -> Result<(u64, Option<DropReason>, &str)> {
+    let entry = DroppedEventText::parse(entry).ok_or_else(|| corrupt("a dropped event"))?;
+    Ok((entry.dropped_ms, DropReason::parse(entry.reason), entry.metadata))
 }
 
-pub(super) fn read_dropped_event(reply: Value) -> Result<DroppedEvent> {
+pub(super) fn read_dropped_event(
+    reply: Value,
+    decrypt: impl Fn(QueuedEvent) -> Result<QueuedEvent>,
+) -> Result<Row<DroppedEvent>> {
     let [entry, body, shared_body] = array_of(reply)?;
     let entry = string(entry)?;
     let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
     let stored = StoredEvent::decode_with_shared_body(metadata.as_bytes(), bytes(body)?, bytes(shared_body)?)?;
-    Ok(DroppedEvent { seq: stored.seq, dropped_ms, reason, event: stored.event })
+    let (seq, event) = (stored.seq, decrypt(stored.event)?);
+    Ok((seq, reason.map(|reason| DroppedEvent { seq, dropped_ms, reason, event })))
 }

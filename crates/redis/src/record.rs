@@ -43,20 +43,45 @@ pub(super) trait Record: Sized {
         )
     }
 
-    /// The Lua function `new_<name>(packed, <arguments>)`. Its table has the fields of the record and `more_fields`, so it
-    /// is allocated once in its final size. It also returns `second_result`.
-    fn lua_constructor(arguments: &str, more_fields: &str, second_result: &str) -> String {
-        let fields: Vec<_> = Self::FIELDS.iter().map(|(field, ..)| *field).collect();
-        let formats = formats::<Self>();
-        let table: String = fields.iter().map(|field| format!("{field} = {field}, ")).collect();
+    /// The Lua functions `read_<name>(packed)` and `pack_<name>` for a record that is stored by itself. Another release
+    /// may have written fewer fields or more.
+    fn stored_lua() -> String {
+        let name = Self::NAME;
+        let values: String = Self::FIELDS.iter().map(|(field, ..)| format!("record.{field}, ")).collect();
         format!(
-            "local function new_{}(packed, {arguments})\n  local {} = struct.unpack('>{formats}', packed or '{}')\n  return \
-             {{{table}{more_fields}}}, {second_result}\nend\n",
-            Self::NAME,
-            fields.join(", "),
-            "\\0".repeat(size::<Self>()),
+            "local function read_{name}(packed)\n{}  return record\nend\nlocal function pack_{name}(record) return \
+             struct.pack('>{}c0', {values}record.unknown or '') end\n",
+            read_stored::<Self>(""),
+            formats::<Self>(),
         )
     }
+
+    /// The Lua function `new_<name>(packed, <arguments>)`, which reads a stored record. Its table also has `more_fields`,
+    /// so it is allocated once in its final size. It also returns `second_result`.
+    fn lua_constructor(arguments: &str, more_fields: &str, second_result: &str) -> String {
+        let read = read_stored::<Self>(more_fields);
+        format!("local function new_{}(packed, {arguments})\n{read}  return record, {second_result}\nend\n", Self::NAME)
+    }
+
+    /// Reads a stored record. Fields that it lacks are zeros, and further ones are ignored.
+    fn decode_stored(stored: &[u8]) -> Option<Self> {
+        Self::decode(&mut &stored[..]).or_else(|| Self::decode(&mut &[stored, &vec![0; size::<Self>()]].concat()[..]))
+    }
+}
+
+/// Lua statements that read `packed` into the table `record`. Its field `unknown` has what follows the known fields.
+fn read_stored<R: Record>(more_fields: &str) -> String {
+    let fields: Vec<_> = R::FIELDS.iter().map(|(field, ..)| *field).collect();
+    let table: String = fields.iter().map(|field| format!("{field} = {field}, ")).collect();
+    let (fields, formats, size) = (fields.join(", "), formats::<R>(), size::<R>());
+    // With a text in it, the length does not tell whether a record is complete.
+    let has_text = R::FIELDS.iter().any(|(_, format, _)| *format == String::FORMAT);
+    let padded = format!("(packed or '') .. '{}'", "\\0".repeat(size));
+    let complete = if has_text { padded } else { format!("length >= {size} and packed or {padded}") };
+    format!(
+        "  local length = packed and #packed or 0\n  local {fields}, behind = struct.unpack('>{formats}', {complete})\n  \
+         local record = {{{table}{more_fields}}}\n  if behind <= length then record.unknown = string.sub(packed, behind) end\n"
+    )
 }
 
 /// The format of a field that Lua sees as a string of fixed size. The size is added to it.
@@ -269,6 +294,14 @@ mod tests {
         assert_eq!(Example::decode(input), Some(example));
         assert_eq!(*input, b"rest");
         assert_eq!(Example::decode(&mut &encoded[..20]), None);
+    }
+
+    #[test]
+    fn a_stored_record_may_have_fewer_or_more_fields() {
+        let example = Example { flag: 1, count: 2, text: "text".to_owned(), bytes: [0; 8], number: 0 };
+        let stored = example.to_bytes();
+        assert_eq!(Example::decode_stored(&stored[..10]).as_ref(), Some(&example));
+        assert_eq!(Example::decode_stored(&[&stored[..], b"more"].concat()), Some(example));
     }
 
     #[test]

@@ -6,6 +6,10 @@
 //! table. A script requests them with `--@records <name>`. [`texts`] has the records that are stored as text.
 //! They have the same functions, without positions. [`constants`] has the values that scripts share with Rust.
 //!
+//! A later release may add fields to the end of a record that is stored by itself: `endpoint`, `lane`, `health` and
+//! `dropped_list`. Fields that a stored record lacks read as zeros, and scripts write back those that they do not know.
+//! Records within other records never grow.
+//!
 //! The keys of a kind of thing are listed with their types and contents below. A script requests those that it needs with
 //! `--@keys <kind> <name> …`, and finds them in the fields of the same name.
 //!
@@ -26,6 +30,7 @@ pub(super) mod texts;
 use bytes::Bytes;
 use recadero_core::clock::millis;
 use recadero_core::decide::policy::{Policy, QuotaScope};
+use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
@@ -35,8 +40,8 @@ pub(super) use self::calls::{
 use crate::record::{Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
-/// The version of all this. A store with another version is refused.
-pub const SCHEMA_VERSION: u64 = 3;
+/// The newest format of all this. Format 4 allows what the release of format 3 cannot read; its records are the same.
+pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
 const SEEN_BUCKETS: u32 = 4;
@@ -293,10 +298,10 @@ type Definition = (&'static str, fn() -> String);
 pub(super) fn lua_definition(name: &str) -> Option<String> {
     let definitions: [Definition; 18] = [
         (PolicyRecord::NAME, PolicyRecord::lua),
-        (EndpointRecord::NAME, EndpointRecord::lua),
-        (LaneRecord::NAME, LaneRecord::lua),
-        (HealthRecord::NAME, HealthRecord::lua),
-        (DroppedListRecord::NAME, DroppedListRecord::lua),
+        (EndpointRecord::NAME, EndpointRecord::stored_lua),
+        (LaneRecord::NAME, LaneRecord::stored_lua),
+        (HealthRecord::NAME, HealthRecord::stored_lua),
+        (DroppedListRecord::NAME, DroppedListRecord::stored_lua),
         (AttemptRecord::NAME, AttemptRecord::lua),
         (HourRecord::NAME, HourRecord::lua),
         (AppendArguments::NAME, AppendArguments::lua),

@@ -86,6 +86,9 @@ scripts! {
     LEASE_NOTICES = "lease_notices",
     LOCATE_EVENT = "locate_event",
     MAINTAIN = "maintain",
+    MIGRATE_FENCE = "migrate_fence",
+    MIGRATE_REMOVE = "migrate_remove",
+    MIGRATE_WRITE = "migrate_write",
     MOVE_OLD_ROWS = "move_old_rows",
     NOTE_RESTART = "note_restart",
     PURGE = "purge",
@@ -96,6 +99,7 @@ scripts! {
     PUT_WORKSPACE = "put_workspace",
     QUOTA = "quota",
     RECORD_AUDIT = "record_audit",
+    REGISTER = "register",
     REPLACE = "replace",
     RESEND = "resend",
     RESENDABLE = "resendable",
@@ -126,6 +130,7 @@ includes!(
     "endpoint_counts",
     "endpoint_state",
     "ephemeral",
+    "fenced_commands",
     "frame",
     "generations",
     "health",
@@ -348,10 +353,13 @@ mod tests {
         ] {
             assert!(lua.contains(function), "{function} is not in {lua}");
         }
-        assert!(
-            lua.contains("changed = false, key = KEYS[first + 0], log = KEYS[first + 1], }, first + 2\nend"),
-            "{lua}"
-        );
-        assert!(lua.contains("changed = false, queue = KEYS[first + 0], }, first + 1\nend"), "{lua}");
+        for part in [
+            "changed = false, key = KEYS[first + 0], log = KEYS[first + 1], }\n",
+            "return record, first + 2\nend",
+            "changed = false, queue = KEYS[first + 0], }\n",
+            "return record, first + 1\nend",
+        ] {
+            assert!(lua.contains(part), "{part} is not in {lua}");
+        }
     }
 }

@@ -14,6 +14,7 @@ use serde_json::value::RawValue;
 use crate::encryption::{Encryption, Owner};
 use crate::json::to_json;
 use crate::reply::corrupt;
+use crate::unknown_fields::to_json_over;
 
 /// The fields of [`Config`] that are encrypted. URLs are among them, because many contain a token.
 const SECRET_FIELDS: [&str; 8] =
@@ -24,22 +25,25 @@ const ENCRYPTED_FIELD: &str = "encrypted";
 
 type Fields<'a> = BTreeMap<&'a str, &'a RawValue>;
 
+/// A stored configuration after its decryption.
+#[derive(Default)]
+struct Decrypted {
+    json: Vec<u8>,
+    /// The names of the fields that were encrypted. A later release may have more of them.
+    secret_fields: Vec<String>,
+}
+
+/// Encodes a configuration. `previous` is the stored one that it replaces, or empty. Unknown fields of that are kept.
 pub(super) fn encode(
     encryption: &Encryption,
     workspace: &WorkspaceId,
     endpoint: &EndpointId,
     config: &Config,
+    previous: &[u8],
 ) -> Vec<u8> {
-    let json = to_json(config);
-    if !encryption.is_on() {
-        return json;
-    }
-    let mut fields: Fields<'_> = serde_json::from_slice(&json).expect("a configuration is an object");
-    let secret: Fields<'_> = SECRET_FIELDS.iter().filter_map(|name| fields.remove_entry(name)).collect();
-    let encrypted = encryption.encrypt(Owner::Config(workspace, endpoint), &to_json(&secret)).unwrap_or_default();
-    let encrypted = serde_json::value::to_raw_value(&BASE64_STANDARD.encode(encrypted)).expect("it is text");
-    fields.insert(ENCRYPTED_FIELD, &encrypted);
-    to_json(&fields)
+    let owner = Owner::Config(workspace, endpoint);
+    let previous = decrypt(encryption, owner, previous).unwrap_or_default();
+    encrypt(encryption, owner, Decrypted { json: to_json_over(config, &previous.json), ..previous })
 }
 
 pub(super) fn decode(
@@ -48,19 +52,8 @@ pub(super) fn decode(
     endpoint: &EndpointId,
     json: &[u8],
 ) -> Result<Arc<Config>> {
-    let corrupt = || corrupt("a configuration");
-    let mut fields: Fields<'_> = serde_json::from_slice(json).map_err(|_| corrupt())?;
-    let config = match fields.remove(ENCRYPTED_FIELD) {
-        None => serde_json::from_slice(json),
-        Some(encrypted) => {
-            let encrypted: &str = serde_json::from_str(encrypted.get()).map_err(|_| corrupt())?;
-            let encrypted = BASE64_STANDARD.decode(encrypted).map_err(|_| corrupt())?;
-            let secret = encryption.decrypt(Owner::Config(workspace, endpoint), encrypted)?;
-            fields.extend(serde_json::from_slice::<Fields<'_>>(&secret).map_err(|_| corrupt())?);
-            serde_json::from_slice(&to_json(&fields))
-        }
-    };
-    config.map(Arc::new).map_err(|_| corrupt())
+    let decrypted = decrypt(encryption, Owner::Config(workspace, endpoint), json)?;
+    serde_json::from_slice(&decrypted.json).map(Arc::new).map_err(|_| corrupt("a configuration"))
 }
 
 /// Encrypts a configuration with the first key. Returns `None` if it already is.
@@ -70,14 +63,41 @@ pub(super) fn renew(
     endpoint: &EndpointId,
     json: &[u8],
 ) -> Result<Option<Vec<u8>>> {
+    let owner = Owner::Config(workspace, endpoint);
     let fields: Fields<'_> = serde_json::from_slice(json).map_err(|_| corrupt("a configuration"))?;
     let encrypted = fields.get(ENCRYPTED_FIELD).and_then(|text| serde_json::from_str::<&str>(text.get()).ok());
     let encrypted = encrypted.and_then(|text| BASE64_STANDARD.decode(text).ok()).unwrap_or_default();
-    if encryption.renew(Owner::Config(workspace, endpoint), &encrypted)?.is_none() {
+    if encryption.renew(owner, &encrypted)?.is_none() {
         return Ok(None);
     }
-    let config = decode(encryption, workspace, endpoint, json)?;
-    Ok(Some(encode(encryption, workspace, endpoint, &config)))
+    Ok(Some(encrypt(encryption, owner, decrypt(encryption, owner, json)?)))
+}
+
+fn encrypt(encryption: &Encryption, owner: Owner<'_>, Decrypted { json, secret_fields }: Decrypted) -> Vec<u8> {
+    if !encryption.is_on() {
+        return json;
+    }
+    let mut fields: Fields<'_> = serde_json::from_slice(&json).expect("a configuration is an object");
+    let names = SECRET_FIELDS.into_iter().chain(secret_fields.iter().map(String::as_str));
+    let secret: Fields<'_> = names.filter_map(|name| fields.remove_entry(name)).collect();
+    let encrypted = encryption.encrypt(owner, &to_json(&secret)).unwrap_or_default();
+    let encrypted = serde_json::value::to_raw_value(&BASE64_STANDARD.encode(encrypted)).expect("it is text");
+    fields.insert(ENCRYPTED_FIELD, &encrypted);
+    to_json(&fields)
+}
+
+fn decrypt(encryption: &Encryption, owner: Owner<'_>, json: &[u8]) -> Result<Decrypted> {
+    let corrupt = || corrupt("a configuration");
+    let mut fields: Fields<'_> = serde_json::from_slice(json).map_err(|_| corrupt())?;
+    let Some(encrypted) = fields.remove(ENCRYPTED_FIELD) else {
+        return Ok(Decrypted { json: json.to_vec(), secret_fields: Vec::new() });
+    };
+    let encrypted: &str = serde_json::from_str(encrypted.get()).map_err(|_| corrupt())?;
+    let secret = encryption.decrypt(owner, BASE64_STANDARD.decode(encrypted).map_err(|_| corrupt())?)?;
+    let secret: Fields<'_> = serde_json::from_slice(&secret).map_err(|_| corrupt())?;
+    let secret_fields = secret.keys().map(|name| (*name).to_owned()).collect();
+    fields.extend(secret);
+    Ok(Decrypted { json: to_json(&fields), secret_fields })
 }
 
 #[cfg(test)]
@@ -98,7 +118,7 @@ mod tests {
     fn stored_format_of_a_configuration() {
         let ((workspace, endpoint), encryption) = (ids(), Encryption::default());
         let config = decode(&encryption, &workspace, &endpoint, PLAIN.as_bytes()).expect("a configuration");
-        assert_eq!(String::from_utf8_lossy(&encode(&encryption, &workspace, &endpoint, &config)), PLAIN);
+        assert_eq!(String::from_utf8_lossy(&encode(&encryption, &workspace, &endpoint, &config, &[])), PLAIN);
     }
 
     #[test]
@@ -117,7 +137,7 @@ mod tests {
         let stored = [start, encrypted, end].concat();
         let config = decode(&encryption, &workspace, &endpoint, stored.as_bytes()).expect("a configuration");
         assert_eq!(String::from_utf8_lossy(&to_json(&*config)), PLAIN);
-        let written = String::from_utf8(encode(&encryption, &workspace, &endpoint, &config)).expect("text");
+        let written = String::from_utf8(encode(&encryption, &workspace, &endpoint, &config, &[])).expect("text");
         assert!(written.starts_with(start) && written.ends_with(end), "{written}");
         assert_eq!(written.len(), stored.len());
     }

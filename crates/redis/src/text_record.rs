@@ -11,10 +11,12 @@ const RECORD_BYTES: usize = 192;
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(super) enum Kind {
     Number,
-    /// Text without the separator. The last field can be any text.
+    /// Text without the separator. The last field can be any text, unless the record is extensible.
     Text,
     /// A last field that may be missing, together with its separator. Lua sees an empty text then.
     Optional,
+    /// A number that may be missing in the same way. Lua sees it as text. What follows must not begin with a digit.
+    OptionalNumber,
 }
 
 /// The fields of a record. See [`text_record!`].
@@ -24,6 +26,8 @@ pub(super) struct TextFormat {
     pub name: &'static str,
     pub separator: char,
     pub fields: &'static [(&'static str, Kind)],
+    /// Whether a later release may add fields at the end. Readers ignore them.
+    pub is_extensible: bool,
 }
 
 impl TextFormat {
@@ -69,22 +73,40 @@ impl TextFormat {
             text += &match kind {
                 Kind::Number => format!("{start}string.format('%.0f', {field})"),
                 Kind::Text => format!("{start}{field}"),
-                Kind::Optional => format!(" .. ({field} == '' and '' or {separator} .. {field})"),
+                Kind::Optional | Kind::OptionalNumber => {
+                    format!(" .. ({field} == '' and '' or {separator} .. {field})")
+                }
             };
             locals.push(*field);
             values.push(format!("record.{field}"));
             table.push(match kind {
                 Kind::Number => format!("{field} = tonumber({field})"),
-                Kind::Text | Kind::Optional => format!("{field} = {field}"),
+                Kind::Text | Kind::Optional | Kind::OptionalNumber => format!("{field} = {field}"),
             });
         }
         let (locals, table, values) = (locals.join(", "), table.join(", "), values.join(", "));
-        let pattern = lua_string(&format!("^{}$", self.capture_all()));
+        let pattern = lua_string(&format!("^{}{}", self.capture_all(), if self.is_extensible { "" } else { "$" }));
         format!(
             "local function read_{name}(stored) local {locals} = string.match(stored or '', {pattern}) return {{{table}}} \
              end\nlocal function make_{name}({locals}) return {text} end\nlocal function pack_{name}(record) return \
              make_{name}({values}) end\n"
         )
+    }
+
+    /// Splits a text into the values of the fields. Those that it lacks are `None`.
+    pub fn split<'a>(&self, text: &'a str) -> impl Iterator<Item = Option<&'a str>> {
+        let mut rest = Some(text);
+        self.fields.iter().enumerate().map(move |(position, (_, kind))| {
+            let text = rest?;
+            let takes_all = position + 1 == self.fields.len() && !self.is_extensible;
+            let split = text.split_once(self.separator).filter(|_| !takes_all);
+            let (value, behind) = split.map_or((text, None), |(value, behind)| (value, Some(behind)));
+            if *kind == Kind::OptionalNumber && !value.starts_with(|first: char| first.is_ascii_digit()) {
+                return None;
+            }
+            rest = behind;
+            Some(value)
+        })
     }
 
     fn position(&self, field: &str) -> usize {
@@ -95,7 +117,8 @@ impl TextFormat {
     fn class(&self, position: usize) -> String {
         match self.fields[position].1 {
             Kind::Number => "%d+".to_owned(),
-            _ if position + 1 == self.fields.len() => ".*".to_owned(),
+            Kind::OptionalNumber => "%d*".to_owned(),
+            _ if position + 1 == self.fields.len() && !self.is_extensible => ".*".to_owned(),
             _ if self.separator == ' ' => "%S+".to_owned(),
             _ => format!("[^{}]*", self.separator),
         }
@@ -104,7 +127,7 @@ impl TextFormat {
     fn separator_behind(&self, position: usize) -> String {
         match self.fields.get(position + 1) {
             None => String::new(),
-            Some((_, Kind::Optional)) => format!("{}?", self.separator),
+            Some((_, Kind::Optional | Kind::OptionalNumber)) => format!("{}?", self.separator),
             Some(_) => self.separator.to_string(),
         }
     }
@@ -165,10 +188,23 @@ impl<'a> TextField<'a> for Option<&'a str> {
     }
 }
 
+impl TextField<'_> for Option<u64> {
+    const KIND: Kind = Kind::OptionalNumber;
+
+    fn from_text(text: Option<&str>) -> Option<Self> {
+        text.map(str::parse).transpose().ok()
+    }
+
+    fn value(&self) -> Option<&dyn Display> {
+        self.as_ref().map(|number| number as &dyn Display)
+    }
+}
+
 /// Declares a text record: a struct with the fields in the order in which they are written, its name in Lua, and the
-/// separator.
+/// separator. `, extensible` behind the separator sets [`TextFormat::is_extensible`].
 macro_rules! text_record {
-    ($(#[$doc:meta])* struct $record:ident $(<$lifetime:lifetime>)? as $name:literal separated by $separator:literal {
+    ($(#[$doc:meta])* struct $record:ident $(<$lifetime:lifetime>)? as $name:literal separated by $separator:literal
+    $(, $extensible:ident)? {
         $($(#[$field_doc:meta])* $field:ident: $type:ty,)+
     }) => {
         $(#[$doc])*
@@ -185,11 +221,13 @@ macro_rules! text_record {
                     name: $name,
                     separator: $separator,
                     fields: &[$((stringify!($field), <$type as $crate::text_record::TextField>::KIND)),+],
+                    is_extensible: !concat!($(stringify!($extensible))?).is_empty(),
                 };
 
             pub fn parse(text: &$($lifetime)? str) -> Option<Self> {
-                let mut fields = text.splitn(Self::FORMAT.fields.len(), $separator);
-                Some(Self { $($field: $crate::text_record::TextField::from_text(fields.next())?,)+ })
+                let format = Self::FORMAT;
+                let mut fields = format.split(text);
+                Some(Self { $($field: $crate::text_record::TextField::from_text(fields.next()?)?,)+ })
             }
 
             pub fn text(&self) -> String {
@@ -213,6 +251,20 @@ mod tests {
             count: u32,
             name: &'a str,
             note: Option<&'a str>,
+        }
+    }
+
+    text_record! {
+        struct Growing<'a> as "growing" separated by ' ', extensible {
+            name: &'a str,
+            number: Option<u64>,
+        }
+    }
+
+    #[test]
+    fn further_fields_of_an_extensible_record_are_ignored() {
+        for (text, number) in [("a", None), ("a 1", Some(1)), ("a 1 b c", Some(1)), ("a b 1", None)] {
+            assert_eq!(Growing::parse(text), Some(Growing { name: "a", number }), "{text}");
         }
     }
 

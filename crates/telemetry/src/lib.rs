@@ -5,4 +5,5 @@ pub mod event_schemas;
 pub mod health;
 pub mod log;
 pub mod metrics;
+pub mod no_workspaces;
 pub mod otlp;

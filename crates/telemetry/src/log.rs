@@ -25,6 +25,7 @@ use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::trace::Traceparent;
 use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::store::format::FORMAT_NEWEST;
 use tracing::{debug, error, info, trace, warn};
 use tracing_subscriber::Layer as _;
 use tracing_subscriber::filter::ParseError;
@@ -89,6 +90,8 @@ pub struct LogSink {
     drops: LineLimiter<(EndpointId, DropReason)>,
     schemas: LineLimiter<EventType>,
     priorities: LineLimiter<EventType>,
+    unknown_rows: LineLimiter<&'static str>,
+    no_workspaces: LineLimiter<()>,
 }
 
 /// The causes that were logged since a server was last available.
@@ -249,6 +252,22 @@ impl Sink for LogSink {
             }
             TelemetryEvent::Durability { gap, is_open: false, detail } => {
                 info!(reason = gap.as_str(), detail, "waiting for all replicas of Redis again");
+            }
+            TelemetryEvent::Format { format, pending } => {
+                info!(format, newest = FORMAT_NEWEST, pending = pending.map(|step| step.advice()), "store format");
+            }
+            TelemetryEvent::UnknownRows { list, count } => {
+                let Some(count) = self.unknown_rows.record(list, *count) else { return };
+                warn!(list, count, "rows of a later release are left out; upgrade this process");
+            }
+            TelemetryEvent::NoWorkspaces { events: 0 } => info!("the store has a workspace"),
+            TelemetryEvent::NoWorkspaces { events } => {
+                let Some(count) = self.no_workspaces.record((), *events) else { return };
+                warn!(
+                    count,
+                    "events are discarded as unmatched: the store has no workspace; check RECADERO_REDIS_URL and \
+                     RECADERO_REDIS_PREFIX"
+                );
             }
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }

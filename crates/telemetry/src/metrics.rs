@@ -10,6 +10,7 @@ mod by_event_type;
 mod factory;
 mod process;
 mod servers;
+mod stored_data;
 
 use prometheus::{
     Encoder, Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
@@ -29,6 +30,7 @@ use self::by_event_type::ByEventType;
 use self::factory::{Factory, options};
 use self::process::ProcessMetrics;
 use self::servers::ServerMetrics;
+use self::stored_data::StoredDataMetrics;
 
 /// The media type of the output of [`Metrics::render`].
 pub const CONTENT_TYPE: &str = "text/plain; version=0.0.4; charset=utf-8";
@@ -73,7 +75,6 @@ pub struct Metrics {
     store_connected: IntGauge,
     broker_connected: IntGauge,
     server_connected: IntGaugeVec,
-    schema_version: IntGauge,
     backlog_events: IntGaugeVec,
     backlog_oldest: Gauge,
     backlog_oldest_enabled: Gauge,
@@ -85,6 +86,7 @@ pub struct Metrics {
     queue_lag: GaugeVec,
     requests: HistogramVec,
     servers: ServerMetrics,
+    stored_data: StoredDataMetrics,
     process: ProcessMetrics,
 }
 
@@ -183,7 +185,6 @@ impl Metrics {
                 "1 while the server is connected; for smtp, whether the last e-mail could be sent",
                 "server",
             ),
-            schema_version: make.gauge("store_schema_version", "Version of the stored data that this release uses"),
             backlog_events: make.gauges(
                 "backlog_events",
                 "Waiting events in the partitions of this process, by the status of their endpoint",
@@ -219,6 +220,7 @@ impl Metrics {
                 &REQUEST_BUCKETS,
             ),
             servers: ServerMetrics::new(&make),
+            stored_data: StoredDataMetrics::new(&make),
             process: ProcessMetrics::new(&registry),
             registry: registry.clone(),
         };
@@ -261,9 +263,9 @@ impl Metrics {
         }
     }
 
-    /// Sets the version of the stored data that this release uses.
+    /// Sets the format of the stored data, until the store reports it.
     pub fn set_schema_version(&self, version: u64) {
-        self.schema_version.set(clamp(version));
+        self.stored_data.set_format(version);
     }
 
     /// The number of attempts in progress in all pools, as of the scheduler's last report.
@@ -369,6 +371,11 @@ impl Sink for Metrics {
             | TelemetryEvent::TopologyRestored { .. }
             | TelemetryEvent::Topology { .. }
             | TelemetryEvent::Durability { .. } => self.servers.record(event),
+            TelemetryEvent::Format { .. }
+            | TelemetryEvent::UnknownRows { .. }
+            | TelemetryEvent::NoWorkspaces { .. } => {
+                self.stored_data.record(event);
+            }
             TelemetryEvent::Enabled { .. }
             | TelemetryEvent::Resent { .. }
             | TelemetryEvent::ContactErased { .. }

@@ -109,6 +109,16 @@ groups:
             Routers of {{ $labels.job }} cannot store events (reason: {{ $labels.reason }}). New events stay in
             RabbitMQ, in order. Stored events are still delivered if Redis responds.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderointakestopped
+      - alert: RecaderoStoreWithoutWorkspaces
+        expr: max by (namespace, job) (recadero_store_without_workspaces{job="recadero"}) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Events arrive, but Redis has no workspace at all.
+          description: >-
+            {{ $labels.job }} acknowledges and discards every event as unmatched. Redis has lost its data, or the
+            address or the prefix is wrong.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorewithoutworkspaces
       - alert: RecaderoTopologyMissing
         expr: max by (namespace, job) (recadero_topology_missing{job="recadero"}) > 0
         for: 1m

@@ -56,7 +56,7 @@ async fn a_different_number_of_partitions_is_refused() {
 
 #[tokio::test]
 async fn data_with_another_schema_version_is_refused() {
-    for (version, advice) in [("1", "set RECADERO_REDIS_PREFIX to a new prefix"), ("1000", "use a newer release")] {
+    for (version, advice) in [("1", "run `recadero migrate`"), ("1000", "use a newer release")] {
         let server = Redis::start_with(&[]).await;
         server.query(&["HSET", "t:meta", "schema", version]).await.expect("HSET");
         let why = expect_refused(open(&server, |_| ()).await);

@@ -14,6 +14,7 @@ use crate::decide::event::Event;
 use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::decide::subscription::SkipReason;
+use crate::store::format::MigrationStep;
 
 /// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -277,6 +278,12 @@ pub enum TelemetryEvent<'a> {
         /// Why it is not connected.
         detail: Option<&'a str>,
     },
+    /// The format of the stored data, at the start and when it changes.
+    Format { format: u64, pending: Option<MigrationStep> },
+    /// Rows were left out of a list, because they have a reason, an action or a channel that this release does not know.
+    UnknownRows { list: &'static str, count: u64 },
+    /// Events were acknowledged as unmatched while the store had no workspace at all. With 0 events, it has one again.
+    NoWorkspaces { events: u64 },
     /// Writes to the store continue without a replica, or are confirmed by all replicas again.
     Durability {
         gap: DurabilityGap,

@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use tokio::sync::mpsc;
 
 use super::Result;
+use super::format::FORMAT_NEWEST;
 use crate::decide::ids::LaneId;
 
 /// Knows the deliverers that are alive.
@@ -14,6 +15,12 @@ pub trait MembershipStore: Send + Sync {
     ///
     /// Deliverers call this every second. One that has not done so for three seconds is considered dead.
     async fn heartbeat(&self, member: Option<&str>) -> Result<Vec<String>>;
+
+    /// The [format](super::format) of the stored data, as of the last heartbeat. Nothing may be written that needs a
+    /// later one.
+    fn format(&self) -> u64 {
+        FORMAT_NEWEST
+    }
 
     /// Removes a deliverer that is stopping, so others take over its partitions at once.
     async fn leave(&self, member: &str) -> Result<()>;

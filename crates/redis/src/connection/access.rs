@@ -3,8 +3,12 @@
 use std::fmt;
 use std::sync::Arc;
 
+use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::tls::ServerTls;
 use redis::{ClientTlsConfig, Cmd, TlsCertificates};
+
+/// What separates the name of a connection from the newest format that its process knows.
+pub const FORMAT_IN_NAME: &str = "/format-";
 
 /// Settings in addition to the URL. The credentials in the URL are those of the primary.
 #[derive(Clone, Default)]
@@ -17,7 +21,7 @@ pub struct Access {
     pub sentinel_password: Option<String>,
     /// Whether to use TLS for the Sentinels. `None` means the same as for the primary.
     pub sentinel_tls: Option<bool>,
-    /// The name of the connections, as `CLIENT LIST` shows it.
+    /// The name of the connections. `CLIENT LIST` shows it with the newest format of this release: `<name>/format-4`.
     pub client_name: Option<Arc<str>>,
 }
 
@@ -47,7 +51,7 @@ impl Access {
     /// The command that sets the name of a connection.
     pub(super) fn set_name_command(&self) -> Option<Cmd> {
         let mut command = redis::cmd("CLIENT");
-        command.arg("SETNAME").arg(self.client_name.as_deref()?);
+        command.arg("SETNAME").arg(format!("{}{FORMAT_IN_NAME}{FORMAT_NEWEST}", self.client_name.as_deref()?));
         Some(command)
     }
 }

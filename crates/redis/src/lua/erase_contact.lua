@@ -48,7 +48,7 @@ end
 local function bury(list, position, event)
   release_body(endpoint.workspace.partition, event.body_id)
   local tombstone =
-    make_metadata(event.seq, event.at_ms, 0, event.resent, ABSENT, event.event_type, event.id, ABSENT, NO_SHARED_BODY)
+    make_metadata(event.seq, event.at_ms, 0, event.resent, ABSENT, event.event_type, event.id, ABSENT, NO_SHARED_BODY, '')
   call('LSET', list, 2 * position, tombstone)
   call('LSET', list, 2 * position + 1, '')
   rest = rest - REPLACEMENT_COST

@@ -32,11 +32,20 @@ pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
 /// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
 pub const NOTICE_URL_PREFIX: &str = "notices_";
 
+/// The fields of the hash `meta` that register processes begin with this.
+pub const PROCESS_PREFIX: &str = "process:";
+
 /// The version of a routing that was never changed.
 pub const FIRST_ROUTING_VERSION: u64 = 1;
 
 /// The type of counts and positions in the arguments of a call.
 pub type Count = u16;
+
+/// The values of a lane's `state` that Rust writes. [`lua_constants`] has all.
+pub const IDLE: u8 = 0;
+pub const READY: u8 = 1;
+pub const WAITING: u8 = 3;
+pub const HELD: u8 = 4;
 
 /// The values of a lane's `pool`.
 pub const HEALTHY: u8 = 0;
@@ -84,11 +93,11 @@ fn rules() -> Vec<(&'static str, String)> {
 fn stored_values() -> Vec<(&'static str, String)> {
     vec![
         // The values of a lane's `state`.
-        ("IDLE", 0.to_string()),
-        ("READY", 1.to_string()),
+        ("IDLE", IDLE.to_string()),
+        ("READY", READY.to_string()),
         ("LEASED", 2.to_string()),
-        ("WAITING", 3.to_string()),
-        ("HELD", 4.to_string()),
+        ("WAITING", WAITING.to_string()),
+        ("HELD", HELD.to_string()),
         // Waits until the token of its next attempt is valid.
         ("WAITING_WITH_TOKEN", 5.to_string()),
         // Leased, and events of the lane were erased since. The worker may have read them, so it does not continue with
@@ -130,6 +139,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("SUPPRESSED_NOTICES_FIELD", lua_string(SUPPRESSED_NOTICES_FIELD)),
         ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
         ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
+        ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
         ("CHANNELS", list(&Channel::ALL)),
         ("PEOPLE_CHANNELS", list(&for_people)),
         ("URL_CHANNELS", list(&Channel::WITH_URL)),

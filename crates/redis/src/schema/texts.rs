@@ -29,7 +29,9 @@ text_record! {
         /// `ABSENT` if it has none.
         traceparent: &'a str,
         /// The field of the hash `bodies`, if several lanes share the body.
-        body_id: Option<&'a str>,
+        body_id: Option<u64>,
+        /// Words that a later release has added. Each begins with a letter.
+        unknown: Option<&'a str>,
     }
 }
 
@@ -44,7 +46,7 @@ text_record! {
 
 text_record! {
     /// An element of the list `drops`.
-    struct DropText<'a> as "drop" separated by ' ' {
+    struct DropText<'a> as "drop" separated by ' ', extensible {
         seq: u64,
         dropped_ms: u64,
         reason: &'a str,
@@ -56,7 +58,7 @@ text_record! {
 text_record! {
     /// The summary of an attempt, which is the first line of a row of the attempts log. Rust writes it from `seq` on.
     /// `log_row` describes the second line.
-    struct RowText<'a> as "row" separated by ' ' {
+    struct RowText<'a> as "row" separated by ' ', extensible {
         ended_ms: u64,
         /// When the next attempt is due, or 0.
         retry_at_ms: u64,
@@ -87,7 +89,7 @@ text_record! {
 
 text_record! {
     /// A member of the sorted set `failures`.
-    struct FailureText<'a> as "failure" separated by ' ' {
+    struct FailureText<'a> as "failure" separated by ' ', extensible {
         endpoint: &'a str,
         lane: &'a str,
         seq: u64,
@@ -121,7 +123,7 @@ text_record! {
 
 text_record! {
     /// An event that was resent. A value of the hash `resent` lists the copies of one id, each followed by a comma.
-    struct ResentCopyText<'a> as "resent_copy" separated by ' ' {
+    struct ResentCopyText<'a> as "resent_copy" separated by ' ', extensible {
         seq: u64,
         /// `<generation>.<index>`
         lane_id: &'a str,
@@ -181,7 +183,7 @@ text_record! {
 
 text_record! {
     /// The field `rate` of a workspace's hash, or the rate of an endpoint in a call. The text is empty without a rate.
-    struct RateText as "rate" separated by ' ' {
+    struct RateText as "rate" separated by ' ', extensible {
         /// The time between two events.
         interval_us: u64,
         burst: u32,
@@ -190,7 +192,7 @@ text_record! {
 
 text_record! {
     /// The field `retention` of a workspace's hash.
-    struct RetentionText<'a> as "retention" separated by ' ' {
+    struct RetentionText<'a> as "retention" separated by ' ', extensible {
         /// The maximum age of logs, or `ABSENT`.
         log_age_ms: &'a str,
         /// 1 if payloads of delivered events are deleted.
@@ -200,10 +202,26 @@ text_record! {
 
 text_record! {
     /// The field `certificate` of an endpoint's hash.
-    struct CertificateText<'a> as "certificate" separated by ' ' {
+    struct CertificateText<'a> as "certificate" separated by ' ', extensible {
         /// When to warn that the client certificate expires.
         warn_at_ms: u64,
         fingerprint: &'a str,
+    }
+}
+
+text_record! {
+    /// A process in the hash `meta`.
+    struct ProcessText<'a> as "process" separated by ' ', extensible {
+        /// The time of its last heartbeat.
+        seen_ms: u64,
+        /// The newest format that it can serve.
+        newest_format: u64,
+        /// The version of its release.
+        version: &'a str,
+        /// Its name as a deliverer, or `ABSENT`.
+        member: &'a str,
+        /// The name of its connections, or `ABSENT`.
+        name: &'a str,
     }
 }
 
@@ -232,5 +250,6 @@ pub(super) const FORMATS: &[TextFormat] = &[
     RateText::FORMAT,
     RetentionText::FORMAT,
     CertificateText::FORMAT,
+    ProcessText::FORMAT,
     EphemeralText::FORMAT,
 ];

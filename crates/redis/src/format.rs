@@ -1,0 +1,203 @@
+//! The format of the stored data, and the processes that use it. Both are in the hash `meta`:
+//!
+//! | field | content |
+//! |---|---|
+//! | `schema` | the format. A release refuses to start on one that it does not know. |
+//! | `partitions` | their number |
+//! | `raising_from` | the format that still applies while `migrate` makes sure that no old process has started |
+//! | `old_keys` | what became of the keys of format 1: [`OldKeysState`] |
+//! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
+//! | `process:<id>` | the record `process`, renewed with each heartbeat |
+
+use std::sync::Arc;
+
+use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::store::format::MigrationStep;
+use recadero_core::store::{Result, StoreError};
+use redis::Value;
+use tokio::sync::watch;
+
+use crate::connection::{Connection, ScriptCall, store_error};
+use crate::keys::Keys;
+use crate::reply::{array_of, number, optional_string};
+use crate::schema::SCHEMA_VERSION;
+use crate::schema::constants::PROCESS_PREFIX;
+use crate::schema::texts::{ABSENT, ProcessText};
+use crate::{RedisStore, scripts};
+
+/// The oldest format that this release serves without a migration.
+pub(super) const FORMAT_OLDEST_SERVED: u64 = 3;
+
+/// A process without a heartbeat for this long is no longer registered.
+pub(super) const PROCESS_TIMEOUT_MS: u64 = 10_000;
+
+/// The fields of [`StoredFormat`].
+const FIELDS: [&str; 4] = ["schema", "partitions", "raising_from", "old_keys"];
+
+/// What `meta` says about the data.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) struct StoredFormat {
+    pub schema: u64,
+    pub partitions: Option<u64>,
+    pub raising_from: Option<u64>,
+    pub old_keys: OldKeysState,
+}
+
+/// What became of the keys of format 1.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub(super) enum OldKeysState {
+    /// There never were any, or they are still in use.
+    Untouched,
+    /// Those whose names the new format needs were renamed.
+    SetAside,
+    /// They were converted.
+    Converted,
+    /// Some of them were removed.
+    Removing,
+    Removed,
+}
+
+impl OldKeysState {
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Untouched => "",
+            Self::SetAside => "set_aside",
+            Self::Converted => "converted",
+            Self::Removing => "removing",
+            Self::Removed => "removed",
+        }
+    }
+
+    fn parse(text: &str) -> Self {
+        let known = [Self::SetAside, Self::Converted, Self::Removing, Self::Removed];
+        known.into_iter().find(|state| state.as_str() == text).unwrap_or(Self::Untouched)
+    }
+}
+
+impl StoredFormat {
+    /// Reads the format. `None` if the store was never used.
+    pub async fn read(connection: &mut Connection, keys: &Keys) -> Result<Option<Self>> {
+        let mut command = redis::cmd("HMGET");
+        command.arg(keys.meta()).arg(&FIELDS);
+        Self::decode(connection.send(&command).await.map_err(store_error)?)
+    }
+
+    /// Reads the format. On first use, stores the newest one and the number of partitions.
+    pub async fn read_or_start(connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<Self> {
+        let stored = Self::read(connection, keys).await?;
+        if let Some(stored) = stored.filter(|it| it.partitions.is_some() || it.check_start().is_err()) {
+            return Ok(stored);
+        }
+        // Another process may set the fields at the same time. Its values apply if it was first.
+        let mut commands = redis::pipe();
+        commands.cmd("HSETNX").arg(keys.meta()).arg("schema").arg(SCHEMA_VERSION);
+        commands.cmd("HSETNX").arg(keys.meta()).arg("partitions").arg(partitions);
+        connection.send_all(&commands).await.map_err(store_error)?;
+        let stored = Self::read(connection, keys).await?;
+        stored.ok_or_else(|| StoreError::Unavailable("the server has lost a write".to_owned()))
+    }
+
+    fn decode(reply: Value) -> Result<Option<Self>> {
+        let [schema, partitions, raising_from, old_keys] = array_of(reply)?;
+        let optional = |value: Value| (value != Value::Nil).then(|| number(value)).transpose();
+        let Some(schema) = optional(schema)? else { return Ok(None) };
+        let old_keys = OldKeysState::parse(&optional_string(old_keys)?.unwrap_or_default());
+        Ok(Some(Self { schema, partitions: optional(partitions)?, raising_from: optional(raising_from)?, old_keys }))
+    }
+
+    /// The format that the data has, and that processes have to write.
+    pub fn format(self) -> u64 {
+        self.raising_from.unwrap_or(self.schema)
+    }
+
+    pub fn pending(self) -> Option<MigrationStep> {
+        match self.old_keys {
+            _ if self.format() < SCHEMA_VERSION => Some(MigrationStep::Migrate),
+            OldKeysState::Converted | OldKeysState::Removing => Some(MigrationStep::Clean),
+            _ => None,
+        }
+    }
+
+    /// Refuses a format that a process cannot start on. That includes one that `migrate` is about to set.
+    pub fn check_start(self) -> Result<()> {
+        check_served(self.schema.max(FORMAT_OLDEST_SERVED)).and_then(|()| check_served(self.format()))
+    }
+
+    pub fn check_partitions(self, partitions: u16) -> Result<()> {
+        match self.partitions {
+            Some(stored) if stored != u64::from(partitions) => Err(StoreError::Refused(format!(
+                "the store has {stored} partitions, not {partitions}; RECADERO_PARTITIONS is fixed at the first start"
+            ))),
+            _ => Ok(()),
+        }
+    }
+}
+
+/// Refuses a format that this release cannot serve.
+pub(super) fn check_served(format: u64) -> Result<()> {
+    let advice = match format {
+        FORMAT_OLDEST_SERVED..=SCHEMA_VERSION => return Ok(()),
+        ..FORMAT_OLDEST_SERVED => "stop the old release and run `recadero migrate`, which keeps all data",
+        _ => "use a newer release",
+    };
+    Err(StoreError::Refused(format!(
+        "the store has schema version {format}, but this release serves versions {FORMAT_OLDEST_SERVED} to \
+         {SCHEMA_VERSION}; {advice}"
+    )))
+}
+
+/// This process in `meta`, and the format as of its last heartbeat.
+#[derive(Clone)]
+pub(super) struct Registration {
+    field: Arc<str>,
+    /// The name of its connections, which has its roles and its host.
+    name: Arc<str>,
+    known: watch::Sender<StoredFormat>,
+}
+
+impl Registration {
+    pub fn new(stored: StoredFormat, name: Option<Arc<str>>, telemetry: &Telemetry) -> Self {
+        telemetry.emit(&TelemetryEvent::Format { format: stored.format(), pending: stored.pending() });
+        let field = format!("{PROCESS_PREFIX}{:032x}", rand::random::<u128>()).into();
+        Self { field, name: name.unwrap_or_else(|| ABSENT.into()), known: watch::Sender::new(stored) }
+    }
+
+    pub fn format(&self) -> u64 {
+        self.known.borrow().format()
+    }
+}
+
+impl RedisStore {
+    /// Waits until a heartbeat finds a format that this release cannot serve. The process has to stop then. Returns why.
+    pub async fn until_format_is_unknown(&self) -> StoreError {
+        let mut known = self.registration.known.subscribe();
+        loop {
+            if let Err(error) = check_served(known.borrow_and_update().format()) {
+                return error;
+            }
+            known.changed().await.expect("the store has the sender");
+        }
+    }
+
+    /// Renews the registration of this process, and reads the format. `member` is its name as a deliverer.
+    pub(super) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
+        let Registration { field, name, known } = &self.registration;
+        let process = ProcessText {
+            seen_ms: 0,
+            newest_format: SCHEMA_VERSION,
+            version: env!("CARGO_PKG_VERSION"),
+            member: member.unwrap_or(ABSENT),
+            name,
+        };
+        let arguments = vec![self.now()];
+        let mut call = ScriptCall { script: &scripts::REGISTER, keys: vec![self.keys.meta()], arguments };
+        call.arg(field.to_string()).arg(process.text_from("newest_format")).arg(PROCESS_TIMEOUT_MS.to_string());
+        call.arg(self.registration.format().to_string()).arg(self.partitions.to_string());
+        let Some(stored) = StoredFormat::decode(call.run(connection).await?)? else { return Ok(()) };
+        let before = known.send_replace(stored);
+        if (before.format(), before.pending()) != (stored.format(), stored.pending()) {
+            self.telemetry.emit(&TelemetryEvent::Format { format: stored.format(), pending: stored.pending() });
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,26 @@
+-- Records that a process is alive, and forgets those that are not. If Redis has lost its data, stores the format again.
+--
+-- KEYS[1]  the hash `meta`
+-- ARGV[2]  the field of the process
+-- ARGV[3]  the record `process`, without its time
+-- ARGV[4]  ms after which a silent process is considered dead
+-- ARGV[5]  the format that the process writes
+-- ARGV[6]  its number of partitions
+-- Returns {schema, partitions, raising_from, old_keys}.
+--
+--@flags allow-oom
+--@include time
+--@records process
+--@constants PROCESS_PREFIX
+local meta, timeout_ms = KEYS[1], tonumber(ARGV[4])
+local fields = redis.call('HGETALL', meta)
+for i = 1, #fields, 2 do
+  local is_process = string.sub(fields[i], 1, #PROCESS_PREFIX) == PROCESS_PREFIX
+  if is_process and (read_process(fields[i + 1]).seen_ms or 0) + timeout_ms <= now then
+    redis.call('HDEL', meta, fields[i])
+  end
+end
+redis.call('HSET', meta, ARGV[2], now_text .. ' ' .. ARGV[3])
+redis.call('HSETNX', meta, 'schema', ARGV[5])
+redis.call('HSETNX', meta, 'partitions', ARGV[6])
+return redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys')

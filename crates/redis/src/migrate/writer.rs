@@ -1,0 +1,142 @@
+//! The writes of a migration, in bounded calls behind fences.
+//!
+//! Each run has a number, which it stores in `meta` and in the key `migration` of each partition. A call writes only if its
+//! number is still there. So the latest run wins, and one that hangs or was paused cannot write into a store in use.
+
+use std::collections::BTreeSet;
+
+use bytes::Bytes;
+use recadero_core::decide::ids::Partition;
+use recadero_core::store::{Result, StoreError};
+
+use super::Migration;
+use crate::connection::{Connection, ScriptCall};
+use crate::reply::number;
+use crate::scripts::{self, Script};
+
+/// The name of a partition's fence.
+pub(super) const FENCE: &str = "migration";
+
+/// A call is sent when it has this many arguments, or bytes.
+const CALL_ARGUMENTS: usize = 2_000;
+const CALL_BYTES: usize = 1 << 20;
+
+/// The number of a run.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Run(u64);
+
+impl Run {
+    /// Takes the next number, which stops all earlier runs. Only a run that copies needs the fences of the partitions.
+    pub async fn begin(migration: &Migration, copies: bool) -> Result<Self> {
+        let fence = async |key: String, run: u64| {
+            let arguments = vec![run.to_string().into()];
+            let call = ScriptCall { script: &scripts::MIGRATE_FENCE, keys: vec![key], arguments };
+            number(call.run(&mut migration.connection.clone()).await?)
+        };
+        let run = fence(migration.keys.meta(), 0).await?;
+        for partition in migration.all_partitions().filter(|_| copies) {
+            fence(migration.keys.of_partition(partition, FENCE), run).await?;
+        }
+        // A later run may have ended, and removed its fences, while this one was paused.
+        if fence(migration.keys.meta(), run).await? == run { Ok(Self(run)) } else { Err(superseded()) }
+    }
+}
+
+pub(super) fn superseded() -> StoreError {
+    StoreError::Refused("another `recadero migrate` has taken over; wait until it has ended".to_owned())
+}
+
+/// Collects commands for the keys of one slot.
+pub(super) struct Writer {
+    connection: Connection,
+    script: &'static Script,
+    fence: String,
+    run: Run,
+    keys: BTreeSet<String>,
+    commands: Vec<Command>,
+}
+
+/// A command with its arguments, of which it may have some hundreds.
+pub(super) struct Command {
+    name: &'static str,
+    arguments: Vec<Bytes>,
+}
+
+impl Command {
+    pub fn arg(&mut self, argument: impl AsRef<[u8]>) -> &mut Self {
+        self.bytes(Bytes::copy_from_slice(argument.as_ref()))
+    }
+
+    pub fn bytes(&mut self, argument: impl Into<Bytes>) -> &mut Self {
+        self.arguments.push(argument.into());
+        self
+    }
+
+    pub fn number(&mut self, number: impl Into<u64>) -> &mut Self {
+        self.bytes(number.into().to_string())
+    }
+}
+
+impl Writer {
+    /// For data of a partition.
+    pub fn of_partition(migration: &Migration, run: Run, partition: Partition) -> Self {
+        Self::new(migration, run, &scripts::MIGRATE_WRITE, migration.keys.of_partition(partition, FENCE))
+    }
+
+    /// For commands in a partition that need no memory.
+    pub fn removing(migration: &Migration, run: Run, partition: Partition) -> Self {
+        Self::new(migration, run, &scripts::MIGRATE_REMOVE, migration.keys.of_partition(partition, FENCE))
+    }
+
+    pub fn of_meta(migration: &Migration, run: Run) -> Self {
+        Self::new(migration, run, &scripts::MIGRATE_REMOVE, migration.keys.meta())
+    }
+
+    fn new(migration: &Migration, run: Run, script: &'static Script, fence: String) -> Self {
+        Self {
+            connection: migration.connection.clone(),
+            script,
+            fence,
+            run,
+            keys: BTreeSet::new(),
+            commands: Vec::new(),
+        }
+    }
+
+    /// Adds a command. Its arguments behind the key have to be added.
+    pub fn command(&mut self, name: &'static str, key: &str) -> &mut Command {
+        self.declare(key);
+        self.commands.push(Command { name, arguments: Vec::new() });
+        self.commands.last_mut().expect("it was just added").arg(key)
+    }
+
+    pub fn rename(&mut self, key: &str, new_name: &str) {
+        self.declare(new_name);
+        self.command("RENAME", key).arg(new_name);
+    }
+
+    fn declare(&mut self, key: &str) {
+        if !self.keys.contains(key) {
+            self.keys.insert(key.to_owned());
+        }
+    }
+
+    /// Sends the commands if they fill a call.
+    pub async fn flush_if_full(&mut self) -> Result<()> {
+        let arguments = self.commands.iter().flat_map(|command| &command.arguments);
+        let (count, bytes) = arguments.fold((0, 0), |(count, bytes), argument| (count + 1, bytes + argument.len()));
+        if count >= CALL_ARGUMENTS || bytes >= CALL_BYTES { self.flush().await } else { Ok(()) }
+    }
+
+    pub async fn flush(&mut self) -> Result<()> {
+        if self.commands.is_empty() {
+            return Ok(());
+        }
+        let keys = std::iter::once(self.fence.clone()).chain(std::mem::take(&mut self.keys)).collect();
+        let mut call = ScriptCall { script: self.script, keys, arguments: vec![self.run.0.to_string().into()] };
+        for Command { name, arguments } in self.commands.drain(..) {
+            call.arg(name).arg(arguments.len().to_string()).arguments.extend(arguments);
+        }
+        if number(call.run(&mut self.connection).await?)? == 1 { Ok(()) } else { Err(superseded()) }
+    }
+}

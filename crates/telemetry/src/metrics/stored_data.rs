@@ -1,0 +1,58 @@
+//! Metrics of the data in the store: its format, and what is wrong with it.
+
+use prometheus::{IntCounter, IntGauge, IntGaugeVec};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::format::MigrationStep;
+
+use super::clamp;
+use super::factory::Factory;
+
+pub struct StoredDataMetrics {
+    format: IntGauge,
+    migration_pending: IntGaugeVec,
+    unknown_rows: IntCounter,
+    without_workspaces: IntGauge,
+}
+
+impl StoredDataMetrics {
+    pub fn new(make: &Factory<'_>) -> Self {
+        let metrics = Self {
+            format: make.gauge("store_schema_version", "Format of the stored data"),
+            migration_pending: make.gauges(
+                "store_migration_pending",
+                "1 while `recadero migrate` has to run, or `recadero migrate --clean`",
+                "step",
+            ),
+            unknown_rows: make.counter(
+                "store_unknown_rows_total",
+                "Rows left out of lists, because a later release has written them",
+            ),
+            without_workspaces: make
+                .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
+        };
+        metrics.set_pending(None);
+        metrics
+    }
+
+    pub fn set_format(&self, format: u64) {
+        self.format.set(clamp(format));
+    }
+
+    pub fn record(&self, event: &TelemetryEvent<'_>) {
+        match event {
+            TelemetryEvent::Format { format, pending } => {
+                self.set_format(*format);
+                self.set_pending(*pending);
+            }
+            TelemetryEvent::UnknownRows { count, .. } => self.unknown_rows.inc_by(*count),
+            TelemetryEvent::NoWorkspaces { events } => self.without_workspaces.set(i64::from(*events > 0)),
+            _ => {}
+        }
+    }
+
+    fn set_pending(&self, pending: Option<MigrationStep>) {
+        for step in MigrationStep::ALL {
+            self.migration_pending.with_label_values(&[step.as_str()]).set(i64::from(pending == Some(step)));
+        }
+    }
+}

@@ -1,0 +1,108 @@
+//! Processes and the format of their store (contract, section 1). `tests/ops/test_migrate.py` migrates data of the
+//! releases.
+
+use std::collections::BTreeMap;
+
+use crate::faults::installation::{Installation, metric, set_plan};
+use crate::rig::publish::Publisher;
+use crate::rig::rabbit::Rabbit;
+use crate::rig::recadero::{Process, run};
+use crate::rig::redis::{Options, Redis};
+use crate::rig::until;
+use crate::service::TIMEOUT;
+
+async fn meta(redis: &Redis) -> BTreeMap<String, String> {
+    redis::from_redis_value(redis.cli(&["HGETALL", "recadero:meta"]).await).unwrap()
+}
+
+async fn start() -> (Redis, Rabbit, Installation) {
+    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
+    let installation = Installation::new(&redis.url(), rabbit.url());
+    (redis, rabbit, installation)
+}
+
+/// The format, and whether a migration is pending.
+async fn gauges(process: &Process) -> (f64, f64) {
+    (metric(process, "store_schema_version", "").await, metric(process, "store_migration_pending", "migrate").await)
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_empty_store_starts_in_the_newest_format_and_processes_of_every_role_register() {
+    let (redis, _rabbit, installation) = start().await;
+    let mut processes = Vec::new();
+    for role in ["api", "router", "deliverer", "notifier"] {
+        processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
+    }
+    let meta = meta(&redis).await;
+    assert_eq!((meta["schema"].as_str(), gauges(&processes[0]).await), ("4", (4.0, 0.0)));
+    let registered = meta.iter().filter(|(field, _)| field.starts_with("process:"));
+    let versions: Vec<_> =
+        registered.map(|(_, process)| process.split(' ').skip(1).take(2).collect::<Vec<_>>()).collect();
+    assert_eq!(versions, [["4", env!("CARGO_PKG_VERSION")]; 4]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doctor_say_so() {
+    let (redis, _rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    let process = installation.serve().await;
+    assert_eq!((meta(&redis).await["schema"].as_str(), gauges(&process).await), ("3", (3.0, 1.0)));
+    let line = process.log().lines().find(|line| line.contains("store format")).map(str::to_owned).unwrap();
+    assert!(line.contains("format=3") && line.contains("recadero migrate"), "{line}");
+    let findings = recadero::store::redis::inspect(store_options(&redis), &recadero::clock::Clock::system()).await;
+    assert!(
+        findings.iter().any(|it| it.text.contains("format 3") && it.text.contains("recadero migrate")),
+        "{findings:?}"
+    );
+
+    let (status, output) = run(&["migrate"], &installation.variables()).await;
+    assert!(status == 0 && output.contains("from format 3 to format 4"), "{output}");
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (4.0, 0.0)).await;
+}
+
+fn store_options(redis: &Redis) -> recadero::store::redis::Options {
+    let options = recadero::config::StoreOptions::from_pairs([("redis-url", redis.url().as_str())]);
+    recadero::cli::serve::store_options(&options.check("test").unwrap(), &Default::default())
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn migrate_refuses_while_a_process_is_registered_that_cannot_serve_the_newest_format() {
+    let (redis, _rabbit, installation) = start().await;
+    let process = format!("{} 3 0.1.9 - recadero-api@old", u64::MAX >> 20);
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64", "process:a", &process]).await;
+    let (status, output) = run(&["migrate", "--no-old-processes"], &installation.variables()).await;
+    assert!(status == 1 && output.contains("recadero-api@old (version 0.1.9)"), "{output}");
+    assert_eq!(meta(&redis).await["schema"], "3");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_of_any_role_stops_when_the_format_becomes_one_that_it_cannot_serve() {
+    let (redis, _rabbit, installation) = start().await;
+    let mut processes = Vec::new();
+    for role in ["api", "router"] {
+        processes.push(installation.clone().with("RECADERO_ROLES", role).serve().await);
+    }
+    redis.cli(&["HSET", "recadero:meta", "schema", "5"]).await;
+    for mut process in processes {
+        assert_eq!(process.wait(TIMEOUT).await, 2);
+        assert!(process.log().contains("schema version 5,") && process.log().contains("use a newer release"));
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn events_for_a_store_without_any_workspace_cause_a_warning_until_it_has_one() {
+    let (_redis, rabbit, installation) = start().await;
+    let process = installation.serve().await;
+    let is_reported = async || metric(&process, "store_without_workspaces", "").await == 1.0;
+    assert!(!is_reported().await, "no event has arrived");
+    Publisher::connect(rabbit.url()).await.event("message.received", "acme", "e1", b"{}").await;
+    until("the gauge is 1", TIMEOUT, async || is_reported().await).await;
+    until("the warning is logged", TIMEOUT, async || process.log().contains("the store has no workspace")).await;
+    set_plan(&process, "other").await;
+    until("the gauge is 0", TIMEOUT, async || !is_reported().await).await;
+}
