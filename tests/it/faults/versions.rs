@@ -6,11 +6,14 @@
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
+use serde_json::json;
+
 use super::installation::{Installation, create_endpoints, delivered, until_idle};
+use super::ledger::Ledger;
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, ms, sized};
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::Process;
+use crate::rig::recadero::{Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
@@ -20,6 +23,17 @@ const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 /// The binary of an actual release, if this variable names one.
 fn binary(name: &str) -> Option<PathBuf> {
     std::env::var_os(name).map(PathBuf::from)
+}
+
+/// Waits until all events have arrived. Events are published almost as fast as a lane delivers them, so the backlog that
+/// builds up while killed processes have the leases can take longer than [`TIMEOUT`].
+async fn wait_while_events_arrive(ledger: &Ledger, receiver: &Receiver) {
+    let mut missing = ledger.missing(receiver).len();
+    while missing > 0 {
+        let fewer = async || ledger.missing(receiver).len() <= missing.saturating_sub(500);
+        until(&format!("500 more of {missing} missing events arrive"), TIMEOUT, fewer).await;
+        missing = ledger.missing(receiver).len();
+    }
 }
 
 /// The number of scripts that Redis has cached.
@@ -62,7 +76,7 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
     }
 
     let ledger = traffic.stop().await;
-    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    wait_while_events_arrive(&ledger, &receiver).await;
     until_idle(&processes[1], LANES.len()).await;
     let findings = ledger.verify(&receiver, &LANES);
     findings.report(&[("kills", kills.into()), ("scripts of one", of_one.into()), ("scripts of both", of_both.into())]);
@@ -73,4 +87,66 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
         actual_releases || of_both >= of_one + 4,
         "the second process has its own scripts: {of_one} before, {of_both} after"
     );
+}
+
+#[tokio::test]
+#[ignore = "needs the binary of the previous release: run tests/upgrade"]
+async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_order() {
+    let old = binary("RECADERO_TEST_OLD").expect("RECADERO_TEST_OLD names the previous release");
+    let new = binary("RECADERO_TEST_NEW").unwrap_or_else(|| env!("CARGO_BIN_EXE_recadero").into());
+    let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
+    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
+    let installation = Installation::new(&redis.url(), rabbit.url())
+        .with("RECADERO_GENTLE_ENABLE", "false")
+        .with("RECADERO_TIMEOUT", "5s");
+    let variables = installation.variables();
+    let mut processes = Vec::new();
+    for _ in 0..2 {
+        processes.push(Process::serve_with_program(&old, &variables).await);
+    }
+    create_endpoints(&processes[0], &receiver, &LANES).await;
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
+    let format =
+        async || redis::from_redis_value::<u64>(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap();
+
+    // The upgrade, the rollback and the upgrade again. A process is started before the oldest one is stopped.
+    for (step, program) in [&new, &new, &old, &old, &new, &new].into_iter().enumerate() {
+        processes.push(Process::serve_with_program(program, &variables).await);
+        let (status, output) = run(&["migrate"], &variables).await;
+        assert!(status == 1 && output.contains("an old process is running"), "step {step}: {output}");
+        assert_eq!(processes.remove(0).term(TIMEOUT).await, 0);
+        change_and_read(&processes[1], &processes[0], step).await;
+        until("the new process delivers events", TIMEOUT, async || delivered(&processes[1]).await >= 200.0).await;
+        assert_eq!(format().await, 3);
+    }
+    let (status, output) = run(&["migrate"], &variables).await;
+    assert_eq!((status, format().await), (0, 4), "{output}");
+    let before = receiver.requests().len();
+    change_and_read(&processes[1], &processes[0], 6).await;
+    until("events are delivered in format 4", TIMEOUT, async || receiver.requests().len() >= before + 1_000).await;
+
+    let ledger = traffic.stop().await;
+    wait_while_events_arrive(&ledger, &receiver).await;
+    until_idle(&processes[1], LANES.len()).await;
+    let findings = ledger.verify(&receiver, &LANES);
+    println!("{findings}");
+    assert_eq!(findings.repeats, 0, "{findings}");
+}
+
+/// One process changes, disables and enables an endpoint. Another one reads everything about it.
+async fn change_and_read(writer: &Process, reader: &Process, step: usize) {
+    let (_, list) = writer.api("GET", "/v1/workspaces/w0/endpoints", None).await;
+    let path = format!("/v1/workspaces/w0/endpoints/{}", list["data"][0]["id"].as_str().unwrap());
+    let change = json!({"description": format!("step {step}")});
+    for (method, suffix, body) in
+        [("PATCH", "", &change), ("POST", "/disable", &json!({})), ("POST", "/enable", &json!({}))]
+    {
+        let (status, response) = writer.api(method, &format!("{path}{suffix}"), Some(body)).await;
+        assert_eq!(status, 200, "{response}");
+    }
+    assert_eq!(reader.api("GET", &path, None).await.1["description"], change["description"]);
+    for path in [format!("{path}/attempts"), format!("{path}/stats"), "/v1/audit?workspace=w0".to_owned()] {
+        let (status, response) = reader.api("GET", &path, None).await;
+        assert_eq!(status, 200, "{path}: {response}");
+    }
 }
