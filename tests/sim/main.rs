@@ -18,7 +18,7 @@
 //! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
 //! use the same simulations:
 //!
-//! - [`mutations`] switches on the deliberate bugs of `recadero::testing` one by one. Each must violate an invariant.
+//! - [`mutations`] switches on the deliberate [`bugs`] one by one. Each must violate an invariant.
 //! - [`replay`] applies the store's operations to Redis, which must give the same replies.
 //!
 //! # Reproducing a failure
@@ -35,6 +35,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod broker;
+mod bugs;
 mod check;
 mod mutations;
 mod op_log;

@@ -1,30 +1,35 @@
-//! Shows that the simulation finds bugs: each deliberate bug of `recadero::testing` must violate an invariant in a
-//! seed that is known for it, or in one of two thousand others.
+//! Shows that the simulation finds bugs: each of the deliberate [`bugs`] must violate an invariant in a seed that is
+//! known for it, or in one of two thousand others.
 
 use recadero::testing::{self, Bug};
 
-use crate::run;
 use crate::scenario::Scenario;
+use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
 
 /// Runs seeds with a bug until one violates an invariant. It starts with `first_seed`, which is known to do so, only to
 /// save time: if scenarios change, the others are tried.
 fn assert_found(bug: Bug, first_seed: u64) {
+    bugs::assert_applied(bug);
     let violation = |seed: u64| run(&Scenario::from_seed(seed)).1.into_iter().next();
     let find = || std::iter::once(first_seed).chain(0..SEEDS).find_map(|seed| Some((seed, violation(seed)?)));
     let found = testing::with_bug(bug, find);
-    let Some((seed, violation)) = found else { panic!("{bug:?} violates no invariant in {SEEDS} seeds") };
-    println!("{bug:?} is found by seed {seed}: {:?} {}", violation.invariant, violation.text);
+    let Some((seed, found)) = found else { panic!("{bug:?} violates no invariant in {SEEDS} seeds") };
+    assert_eq!(violation(seed), None, "seed {seed} also fails without {bug:?}");
+    println!("{bug:?} is found by seed {seed}: {:?} {}", found.invariant, found.text);
 }
 
 macro_rules! bugs {
     ($($name:ident $bug:ident $first_seed:literal),+ $(,)?) => {
+        pub const ALL_BUGS: &[Bug] = &[$(Bug::$bug),+];
+
         mod every_bug_is_found {
             use super::*;
 
             $(
                 #[test]
+                #[ignore = "needs the source with the bugs: run tests/sim/find-bugs"]
                 fn $name() {
                     assert_found(Bug::$bug, $first_seed);
                 }
@@ -83,7 +88,7 @@ bugs! {
     skips_as_failure SkipsAsFailure 20,
     reconnect_as_failure ReconnectAsFailure 0,
     postponed_as_failure PostponedAsFailure 1,
-    overlaps_count OverlapsCount 8,
+    overlaps_count OverlapsCount 20,
     several_probers SeveralProbers 4,
     lanes_held_after_probe LanesHeldAfterProbe 4,
     probe_not_passed_on ProbeNotPassedOn 65,
@@ -93,6 +98,6 @@ bugs! {
     abrupt_start AbruptStart 42,
     recovery_uses_attempt RecoveryUsesAttempt 36,
     recovers_manual RecoversManual 4,
-    conditions_ignored ConditionsIgnored 0,
-    erasure_leaves_waiting ErasureLeavesWaiting 0,
+    conditions_ignored ConditionsIgnored 31,
+    erasure_leaves_waiting ErasureLeavesWaiting 16,
 }

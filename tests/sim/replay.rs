@@ -96,6 +96,7 @@ mod redis_replies_like_the_memory_store {
 
 /// Shows that the comparison finds bugs. They are switched on for the memory store alone.
 #[tokio::test]
+#[ignore = "needs the source with the bugs: run tests/sim/find-bugs"]
 async fn a_memory_store_with_a_bug_replies_differently() {
     for bug in [
         Bug::LostRetry,
@@ -104,6 +105,7 @@ async fn a_memory_store_with_a_bug_replies_differently() {
         Bug::NewGenerationReadyEarly,
         Bug::DropLosesEntry,
     ] {
+        crate::bugs::assert_applied(bug);
         let redis = Redis::start(Default::default()).await;
         let mut found = false;
         for seed in 0..50 {

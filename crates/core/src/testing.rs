@@ -1,11 +1,12 @@
-//! Deliberate bugs. The simulation in `tests/sim` must find each of them, which shows that it tests what it claims.
+//! The names of the deliberate bugs, and their switch. The simulation must find each of them, which shows that it tests
+//! what it claims.
 //!
-//! Code that a bug can change calls [`is_active`]. Without the feature `testing`, it is the constant `false` and costs
-//! nothing. With it, a bug is active on one thread while [`with_bug`] runs, so tests can run in parallel.
+//! The bugs themselves are patches in `tests/sim/bugs.rs`. Only a copy of the source with these patches calls
+//! [`is_active`]. A bug is active on one thread while `with_bug` runs, so one build serves all bugs.
 //!
 //! Rejected: a mutation testing tool. See `docs/design.md#simulation`.
 
-/// The deliberate bugs. Each changes the code in one place.
+/// The deliberate bugs.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Bug {
     /// Events are acknowledged before they are stored.

@@ -27,7 +27,6 @@ use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::store::lease::{Commit, CommitResult, NextStep};
 use recadero_core::store::{Result, StoreError};
-use recadero_core::testing::{Bug, is_active};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
@@ -186,7 +185,6 @@ impl CommitQueue {
             match self.call(commits).await {
                 Ok(results) => return results,
                 Err(StoreError::Refused(_)) => return self.commit_one_by_one(commits).await,
-                Err(_) if is_active(Bug::CommitNotRepeated) => return vec![LOST; commits.len()],
                 Err(error) => {
                     tracing::debug!(%error, "commit failed; retrying");
                     retrying.get_or_insert_with(|| Retrying::new(&self.group(partition).retrying));

@@ -27,7 +27,6 @@ use recadero_core::decide::takeover::StoreAvailability;
 use recadero_core::observe::telemetry::{InflightPool, TelemetryEvent};
 use recadero_core::store::append::PreLease;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Lease, Pool, Token};
-use recadero_core::testing::{Bug, is_active};
 use recadero_core::webhook::PreparedEndpoints;
 use tokio::sync::mpsc;
 use tokio::time::Instant;
@@ -421,7 +420,7 @@ impl Scheduler {
 impl Scheduler {
     fn poll(&mut self) {
         self.report_permits();
-        if self.is_polling || is_active(Bug::NoPoll) {
+        if self.is_polling {
             return;
         }
         self.poll_count = self.poll_count.wrapping_add(1);

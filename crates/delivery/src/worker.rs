@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome, Postponed, Shortage};
+use recadero_core::decide::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
 use recadero_core::decide::health::{FailureScope, failure_scope};
 use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
@@ -16,7 +16,6 @@ use recadero_core::decide::{retry, subscription};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::observe::trace::{AttemptAttributes, EventAttributes};
 use recadero_core::store::lease::{Commit, CommitResult, Lease, NextStep, Pool};
-use recadero_core::testing::{Bug, is_active};
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
 
 use crate::commits::CommitQueue;
@@ -85,7 +84,7 @@ async fn deliver(
     let mut events = 0;
     loop {
         let now = clock.monotonic();
-        let is_late = now.saturating_sub(requested_at) > BEGIN_WITHIN && !is_active(Bug::StartsAfterLease);
+        let is_late = now.saturating_sub(requested_at) > BEGIN_WITHIN;
         if context.draining.load(Ordering::Relaxed) || is_late {
             return give_back(context, &lease).await;
         }
@@ -143,24 +142,15 @@ async fn attempt(
     let clock = &context.components.clock;
     let signed_at = clock.unix();
     slot.begin(now);
-    let attempted = match context.endpoints.send(lease, signed_at, begin_by).await {
-        Err(Postponed(shortage)) if is_active(Bug::PostponedAsFailure) => {
-            let answer = AttemptResult::Failed { reason: FailureReason::Timeout, detail: shortage.as_str().to_owned() };
-            FinishedAttempt::new(answer, Duration::ZERO)
-        }
-        result => result?,
-    };
-    let mut outcome = attempted.result.outcome(context.policy.success);
+    let attempted = context.endpoints.send(lease, signed_at, begin_by).await?;
+    let outcome = attempted.result.outcome(context.policy.success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
-    if attempted.transport.reconnected && is_active(Bug::ReconnectAsFailure) {
-        outcome = Outcome::Failed(FailureReason::Protocol);
-    }
     Ok(HandledEvent {
         outcome,
         next: retry::after_failure(lease.attempt, &context.policy.retry_delays),
         attempted: Some(attempted),
         signed_at,
-        ended_at: if is_active(Bug::RetryDelayFromStart) { now } else { clock.monotonic() },
+        ended_at: clock.monotonic(),
         ended_at_unix: clock.unix(),
     })
 }

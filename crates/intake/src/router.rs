@@ -33,7 +33,6 @@ use recadero_core::publisher::BrokerError;
 use recadero_core::store;
 use recadero_core::store::append::{Appender, ReadyNotifier};
 use recadero_core::store::{AppendStore, StoreError};
-use recadero_core::testing::{Bug, is_active};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -180,7 +179,7 @@ impl Router {
             let incoming = tokio::select! {
                 biased;
                 () = stop.cancelled() => {
-                    let settled = async { session.await_rejected().await?; session.ack([]).await };
+                    let settled = async { session.await_rejected().await?; session.ack().await };
                     return settled.await.map_or_else(SessionEnd::Broker, |()| SessionEnd::Stopped);
                 }
                 // First, receive everything that has arrived, to give `take_batch` a choice.
@@ -206,7 +205,7 @@ impl Router {
                     Ok(())
                 }
                 Ok(Incoming::Rejected(progress)) => self.settle_rejected(session, progress).await,
-                Ok(Incoming::AckDue) => session.ack([]).await.map_err(SessionEnd::Broker),
+                Ok(Incoming::AckDue) => session.ack().await.map_err(SessionEnd::Broker),
                 Err(error) => Err(SessionEnd::Broker(error)),
             };
             match settled {
@@ -218,7 +217,7 @@ impl Router {
 
     async fn settle_rejected(&mut self, session: &mut Session<'_>, progress: Progress) -> Result<(), SessionEnd> {
         session.settle_rejected(progress).await?;
-        Ok(session.ack([]).await?)
+        Ok(session.ack().await?)
     }
 
     /// Processes one batch. Afterwards each of its events is back in the buffer, or it is settled: either stored or in
@@ -231,9 +230,6 @@ impl Router {
         stop: &CancellationToken,
     ) -> Result<(), SessionEnd> {
         loop {
-            if is_active(Bug::AckBeforeAppend) {
-                session.ack(batch.tags()).await?;
-            }
             self.store_batch(session, &mut batch, buffer, stop).await?;
             buffer.put_back(batch.take_unfinished());
             session.await_rejected().await?;
@@ -266,7 +262,7 @@ impl Router {
                         // Receive no messages here. They stay in the broker's client until the append is done.
                         incoming = session.next(0) => match incoming? {
                             Incoming::Rejected(progress) => session.settle_rejected(progress).await?,
-                            Incoming::AckDue => session.ack([]).await?,
+                            Incoming::AckDue => session.ack().await?,
                             Incoming::Messages(_) => {}
                         },
                         stored = &mut storing => break stored,
@@ -278,7 +274,7 @@ impl Router {
             self.intake_health.update_store(self.options.queue, Some(&error));
             // Acknowledge settled messages now. Otherwise they would be redelivered if the subscription ends before the
             // store recovers.
-            session.ack([]).await?;
+            session.ack().await?;
             let mut delay = std::pin::pin!(tokio::time::sleep(backoff.next_delay()));
             loop {
                 // More events are needed as control events, to find out whether the store works.
@@ -293,7 +289,7 @@ impl Router {
                     incoming = session.next(buffer.room()) => match incoming? {
                         Incoming::Messages(messages) => session.reject(buffer.extend(messages, &self.decoder())),
                         Incoming::Rejected(progress) => self.settle_rejected(session, progress).await?,
-                        Incoming::AckDue => session.ack([]).await?,
+                        Incoming::AckDue => session.ack().await?,
                     },
                 }
             }
@@ -330,7 +326,6 @@ impl Router {
                         self.appender = Some(appender);
                         return Ok(());
                     }
-                    Err(StoreError::Unavailable(_)) if is_active(Bug::UnconfirmedAppendSucceeds) => return Ok(()),
                     Err(StoreError::Refused(detail)) => refused = detail,
                     Err(error) => return Err(error),
                 }

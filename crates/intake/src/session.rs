@@ -11,7 +11,6 @@ use recadero_core::broker::{Broker, Subscription};
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};
-use recadero_core::testing::{Bug, is_active};
 use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::batch::Item;
@@ -100,12 +99,12 @@ impl<'a> Session<'a> {
     /// Rejected messages never wait. If a refused event were redelivered, it could be stored behind later ones.
     pub(super) async fn ack_soon(&mut self, tags: impl IntoIterator<Item = Tag>) -> Result<(), BrokerError> {
         let has_room = self.unacked.len() < usize::from(self.context.prefetch) / PREFETCH_SHARE;
+        self.unacked.settle(tags);
         if has_room && self.published.is_empty() && Instant::now() < self.next_ack_at {
-            self.unacked.settle(tags);
             self.is_ack_delayed = true;
             return Ok(());
         }
-        self.ack(tags).await
+        self.ack().await
     }
 
     /// Reports the events that were passed to [`Session::ack_soon`], now or when they are acknowledged.
@@ -122,13 +121,12 @@ impl<'a> Session<'a> {
 
     /// Acknowledges the stored events that wait, before a step that can take long.
     async fn ack_delayed(&mut self) -> Result<(), BrokerError> {
-        if self.is_ack_delayed { self.ack([]).await } else { Ok(()) }
+        if self.is_ack_delayed { self.ack().await } else { Ok(()) }
     }
 
-    /// Acknowledges these messages, the stored events that wait, and the rejected messages that are published.
-    pub(super) async fn ack(&mut self, tags: impl IntoIterator<Item = Tag>) -> Result<(), BrokerError> {
+    /// Acknowledges the stored events that wait, and the rejected messages that are published.
+    pub(super) async fn ack(&mut self) -> Result<(), BrokerError> {
         (self.next_ack_at, self.is_ack_delayed) = (Instant::now() + ACK_INTERVAL, false);
-        self.unacked.settle(tags);
         let held = self.unacked.len();
         let acks = self.unacked.take_acks();
         let acked = held - self.unacked.len();
@@ -147,10 +145,6 @@ impl<'a> Session<'a> {
 
     /// Starts to publish messages that can never be delivered.
     pub(super) fn reject(&mut self, rejected: Vec<Rejected>) {
-        if is_active(Bug::RejectedMessageLost) {
-            self.unacked.settle(rejected.iter().map(|rejected| rejected.message.tag));
-            return;
-        }
         self.context.rejecter.extend(rejected);
     }
 

@@ -27,7 +27,6 @@ use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::notice_status::NoticeStatus;
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
 use recadero_core::store::{Store, notice_status};
-use recadero_core::testing::{Bug, is_active};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -211,9 +210,6 @@ impl Notifier {
     async fn send_in_turn(&self, partition: Partition, notices: Vec<LeasedNotice>) {
         let mut start_limit = std::pin::pin!(tokio::time::sleep(START_MAX));
         for leased in notices {
-            if is_active(Bug::NoticeRecordedBeforeSending) {
-                self.settle(partition, &leased, NoticeResult::Done).await;
-            }
             let is_late = self.stop.is_cancelled() || futures_util::poll!(&mut start_limit).is_ready();
             let result = match self.backoff.remaining(leased.channel) {
                 _ if is_late => NoticeResult::Postponed(Duration::ZERO),

@@ -6,7 +6,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::subscription::SkipReason;
-use crate::testing::{Bug, is_active};
 
 /// Why an attempt failed. Labels `recadero_delivery_attempts_total` (contract, sections 3 and 6).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -69,8 +68,7 @@ impl SuccessRule {
     /// Whether a response with this status counts as delivered.
     pub fn accepts(self, status: u16) -> bool {
         match self {
-            Self::Exactly200 if !is_active(Bug::AnySuccess) => status == 200,
-            Self::Exactly200 => Self::Any2xx.accepts(status),
+            Self::Exactly200 => status == 200,
             Self::Any2xx => (200..300).contains(&status),
         }
     }

@@ -24,7 +24,6 @@ pub use self::content::Content;
 pub use self::pattern::Pattern;
 pub use self::syntax::PatternError;
 use super::ids::EventType;
-use crate::testing::{Bug, is_active};
 
 /// The maximum size of all patterns of an endpoint together, as compact JSON, in bytes.
 pub const PATTERN_BYTES_MAX: usize = 4_096;
@@ -68,6 +67,6 @@ impl Conditions {
 
     /// Whether an event fulfils the condition for its type. Without one, it does.
     pub fn accept(&self, event_type: &EventType, content: &Content<'_>) -> bool {
-        self.get(event_type).is_none_or(|pattern| pattern.matches(content)) || is_active(Bug::ConditionsIgnored)
+        self.get(event_type).is_none_or(|pattern| pattern.matches(content))
     }
 }

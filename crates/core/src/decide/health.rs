@@ -16,7 +16,6 @@ use super::attempt::{FailureReason, Outcome};
 use super::pace::Pace;
 use super::policy::GoneRule;
 use crate::clock::millis;
-use crate::testing::{Bug, is_active};
 
 /// When the prober succeeds, this many of the waiting lanes continue per second.
 pub const LANES_PER_SECOND: u64 = 16;
@@ -78,9 +77,7 @@ pub enum Turn {
 pub fn failure_scope(outcome: Outcome, status: Option<u16>, gone: GoneRule) -> FailureScope {
     let Outcome::Failed(reason) = outcome else { return FailureScope::Event };
     match (reason, status) {
-        (FailureReason::Status, Some(410)) if gone == GoneRule::Disable && !is_active(Bug::GoneIgnored) => {
-            FailureScope::Gone
-        }
+        (FailureReason::Status, Some(410)) if gone == GoneRule::Disable => FailureScope::Gone,
         (FailureReason::Status, Some(408 | 425 | 429 | 502 | 503 | 504)) => FailureScope::Endpoint,
         (FailureReason::Auth, _) => FailureScope::TokenServer,
         (FailureReason::Status | FailureReason::Blocked, _) => FailureScope::Event,
@@ -110,7 +107,7 @@ impl Health {
     /// Asks whether a lane may make an attempt. If there is no prober, the lane becomes it.
     pub fn turn_of(&mut self, lane: LaneNumber, now_ms: u64) -> Turn {
         let Some(probe) = &mut self.probe else { return Turn::Now };
-        if *probe.lane.get_or_insert(lane) != lane && !is_active(Bug::SeveralProbers) {
+        if *probe.lane.get_or_insert(lane) != lane {
             Turn::AfterProber
         } else if probe.not_before_ms > now_ms {
             Turn::From(probe.not_before_ms)
@@ -128,15 +125,13 @@ impl Health {
     /// `not_before_ms` is what the receiver asked for, or 0.
     pub fn start_probing(&mut self, lane: LaneNumber, not_before_ms: u64) {
         let probe = self.probe.get_or_insert(Probe { lane: Some(lane), not_before_ms: 0 });
-        if !is_active(Bug::RetryAfterIgnored) {
-            probe.not_before_ms = probe.not_before_ms.max(not_before_ms);
-        }
+        probe.not_before_ms = probe.not_before_ms.max(not_before_ms);
     }
 
     /// Whether a failure counts in the error quota. `failures_at_lease` is [`Self::counted_failures`] when the lane was
     /// leased.
     pub fn counts(&self, failures_at_lease: u32) -> bool {
-        failures_at_lease == self.counted_failures || is_active(Bug::OverlapsCount)
+        failures_at_lease == self.counted_failures
     }
 }
 

@@ -12,8 +12,6 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::testing::{Bug, is_active};
-
 /// A gentle start ends at this pace, in events per second.
 pub const FULL_PACE: u32 = 1_000;
 
@@ -105,7 +103,7 @@ impl Pace {
 
     /// How many attempts may be in flight. `None` if there is no limit.
     pub fn in_flight_max(&self) -> Option<u32> {
-        self.start.map(|start| start.pace).filter(|_| !is_active(Bug::AbruptStart))
+        self.start.map(|start| start.pace)
     }
 
     /// The time between two tokens, in microseconds; 0 without a limit.
@@ -120,9 +118,7 @@ impl Pace {
         let interval_us = self.token_interval_us();
         let burst = if self.start.is_some() { 1 } else { self.burst.max(1) };
         let taken_until_us = self.taken_until_us.max(now_us);
-        if !is_active(Bug::RateIgnored) {
-            self.taken_until_us = taken_until_us + interval_us;
-        }
+        self.taken_until_us = taken_until_us + interval_us;
         let valid_us = taken_until_us.saturating_sub(u64::from(burst - 1) * interval_us);
         valid_us.max(now_us).div_ceil(1_000)
     }

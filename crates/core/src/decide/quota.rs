@@ -6,7 +6,6 @@
 use std::collections::VecDeque;
 
 use super::ids::EndpointId;
-use crate::testing::{Bug, is_active};
 
 /// A failure of a token server counts only if no other failure of the endpoint has counted for this long.
 pub const TOKEN_FAILURE_INTERVAL_MS: u64 = 60 * 1000;
@@ -67,7 +66,7 @@ impl ErrorWindow {
 
 /// Whether this many failures disable the endpoint that failed: only a count above the limit does.
 pub fn exceeds(count: u32, limit: u32) -> bool {
-    count > limit || (is_active(Bug::WindowOffByOne) && count == limit)
+    count > limit
 }
 
 /// Whether this failure is the first above half of the quota, which sends a warning.

@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use crate::testing::{Bug, is_active};
-
 /// What follows a failed attempt.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum AfterFailure {
@@ -16,8 +14,7 @@ pub enum AfterFailure {
 /// Decides what follows a failed attempt. `attempt` is its number in the retry cycle, from 1. `delays` are the waits
 /// between attempts.
 pub fn after_failure(attempt: u32, delays: &[Duration]) -> AfterFailure {
-    let delays_used =
-        usize::try_from(attempt.saturating_sub(1 + u32::from(is_active(Bug::FifthAttempt)))).unwrap_or(usize::MAX);
+    let delays_used = usize::try_from(attempt.saturating_sub(1)).unwrap_or(usize::MAX);
     delays.get(delays_used).map_or(AfterFailure::Drop, |delay| AfterFailure::RetryAfter(*delay))
 }
 

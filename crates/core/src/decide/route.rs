@@ -10,7 +10,6 @@ use super::event::Event;
 use super::ids::{ContactHash, EndpointId, EventType, LaneId, WorkspaceId};
 use super::policy::Plans;
 use super::subscription::{self, ALL_EVENTS};
-use crate::testing::{Bug, is_active};
 
 /// The routing configuration of a workspace. Routers cache it. The store refuses an append that was routed with an
 /// outdated version, and returns the current one.
@@ -130,7 +129,7 @@ impl RoutingTable {
     }
 
     fn subscribed(&self, event_type: &EventType, plans: &Plans) -> &[usize] {
-        match plans.includes_webhooks(self.routing.plan.as_deref()) || is_active(Bug::StoresForPaused) {
+        match plans.includes_webhooks(self.routing.plan.as_deref()) {
             true => self.by_type.get(event_type).unwrap_or(&self.to_all_types),
             false => &[],
         }

@@ -9,7 +9,6 @@
 use serde::{Deserialize, Serialize};
 
 use super::ids::EventType;
-use crate::testing::{Bug, is_active};
 
 /// Subscribes to all event types (contract, section 5).
 pub const ALL_EVENTS: &str = "*";
@@ -53,7 +52,7 @@ pub fn skip_reason(
     if is_erased {
         return Some(SkipReason::Erased);
     }
-    let is_skipped = !resend && !is_subscribed(subscriptions, event_type) && !is_active(Bug::SendsUnsubscribed);
+    let is_skipped = !resend && !is_subscribed(subscriptions, event_type);
     is_skipped.then_some(SkipReason::Unsubscribed)
 }
 

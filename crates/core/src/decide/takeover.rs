@@ -14,7 +14,6 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::ids::Partition;
-use crate::testing::{Bug, is_active};
 
 /// If the store has not answered for longer than this, leases of live deliverers may have ended.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
@@ -49,7 +48,6 @@ impl StoreAvailability {
     /// A claim may take over leases that had ended by this time of the store. It is 0 if none may be taken over.
     pub fn takeover_until_ms(&self, partition: Partition, now: Duration) -> u64 {
         match self.may_take_over(now) {
-            true if is_active(Bug::TakeoverByOldClaim) => u64::MAX,
             true => self.polled_at_ms.get(&partition).copied().unwrap_or(0),
             false => 0,
         }
@@ -58,7 +56,7 @@ impl StoreAvailability {
     /// Whether all live holders have had time to commit.
     fn may_take_over(&self, now: Duration) -> bool {
         let available_for = self.last_reply_at.unwrap_or_default().saturating_sub(self.since);
-        !self.is_silent(now) && available_for >= COMMIT_WITHIN || is_active(Bug::TakeoverAfterOutage)
+        !self.is_silent(now) && available_for >= COMMIT_WITHIN
     }
 
     fn is_silent(&self, now: Duration) -> bool {

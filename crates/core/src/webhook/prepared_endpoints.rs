@@ -22,7 +22,6 @@ use crate::decide::receiver_auth::ReceiverAuth;
 use crate::decide::signing::SigningSecret;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
-use crate::testing::{Bug, is_active};
 
 /// The maximum number of prepared endpoints of each kind. A new one then replaces the one that was used least recently.
 const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("it is not 0");
@@ -109,7 +108,7 @@ impl PreparedEndpoints {
     fn prepared(&self, lease: &Lease) -> Result<Arc<PreparedEndpoint>, String> {
         let mut endpoints = self.lock();
         if let Some(endpoint) = endpoints.get(&lease.lane.endpoint)
-            && (endpoint.config == lease.config || is_active(Bug::OldUrl))
+            && endpoint.config == lease.config
         {
             return Ok(endpoint.clone());
         }

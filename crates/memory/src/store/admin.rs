@@ -9,7 +9,6 @@ use recadero_core::store::records::{
     Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::{AdminStore, Result};
-use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{CurrentEvent, EndpointState, Lane, is_wanted};
@@ -28,7 +27,7 @@ impl AdminStore for MemoryStore {
         for endpoint in workspace.endpoints.values_mut() {
             let is_resumed = endpoint.is_paused && !is_paused;
             endpoint.is_paused = is_paused;
-            if is_resumed && !is_active(Bug::LanesHeldAfterUpgrade) {
+            if is_resumed {
                 endpoint.release_lanes(&mut operation, Lane::is_held);
             }
             if endpoint.config.rate.is_none() {
@@ -45,12 +44,8 @@ impl AdminStore for MemoryStore {
         let workspace = state.workspaces.get_mut(workspace).filter(|workspace| workspace.exists());
         let Some(workspace) = workspace else { return Ok(None) };
         let dropped = workspace.endpoints.values().map(|endpoint| endpoint.backlog_events).sum();
-        if is_active(Bug::DeletedWorkspaceReturns) {
-            workspace.endpoints.values_mut().for_each(|endpoint| endpoint.is_paused = true);
-        } else {
-            workspace.endpoints.clear();
-            workspace.creation_order.clear();
-        }
+        workspace.endpoints.clear();
+        workspace.creation_order.clear();
         workspace.record = None;
         workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
@@ -102,8 +97,8 @@ impl AdminStore for MemoryStore {
         } else {
             let is_paused = !policy.plans.includes_webhooks(workspace_state.plan());
             let mut endpoint = EndpointState::new(workspace.clone(), id.clone(), config.clone(), is_paused);
-            let is_unverified = config.unverified && !is_active(Bug::UnverifiedEnabled);
-            endpoint.disabled = is_unverified.then_some(Disabled { reason: DisableReason::Unverified, at_ms: now_ms });
+            endpoint.disabled =
+                config.unverified.then_some(Disabled { reason: DisableReason::Unverified, at_ms: now_ms });
             endpoint.configure(config, default_rate, &mut operation);
             workspace_state.endpoints.insert(id.clone(), endpoint);
             workspace_state.creation_order.push(id.clone());
@@ -116,9 +111,6 @@ impl AdminStore for MemoryStore {
         let mut state = self.lock();
         let now_ms = state.now_ms;
         let Some(changed) = state.workspaces.get_mut(workspace) else { return Ok(None) };
-        if is_active(Bug::ClaimsDeleted) {
-            return Ok(changed.endpoints.get(endpoint).map(|_| 0));
-        }
         let Some(deleted) = changed.endpoints.remove(endpoint) else { return Ok(None) };
         changed.creation_order.retain(|id| id != endpoint);
         changed.error_quota.failures.remove_endpoint(endpoint);
@@ -182,8 +174,7 @@ impl AdminStore for MemoryStore {
             result.done.push(event.is_some());
             let Some(event) = event else { continue };
             let lane = endpoint.route().lane(workspace, event.contact);
-            let is_marked = from == ResendFrom::Dropped || !is_active(Bug::ResentUnmarked);
-            let event = QueuedEvent { at_ms: operation.now_ms, resend: is_marked, ..QueuedEvent::clone(&event) };
+            let event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..QueuedEvent::clone(&event) };
             if endpoint.append(&lane, event, operation.now_ms) {
                 result.ready.push(lane);
             }

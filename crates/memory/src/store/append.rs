@@ -11,7 +11,6 @@ use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use recadero_core::store::lease::{Lease, Pool, Token};
-use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Operation, WorkspaceState};
@@ -82,18 +81,17 @@ fn append_event(
     appended: &mut Appended,
     operation: &mut Operation<'_>,
 ) -> AppendOutcome {
-    let accepts_any_version = is_active(Bug::StaleRouting) && event.routing_version > 0;
-    if event.routing_version != workspace.routing_version && !accepts_any_version {
+    if event.routing_version != workspace.routing_version {
         return AppendOutcome::Outdated;
     }
     let window_ms = millis(operation.policy.limits.dedupe_window);
     workspace.seen_ids.expire(operation.now_ms, window_ms);
-    if workspace.seen_ids.contains(&event.id) && !is_active(Bug::DuplicatesStored) {
+    if workspace.seen_ids.contains(&event.id) {
         workspace.seen_ids.insert(&event.id, operation.now_ms, window_ms);
         return AppendOutcome::Duplicate;
     }
     let stored_until = workspace.partial_events.get(&event.id);
-    if stored_until != event.part.after.as_ref() && !is_active(Bug::PartStoredTwice) {
+    if stored_until != event.part.after.as_ref() {
         appended.stored_until.extend(stored_until.map(|endpoint| (appended.outcomes.len(), endpoint.clone())));
         return AppendOutcome::Outdated;
     }

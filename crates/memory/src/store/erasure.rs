@@ -7,7 +7,6 @@ use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane};
@@ -44,9 +43,6 @@ impl ErasureStore for MemoryStore {
 
 /// Erases the waiting events of a contact. Returns their number and size.
 fn erase_waiting(lane: &mut Lane, contact: ContactHash, now_ms: u64) -> (u64, u64) {
-    if is_active(Bug::ErasureLeavesWaiting) {
-        return (0, 0);
-    }
     let (heads, head_bytes) = erase_all(lane.current.iter_mut().map(|current| &mut current.event), contact);
     let (others, bytes) = erase_all(lane.queue.values_mut(), contact);
     if heads + others > 0 {

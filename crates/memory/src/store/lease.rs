@@ -10,7 +10,6 @@ use recadero_core::store::Result;
 use recadero_core::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, LeaseStore, NextStep, Token,
 };
-use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{Admission, EndpointState, Lane, Operation, is_wanted};
@@ -87,9 +86,8 @@ fn claim_lane(
     let now_ms = operation.now_ms;
     let is_due_by = |at_ms| lane.due_ms().is_some_and(|due_ms| due_ms <= at_ms);
     let is_free = is_due_by(now_ms) && (is_due_by(request.takeover_until_ms) || lane.lease.is_none());
-    let is_leased_again = lane.is_leased(now_ms) && is_active(Bug::SecondLease);
     let is_repeated = lane.is_leased_to(request.token);
-    if !is_free && !is_repeated && !is_leased_again {
+    if !is_free && !is_repeated {
         return Claim::Unavailable;
     }
     // The lane became ready before the retry, because its event was no longer wanted. If it is wanted again, it waits.

@@ -14,7 +14,6 @@ use recadero_core::store::lease::Pool;
 use recadero_core::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Retention;
-use recadero_core::testing::{Bug, is_active};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane, Operation, lease_ms};
@@ -80,7 +79,7 @@ fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operati
     let is_expired = |event: &QueuedEvent| event.at_ms.saturating_add(max_age_ms) <= now_ms;
     let was_never_attempted = |lane: &Lane| {
         let was_attempted = lane.current.as_ref().is_some_and(|current| current.was_attempted);
-        !was_attempted && (!lane.is_leased(now_ms) || is_active(Bug::AgeLimitDropsAttempted))
+        !was_attempted && !lane.is_leased(now_ms)
     };
     endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, was_never_attempted);
     endpoint.dropped_list.expire(now_ms, millis(policy.limits.dropped_retention));

@@ -11,7 +11,6 @@ use recadero_core::decide::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exce
 use recadero_core::decide::retry::AfterFailure;
 use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Pool, Token};
 use recadero_core::store::records::{Attempt, AttemptRow};
-use recadero_core::testing::{Bug, is_active};
 
 use crate::store::state::{
     Admission, EndpointState, ErrorQuota, Lane, LastCommit, Operation, WorkspaceState, is_wanted, number,
@@ -50,9 +49,8 @@ fn is_same_attempt(one: &Commit, other: &Commit) -> bool {
 
 fn is_current_attempt(lane: &Lane, commit: &Commit) -> bool {
     let Some(current) = &lane.current else { return false };
-    let is_leased = lane.is_leased_to(commit.token) || is_active(Bug::CommitWithoutToken);
     let attempt = (current.seq, current.retry_cycle, current.attempt);
-    is_leased && attempt == (commit.seq, commit.retry_cycle, commit.attempt)
+    lane.is_leased_to(commit.token) && attempt == (commit.seq, commit.retry_cycle, commit.attempt)
 }
 
 /// Returns the result of the last commit again. If the worker got the next event, it requests the same lease again.
@@ -91,14 +89,13 @@ fn record(
     // A disabled endpoint makes attempts only to find out whether it has recovered.
     let is_recovery = is_same_epoch && endpoint.disabled.is_some();
     let counts = match commit.outcome {
-        Outcome::Delivered => false,
-        Outcome::Skipped(_) => is_active(Bug::SkipsAsFailure),
-        Outcome::Failed(_) => is_same_epoch && !is_recovery || is_active(Bug::LateFailureCounts),
+        Outcome::Delivered | Outcome::Skipped(_) => false,
+        Outcome::Failed(_) => is_same_epoch && !is_recovery,
     };
     lane.pool = match commit.outcome {
         Outcome::Delivered => Pool::Healthy,
-        Outcome::Skipped(_) if !counts => previous_pool,
-        Outcome::Skipped(_) | Outcome::Failed(_) => Pool::Suspect,
+        Outcome::Skipped(_) => previous_pool,
+        Outcome::Failed(_) => Pool::Suspect,
     };
     let disabled = counts && record_failure(endpoint, lane, commit, ended_ms, shared_quota, operation);
 
@@ -113,7 +110,6 @@ fn record(
             lane.keep_payload(current.seq, current.event, limits.log_payloads);
         }
         (Outcome::Failed(_), _) if is_recovery => {
-            current.attempt += u32::from(is_active(Bug::RecoveryUsesAttempt));
             current.was_attempted = true;
             lane.current = Some(current);
         }

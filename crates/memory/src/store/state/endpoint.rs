@@ -14,7 +14,6 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Config, Disabled, Endpoint};
 use recadero_core::store::replays::Replay;
 use recadero_core::store::retrying_lane::RetryingLane;
-use recadero_core::testing::{Bug, is_active};
 
 use super::Operation;
 use super::attempts_log::{AttemptsLog, push_bounded};
@@ -84,7 +83,7 @@ impl EndpointState {
 
     /// Whether events may be sent now. If not, lanes become held when they are claimed.
     pub fn may_send(&self) -> bool {
-        (!self.is_paused || is_active(Bug::ClaimsPaused)) && (self.disabled.is_none() || is_active(Bug::ClaimsDisabled))
+        !self.is_paused && self.disabled.is_none()
     }
 
     pub fn route(&self) -> Route {
@@ -105,7 +104,7 @@ impl EndpointState {
 
     /// The total size of the bodies in lanes and in the dropped list.
     pub fn stored_bytes(&self) -> u64 {
-        self.backlog_bytes + if is_active(Bug::DroppedBytesIgnored) { 0 } else { self.dropped_list.bytes }
+        self.backlog_bytes + self.dropped_list.bytes
     }
 
     /// What the API shows of the endpoint.
@@ -131,7 +130,7 @@ impl EndpointState {
         self.backlog_events += 1;
         self.backlog_bytes += event.body.len() as u64;
         self.generations.mark_used(id.generation);
-        let is_oldest = id.generation == self.generations.oldest() || is_active(Bug::NewGenerationReadyEarly);
+        let is_oldest = id.generation == self.generations.oldest();
         let lane = self.lanes.entry(id.clone()).or_insert_with(|| Lane::new(id.clone()));
         let was_idle = lane.is_idle();
         lane.queue.insert(self.last_seq, Arc::new(event));
@@ -166,7 +165,7 @@ impl EndpointState {
         };
         push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
-        if is_kept && !is_active(Bug::DropLosesEntry) {
+        if is_kept {
             let events_max = operation.policy.limits.dropped_events;
             self.dropped_list.push(seq, event, reason, operation.now_ms, events_max);
         }
@@ -252,8 +251,7 @@ impl EndpointState {
     /// Ends the oldest lane generations as long as they are empty, and makes the lanes of the next one ready. If the
     /// prober of a failing endpoint has lost its last event, another lane takes over.
     pub fn end_empty_generations(&mut self, operation: &mut Operation<'_>) {
-        let is_empty = |lane: &Lane| lane.is_idle() || is_active(Bug::GenerationEndsEarly) && lane.queue.is_empty();
-        while self.oldest_lanes().all(is_empty) && self.generations.end_oldest(operation.now_ms) {
+        while self.oldest_lanes().all(Lane::is_idle) && self.generations.end_oldest(operation.now_ms) {
             self.release_lanes(operation, Lane::is_held);
         }
         self.choose_prober(operation);

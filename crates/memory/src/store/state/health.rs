@@ -6,10 +6,9 @@ use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::decide::health::{Probe, Turn, recovery_ms, resume_ms};
 use recadero_core::decide::ids::LaneId;
-use recadero_core::decide::notice::{DisableReason, EnableReason, Notice, NoticeKind};
+use recadero_core::decide::notice::{DisableReason, EnableReason, NoticeKind};
 use recadero_core::decide::pace::{Pace, Rate};
 use recadero_core::store::records::{Config, Disabled};
-use recadero_core::testing::{Bug, is_active};
 
 use super::endpoint::EndpointState;
 use super::lane::{Lane, number};
@@ -129,9 +128,6 @@ impl EndpointState {
     /// The prober has delivered its event. The other lanes continue one after another.
     fn end_probing(&mut self, now_ms: u64) {
         self.health.probe = None;
-        if is_active(Bug::LanesHeldAfterProbe) {
-            return;
-        }
         for (position, id) in self.lanes_in_order_of_waiting().into_iter().enumerate() {
             if let Some(lane) = self.lanes.get_mut(&id) {
                 lane.lease = None;
@@ -149,7 +145,7 @@ impl EndpointState {
             return;
         }
         let not_before_ms = probe.not_before_ms;
-        let next = self.lanes_in_order_of_waiting().into_iter().next().filter(|_| !is_active(Bug::ProbeNotPassedOn));
+        let next = self.lanes_in_order_of_waiting().into_iter().next();
         self.health.probe = Some(Probe { lane: next.as_ref().map(number), not_before_ms });
         if let Some(lane) = next.and_then(|id| self.lanes.get_mut(&id)) {
             lane.make_ready(operation.now_ms);
@@ -183,10 +179,8 @@ impl EndpointState {
 
     /// Disables the endpoint. Its failures leave the window of the error quota.
     pub fn disable(&mut self, reason: DisableReason, shared_quota: &mut ErrorQuota, operation: &mut Operation<'_>) {
-        if !is_active(Bug::FailuresKeptAfterDisable) {
-            shared_quota.failures.remove_endpoint(&self.id);
-            self.error_quota.failures.remove_endpoint(&self.id);
-        }
+        shared_quota.failures.remove_endpoint(&self.id);
+        self.error_quota.failures.remove_endpoint(&self.id);
         self.enable_epoch += 1;
         self.disabled = Some(Disabled { reason, at_ms: operation.now_ms });
         self.health.pace.start = None;
@@ -194,11 +188,7 @@ impl EndpointState {
         self.schedule_recovery(operation);
         let id = format!("disabled-{}-{}", self.id, self.enable_epoch);
         let notice = self.notice(NoticeKind::Disabled, id, reason.as_str(), operation.now_ms);
-        let outbox = operation.outbox(&self.workspace);
-        if is_active(Bug::NoticeTwice) {
-            outbox.record(&Notice { id: format!("{}-again", notice.id), ..notice.clone() }, notice.at_ms);
-        }
-        outbox.record(&notice, notice.at_ms);
+        operation.outbox(&self.workspace).record(&notice, notice.at_ms);
         let actor = match reason {
             DisableReason::Quota => ActorKind::Quota,
             DisableReason::Gone => ActorKind::Gone,
@@ -212,9 +202,7 @@ impl EndpointState {
     pub fn schedule_recovery(&mut self, operation: &Operation<'_>) {
         let policy = operation.policy;
         let recovers = self.config.recover && !policy.recovery.is_empty();
-        let disabled = self
-            .disabled
-            .filter(|disabled| recovers && (disabled.reason == DisableReason::Quota || is_active(Bug::RecoversManual)));
+        let disabled = self.disabled.filter(|disabled| recovers && disabled.reason == DisableReason::Quota);
         let lane = self.health.probe.filter(|_| self.health.failed_recoveries > 0).and_then(|probe| probe.lane);
         self.health.probe = disabled.and_then(|disabled| {
             let failed = self.health.failed_recoveries;

@@ -8,7 +8,6 @@ use recadero_core::decide::ids::LaneId;
 use recadero_core::store::lease::{Commit, CommitResult, Lease, Pool, ReadAhead, Token};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
-use recadero_core::testing::{Bug, is_active};
 
 /// Events by their numbers at the endpoint.
 pub type NumberedEvents = BTreeMap<u64, Arc<QueuedEvent>>;
@@ -152,8 +151,7 @@ impl Lane {
     }
 
     pub fn wait_until(&mut self, at_ms: u64) {
-        self.due_ms = Some(at_ms).filter(|_| !is_active(Bug::LostRetry));
-        self.has_token = false;
+        (self.due_ms, self.has_token) = (Some(at_ms), false);
     }
 
     /// Waits until the token of the next attempt is valid.
@@ -180,12 +178,9 @@ impl Lane {
         (self.has_token, self.failures_at_lease) = (false, health.counted_failures);
         let is_new_epoch = self.enable_epoch != enable_epoch;
         let current = match self.current.take() {
-            Some(current) if is_new_epoch => CurrentEvent {
-                retry_cycle: current.retry_cycle + 1,
-                attempt: if is_active(Bug::RetryCycleContinues) { current.attempt } else { 1 },
-                retry_ms: None,
-                ..current
-            },
+            Some(current) if is_new_epoch => {
+                CurrentEvent { retry_cycle: current.retry_cycle + 1, attempt: 1, retry_ms: None, ..current }
+            }
             Some(current) => current,
             None => {
                 let (seq, event) = self.queue.pop_first().expect("a lane that is not idle has an event");

@@ -1,0 +1,458 @@
+//! The deliberate bugs, as patches to the source. `tests/sim/find-bugs` applies all of them to a copy, builds it once, and
+//! runs the tests that need them. A patch takes effect only while `testing::with_bug` runs with its bug.
+//!
+//! Rejected: unified diffs. They stop applying when a neighbouring line changes.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+
+use recadero::testing::Bug;
+
+use crate::mutations::ALL_BUGS;
+
+/// Replaces one expression.
+struct Patch {
+    bug: Bug,
+    file: &'static str,
+    /// An expression that occurs once in the file. If it needs text around it to be unique, it stands between « and ».
+    /// A space matches any white space.
+    correct: &'static str,
+    /// The contents of the block that is evaluated instead.
+    wrong: &'static str,
+}
+
+const PATCHES: &[Patch] = &[
+    Patch {
+        bug: Bug::AckBeforeAppend,
+        file: "crates/intake/src/router.rs",
+        correct: "self.store_batch(session, &mut batch, buffer, stop).await?",
+        wrong: "session.ack_soon(batch.tags()).await?;
+                session.ack().await?;
+                self.store_batch(session, &mut batch, buffer, stop).await?",
+    },
+    Patch {
+        bug: Bug::UnconfirmedAppendSucceeds,
+        file: "crates/intake/src/router.rs",
+        correct: "batch.append(&*appender, &context).await",
+        wrong: "match batch.append(&*appender, &context).await {
+                    Err(StoreError::Unavailable(_)) => return Ok(()),
+                    result => result,
+                }",
+    },
+    Patch {
+        bug: Bug::DuplicatesStored,
+        file: "crates/memory/src/store/append.rs",
+        correct: "workspace.seen_ids.contains(&event.id)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::PartStoredTwice,
+        file: "crates/memory/src/store/append.rs",
+        correct: "stored_until != event.part.after.as_ref()",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::StaleRouting,
+        file: "crates/memory/src/store/append.rs",
+        correct: "event.routing_version != workspace.routing_version",
+        wrong: "event.routing_version != workspace.routing_version && event.routing_version == 0",
+    },
+    Patch {
+        bug: Bug::StoresForPaused,
+        file: "crates/core/src/decide/route.rs",
+        correct: "plans.includes_webhooks(self.routing.plan.as_deref())",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::NewGenerationReadyEarly,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "let is_oldest = «id.generation == self.generations.oldest()»",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::GenerationEndsEarly,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "self.oldest_lanes().all(Lane::is_idle)",
+        wrong: "self.oldest_lanes().all(|lane| lane.queue.is_empty())",
+    },
+    Patch {
+        bug: Bug::SecondLease,
+        file: "crates/memory/src/store/lease.rs",
+        correct: "!is_free && !is_repeated",
+        wrong: "!is_free && !is_repeated && !lane.is_leased(now_ms)",
+    },
+    Patch {
+        bug: Bug::CommitWithoutToken,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "lane.is_leased_to(commit.token)",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::CommitNotRepeated,
+        file: "crates/delivery/src/commits.rs",
+        correct: r#"tracing::debug!(%error, "commit failed; retrying")"#,
+        wrong: "return vec![LOST; commits.len()]",
+    },
+    Patch {
+        bug: Bug::StartsAfterLease,
+        file: "crates/delivery/src/worker.rs",
+        correct: "now.saturating_sub(requested_at) > BEGIN_WITHIN",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::TakeoverAfterOutage,
+        file: "crates/core/src/decide/takeover.rs",
+        correct: "!self.is_silent(now) && available_for >= COMMIT_WITHIN",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::TakeoverByOldClaim,
+        file: "crates/core/src/decide/takeover.rs",
+        correct: "self.polled_at_ms.get(&partition).copied().unwrap_or(0)",
+        wrong: "u64::MAX",
+    },
+    Patch {
+        bug: Bug::LostRetry,
+        file: "crates/memory/src/store/state/lane.rs",
+        correct: "(Some(at_ms), false)",
+        wrong: "(None, false)",
+    },
+    Patch {
+        bug: Bug::RetryDelayFromStart,
+        file: "crates/delivery/src/worker.rs",
+        correct: "ended_at: «clock.monotonic()»",
+        wrong: "now",
+    },
+    Patch {
+        bug: Bug::FifthAttempt,
+        file: "crates/core/src/decide/retry.rs",
+        correct: "attempt.saturating_sub(1)",
+        wrong: "attempt.saturating_sub(2)",
+    },
+    Patch {
+        bug: Bug::AnySuccess,
+        file: "crates/core/src/decide/attempt.rs",
+        correct: "status == 200",
+        wrong: "Self::Any2xx.accepts(status)",
+    },
+    Patch {
+        bug: Bug::WindowOffByOne,
+        file: "crates/core/src/decide/quota.rs",
+        correct: "count > limit",
+        wrong: "count >= limit",
+    },
+    Patch {
+        bug: Bug::LateFailureCounts,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "is_same_epoch && !is_recovery",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::FailuresKeptAfterDisable,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "shared_quota.failures.remove_endpoint(&self.id)",
+        wrong: "",
+    },
+    Patch {
+        bug: Bug::FailuresKeptAfterDisable,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "self.error_quota.failures.remove_endpoint(&self.id)",
+        wrong: "",
+    },
+    Patch {
+        bug: Bug::ClaimsDisabled,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "self.disabled.is_none()",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::UnverifiedEnabled,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "«config.unverified».then_some(",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::ClaimsPaused,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "!self.is_paused",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::LanesHeldAfterUpgrade,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "endpoint.is_paused && !is_paused",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::ClaimsDeleted,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "changed.endpoints.remove(endpoint)",
+        wrong: "return Ok(changed.endpoints.get(endpoint).map(|_| 0))",
+    },
+    Patch {
+        bug: Bug::OldUrl,
+        file: "crates/core/src/webhook/prepared_endpoints.rs",
+        correct: "endpoint.config == lease.config",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::RetryCycleContinues,
+        file: "crates/memory/src/store/state/lane.rs",
+        correct: "attempt: «1», retry_ms: None, ..current",
+        wrong: "current.attempt",
+    },
+    Patch {
+        bug: Bug::AgeLimitDropsAttempted,
+        file: "crates/memory/src/store/maintenance.rs",
+        correct: "!was_attempted && !lane.is_leased(now_ms)",
+        wrong: "!was_attempted",
+    },
+    Patch {
+        bug: Bug::DropLosesEntry,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "reason != DropReason::BacklogBytes && !event.is_erased()",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::DroppedBytesIgnored,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "self.backlog_bytes + self.dropped_list.bytes",
+        wrong: "self.backlog_bytes",
+    },
+    Patch {
+        bug: Bug::NoticeTwice,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "self.notice(NoticeKind::Disabled, id, reason.as_str(), operation.now_ms)",
+        wrong: r#"let notice = self.notice(NoticeKind::Disabled, id, reason.as_str(), operation.now_ms);
+                  let mut again = notice.clone();
+                  again.id += "-again";
+                  operation.outbox(&self.workspace).record(&again, again.at_ms);
+                  notice"#,
+    },
+    Patch {
+        bug: Bug::NoticeRecordedBeforeSending,
+        file: "crates/notify/src/lib.rs",
+        correct: "let is_late = «self.stop.is_cancelled()»",
+        wrong: "self.settle(partition, &leased, NoticeResult::Done).await; self.stop.is_cancelled()",
+    },
+    Patch {
+        bug: Bug::RejectedMessageLost,
+        file: "crates/intake/src/session.rs",
+        correct: "self.context.rejecter.extend(rejected)",
+        wrong: "self.unacked.settle(rejected.iter().map(|rejected| rejected.message.tag))",
+    },
+    Patch {
+        bug: Bug::ResentUnmarked,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "resend: «true»",
+        wrong: "from == ResendFrom::Dropped",
+    },
+    Patch {
+        bug: Bug::DeletedWorkspaceReturns,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "workspace.endpoints.clear()",
+        wrong: "workspace.endpoints.values_mut().for_each(|endpoint| endpoint.is_paused = true)",
+    },
+    Patch {
+        bug: Bug::DeletedWorkspaceReturns,
+        file: "crates/memory/src/store/admin.rs",
+        correct: "workspace.creation_order.clear()",
+        wrong: "",
+    },
+    Patch {
+        bug: Bug::NoPoll,
+        file: "crates/delivery/src/scheduler.rs",
+        correct: "if «self.is_polling» {",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::SendsUnsubscribed,
+        file: "crates/core/src/decide/subscription.rs",
+        correct: "!is_subscribed(subscriptions, event_type)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::SkipsAsFailure,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "Outcome::Skipped(_) => «false»",
+        wrong: "commit.outcome != Outcome::Delivered",
+    },
+    Patch {
+        bug: Bug::SkipsAsFailure,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "Outcome::Skipped(_) => «previous_pool»",
+        wrong: "Pool::Suspect",
+    },
+    Patch {
+        bug: Bug::ReconnectAsFailure,
+        file: "crates/delivery/src/worker.rs",
+        correct: "attempted.result.outcome(context.policy.success)",
+        wrong: "match attempted.transport.reconnected {
+                    true => Outcome::Failed(recadero_core::decide::attempt::FailureReason::Protocol),
+                    false => attempted.result.outcome(context.policy.success),
+                }",
+    },
+    Patch {
+        bug: Bug::PostponedAsFailure,
+        file: "crates/delivery/src/worker.rs",
+        correct: "context.endpoints.send(lease, signed_at, begin_by).await?",
+        wrong: "use recadero_core::decide::attempt::{AttemptResult, FailureReason};
+                context.endpoints.send(lease, signed_at, begin_by).await.unwrap_or_else(|Postponed(shortage)| {
+                    let (reason, detail) = (FailureReason::Timeout, shortage.as_str().to_owned());
+                    FinishedAttempt::new(AttemptResult::Failed { reason, detail }, Duration::ZERO)
+                })",
+    },
+    Patch {
+        bug: Bug::OverlapsCount,
+        file: "crates/core/src/decide/health.rs",
+        correct: "failures_at_lease == self.counted_failures",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::SeveralProbers,
+        file: "crates/core/src/decide/health.rs",
+        correct: "*probe.lane.get_or_insert(lane) != lane",
+        wrong: "probe.lane.get_or_insert(lane); false",
+    },
+    Patch {
+        bug: Bug::LanesHeldAfterProbe,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "self.lanes_in_order_of_waiting().into_iter().enumerate()",
+        wrong: "return",
+    },
+    Patch {
+        bug: Bug::ProbeNotPassedOn,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "let next = «self.lanes_in_order_of_waiting().into_iter().next()»",
+        wrong: "None",
+    },
+    Patch {
+        bug: Bug::RetryAfterIgnored,
+        file: "crates/core/src/decide/health.rs",
+        correct: "probe.not_before_ms.max(not_before_ms)",
+        wrong: "probe.not_before_ms",
+    },
+    Patch {
+        bug: Bug::GoneIgnored,
+        file: "crates/core/src/decide/health.rs",
+        correct: "gone == GoneRule::Disable",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RateIgnored,
+        file: "crates/core/src/decide/pace.rs",
+        correct: "self.taken_until_us = taken_until_us + interval_us",
+        wrong: "",
+    },
+    Patch {
+        bug: Bug::AbruptStart,
+        file: "crates/core/src/decide/pace.rs",
+        correct: "self.start.map(|start| start.pace)",
+        wrong: "None",
+    },
+    Patch {
+        bug: Bug::RecoveryUsesAttempt,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "current.was_attempted = true",
+        wrong: "current.attempt += 1; current.was_attempted = true",
+    },
+    Patch {
+        bug: Bug::RecoversManual,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "recovers && disabled.reason == DisableReason::Quota",
+        wrong: "recovers",
+    },
+    Patch {
+        bug: Bug::ConditionsIgnored,
+        file: "crates/core/src/decide/conditions.rs",
+        correct: "pattern.matches(content)",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::ErasureLeavesWaiting,
+        file: "crates/memory/src/store/erasure.rs",
+        correct: "erase_all(lane.current.iter_mut().map(|current| &mut current.event), contact)",
+        wrong: "return (0, 0)",
+    },
+];
+
+impl Patch {
+    /// Returns the text of the file with this patch.
+    fn apply(&self, text: &str) -> String {
+        let Self { bug, file, correct, wrong } = self;
+        let (before, rest) = correct.split_once('«').unwrap_or(("", correct));
+        let (expression, after) = rest.split_once('»').unwrap_or((rest, ""));
+        let places: Vec<_> = (text.char_indices())
+            .filter_map(|(at, _)| {
+                let start = end_of(before, text, at)?;
+                let end = end_of(expression, text, start)?;
+                end_of(after, text, end).map(|_| (start, end))
+            })
+            .collect();
+        let [(start, end)] = places[..] else {
+            panic!("{file} has `{correct}` {} times, not once: update {bug:?} in tests/sim/bugs.rs", places.len())
+        };
+        let (head, expression, tail) = (&text[..start], &text[start..end], &text[end..]);
+        format!("{head}(if {} {{ {wrong} }} else {{ {expression} }}){tail}", self.condition())
+    }
+
+    fn condition(&self) -> String {
+        let core = if self.file.starts_with("crates/core/") { "crate" } else { "recadero_core" };
+        format!("{core}::testing::is_active({core}::testing::Bug::{:?})", self.bug)
+    }
+}
+
+/// Where `pattern` ends, if `text` has it at `start`.
+fn end_of(pattern: &str, text: &str, start: usize) -> Option<usize> {
+    let mut words = pattern.split(' ');
+    let mut rest = text[start..].strip_prefix(words.next()?)?;
+    for word in words {
+        rest = rest.strip_prefix(char::is_whitespace)?.trim_start().strip_prefix(word)?;
+    }
+    Some(text.len() - rest.len())
+}
+
+/// A file of the source from which this program was built.
+fn source(file: &str) -> String {
+    let path = Path::new(env!("CARGO_MANIFEST_DIR")).join(file);
+    fs::read_to_string(&path).unwrap_or_else(|error| panic!("cannot read {}: {error}", path.display()))
+}
+
+/// The text of each file that has patches, with all of them.
+fn patched_files() -> BTreeMap<&'static str, String> {
+    let mut files = BTreeMap::new();
+    for patch in PATCHES {
+        let text = files.entry(patch.file).or_insert_with(|| source(patch.file));
+        *text = patch.apply(text);
+    }
+    files
+}
+
+/// Panics unless this program was built with the patches of a bug. Without them, `with_bug` has no effect.
+pub fn assert_applied(bug: Bug) {
+    let mut patches = PATCHES.iter().filter(|patch| patch.bug == bug);
+    let is_applied = patches.all(|patch| source(patch.file).contains(&patch.condition()));
+    assert!(is_applied, "this source does not contain {bug:?}: run tests/sim/find-bugs");
+}
+
+#[test]
+fn every_bug_has_a_patch() {
+    for bug in ALL_BUGS {
+        assert!(PATCHES.iter().any(|patch| patch.bug == *bug), "add a patch for {bug:?} to tests/sim/bugs.rs");
+    }
+}
+
+#[test]
+fn every_patch_applies_in_exactly_one_place() {
+    assert!(!patched_files().is_empty());
+}
+
+#[test]
+#[ignore = "a step of tests/sim/find-bugs: writes the patched files into RECADERO_SIM_COPY"]
+fn patch_a_copy() {
+    let copy = crate::setting("RECADERO_SIM_COPY");
+    for (file, text) in patched_files() {
+        fs::write(Path::new(&copy).join(file), text).unwrap();
+    }
+}
