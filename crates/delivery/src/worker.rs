@@ -211,7 +211,7 @@ impl HandledEvent {
 
 /// The commit of a lease whose event is skipped.
 #[cfg(test)]
-pub fn skipped_commit(context: &WorkerContext, lease: &Lease) -> Commit {
+pub fn skipped_commit_for_tests(context: &WorkerContext, lease: &Lease) -> Commit {
     commit_of(lease, &HandledEvent::skipped(context, lease, SkipReason::Unsubscribed), false, Duration::ZERO)
 }
 

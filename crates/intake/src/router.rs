@@ -376,14 +376,4 @@ impl Router {
 }
 
 #[cfg(test)]
-mod acks;
-#[cfg(test)]
-mod alarms;
-#[cfg(test)]
-mod fakes;
-#[cfg(test)]
-mod fixture;
-#[cfg(test)]
 mod tests;
-#[cfg(test)]
-mod turns;

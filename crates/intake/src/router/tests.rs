@@ -1,5 +1,11 @@
 //! Tests of the router with a broker and a store that fail on demand.
 
+mod acks;
+mod alarms;
+mod fakes;
+mod fixture;
+mod turns;
+
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -10,9 +16,9 @@ use recadero_core::store::append::{Append, MemoryUsage};
 use recadero_memory::broker::LocalBroker;
 use tokio_util::sync::CancellationToken;
 
+use self::fakes::{Failure, Op};
+use self::fixture::{EXCHANGE, RouterFixture, WORKSPACES, lane, reason};
 use super::STORE_WAIT_MAX;
-use super::fakes::{Failure, Op};
-use super::fixture::{EXCHANGE, RouterFixture, WORKSPACES, lane, reason};
 
 #[tokio::test(start_paused = true)]
 async fn events_reach_their_lanes_in_order_and_poison_is_rejected() {

@@ -10,7 +10,7 @@ use recadero_core::store::lease::{Lease, Pool};
 
 use super::{SchedulerFixture, append, endpoint_config, home, lane, until_delivered};
 use crate::per_pool::PerPool;
-use crate::worker::skipped_commit;
+use crate::worker::skipped_commit_for_tests;
 
 /// A lane of another workspace.
 fn lane_of(workspace: &str, index: u16) -> LaneId {
@@ -53,7 +53,7 @@ async fn a_commit_does_not_wait_for_a_thousand_of_another_workspace() {
     let lease = append(&fixture.store, "1", permits).await.remove(0).lease(Arc::new(endpoint_config(1)));
     let context = &fixture.scheduler.context;
     let commit = async |lane: LaneId| {
-        let commit = skipped_commit(context, &Lease { lane: lane.clone(), ..lease.clone() });
+        let commit = skipped_commit_for_tests(context, &Lease { lane: lane.clone(), ..lease.clone() });
         context.commits.commit(home(), commit, Duration::ZERO).await;
         lane
     };

@@ -21,7 +21,7 @@ use recadero_memory::store::MemoryStore;
 use tokio_util::sync::CancellationToken;
 
 use super::fakes::{Faults, FlakyBroker, FlakyStore, POLL_INTERVAL, Recorder};
-use super::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
+use crate::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 
 pub(super) const EXCHANGE: &str = "recadero.events";
 const PARTITIONS: u16 = 4;
