@@ -1,5 +1,8 @@
 //! Notifies the owner of a lane's partition when the lane becomes ready: directly if it is this process, otherwise
 //! through the store.
+//!
+//! Routers know the announcer as a [`ReadyNotifier`], so that the intake does not depend on this crate. It is not part of
+//! the [`Waker`], because a process without a deliverer has no waker and still announces lanes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,19 +49,18 @@ impl Announcer {
         });
         Self { members, local, partitions, remote }
     }
+}
 
-    /// Whether an append may lease lanes of this partition to the deliverer of this process.
-    pub fn may_reserve(&self, partition: Partition) -> bool {
+impl ReadyNotifier for Announcer {
+    fn may_reserve(&self, partition: Partition) -> bool {
         self.local.is_some() && self.members.is_mine(partition)
     }
 
-    /// Reserves permits of this process's deliverer for the lanes of an append.
-    pub fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
+    fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
         self.local.as_ref()?.reserve(events)
     }
 
-    /// Notifies the owners of the lanes' partitions.
-    pub fn notify_ready(&self, lanes: Vec<LaneId>) {
+    fn notify_ready(&self, lanes: Vec<LaneId>) {
         let mut local_lanes = Vec::new();
         let mut remote_lanes: BTreeMap<String, Vec<LaneId>> = BTreeMap::new();
         for lane in lanes {
@@ -78,16 +80,20 @@ impl Announcer {
     }
 }
 
-impl ReadyNotifier for Announcer {
-    fn notify_ready(&self, lanes: Vec<LaneId>) {
-        Announcer::notify_ready(self, lanes);
+// For callers that do not import the trait. Routers call the trait's methods.
+impl Announcer {
+    /// See [`ReadyNotifier::may_reserve`].
+    pub fn may_reserve(&self, partition: Partition) -> bool {
+        ReadyNotifier::may_reserve(self, partition)
     }
 
-    fn may_reserve(&self, partition: Partition) -> bool {
-        Announcer::may_reserve(self, partition)
+    /// See [`ReadyNotifier::reserve`].
+    pub fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
+        ReadyNotifier::reserve(self, events)
     }
 
-    fn reserve(&self, events: &[Append]) -> Option<Box<dyn PermitReservation>> {
-        Announcer::reserve(self, events)
+    /// See [`ReadyNotifier::notify_ready`].
+    pub fn notify_ready(&self, lanes: Vec<LaneId>) {
+        ReadyNotifier::notify_ready(self, lanes);
     }
 }
