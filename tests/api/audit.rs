@@ -388,6 +388,7 @@ impl Sender for PendingSender {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_change_succeeds_if_its_entry_cannot_be_recorded() {
     let service = Service::start(StoreKind::Redis).await;

@@ -89,6 +89,7 @@ async fn wrong_codes_are_rate_limited(kind: StoreKind) {
     assert_eq!(location(&browser.get(&path).await), ACME, "a valid code is still accepted");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn beyond_the_limit_wrong_and_expired_codes_are_refused_without_the_store() {
     let mut service = Service::start(StoreKind::Redis).await;

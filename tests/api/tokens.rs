@@ -191,6 +191,7 @@ async fn tokens_of_a_deleted_workspace_stay_invalid_when_it_is_created_again(kin
     assert_eq!(service.send_as(&new, "GET", "/v1/workspaces/acme", "").await.status, 200);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn known_tokens_can_publish_while_the_store_is_unavailable() {
     let mut service = Service::start(StoreKind::Redis).await;

@@ -38,6 +38,7 @@ async fn degraded(process: &Process) -> serde_json::Value {
     readiness.pointer("/degraded/0").cloned().unwrap_or_default()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn during_a_memory_alarm_a_rejected_message_does_not_block_the_events_behind_it() {
     const EVENTS: usize = 3_000;
@@ -68,6 +69,7 @@ async fn during_a_memory_alarm_a_rejected_message_does_not_block_the_events_behi
     assert_eq!(receiver.count(), EVENTS);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_are_delivered_without_the_queue_for_rejected_messages_and_it_is_declared_again() {
     let service = Service::start(&[]).await;
@@ -90,6 +92,7 @@ async fn events_are_delivered_without_the_queue_for_rejected_messages_and_it_is_
     assert_eq!(metric(&service.process, "recadero_broker_connected").await, 1.0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_are_delivered_while_the_queue_for_rejected_messages_is_full() {
     const INVALID_EVENTS: usize = 300;

@@ -26,6 +26,7 @@ async fn bench(arguments: &[&str]) -> Value {
     serde_json::from_str(output[from..].trim_end()).unwrap_or_else(|error| panic!("{error}: {output}"))
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_full_queue_is_delivered_in_order_and_without_loss() {
     let report = bench(&["--events", "15000", "--endpoints", "100"]).await;
@@ -35,6 +36,7 @@ async fn a_full_queue_is_delivered_in_order_and_without_loss() {
     assert!(report["cpu_us_per_delivery"]["service"].as_f64() > Some(0.0), "{report}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_per_contact_is_kept_while_some_endpoints_hang_or_fail() {
     let load = ["--events", "4000", "--endpoints", "20", "--lanes", "8", "--fan-out", "2", "--workspaces", "2"];
@@ -44,6 +46,7 @@ async fn order_per_contact_is_kept_while_some_endpoints_hang_or_fail() {
     assert!(report["latency_first_second_ms"]["p50"].as_f64() > Some(0.0), "{report}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_is_kept_with_a_backlog_and_a_second_process() {
     let report = bench(&["--events", "3000", "--waiting", "2000", "--processes", "2", "--workspaces", "5"]).await;
@@ -55,6 +58,7 @@ async fn order_is_kept_with_a_backlog_and_a_second_process() {
     assert!(report["first_tenth_per_second"].as_f64() > Some(0.0), "{report}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_is_kept_while_the_console_is_used() {
     let report = bench(&["--events", "600", "--rate", "200", "--readers", "20", "--endpoints", "10"]).await;
@@ -62,6 +66,7 @@ async fn order_is_kept_while_the_console_is_used() {
     assert!(report["pages_per_second"].as_f64() > Some(0.0), "{report}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_process_that_joins_later_gets_a_share_of_the_lanes_and_order_is_kept() {
     let report = bench(&["--events", "20000", "--workspaces", "50", "--joins-after", "1"]).await;
@@ -72,6 +77,7 @@ async fn a_process_that_joins_later_gets_a_share_of_the_lanes_and_order_is_kept(
     assert!(report["joined"]["seconds"].as_f64() > Some(0.0), "{report}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn with_limit_the_service_is_compared_with_a_plain_forwarder() {
     let comparison = bench(&["--limit", "--turns", "1", "--events", "3000"]).await;

@@ -24,6 +24,7 @@ use crate::rig::receiver::Receiver;
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_endpoint_that_is_created_again_with_its_idempotency_key_signs_with_its_new_secret() {
     let service = Service::start(&[]).await;
@@ -31,6 +32,7 @@ async fn an_endpoint_that_is_created_again_with_its_idempotency_key_signs_with_i
 }
 
 /// The deliverer then gets its lanes by claims, and not from appends.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_endpoint_that_is_created_again_signs_with_its_new_secret_also_in_a_process_without_a_router() {
     let service = Service::start(&[("RECADERO_ROLES", "router,api")]).await;

@@ -103,6 +103,7 @@ async fn usage_errors_and_failures_have_different_exit_statuses() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn topology_declares_the_exchanges_and_queues_and_check_only_compares_them() {
     let rabbit = Rabbit::shared().await;
@@ -173,6 +174,7 @@ fn event_lines(first: u32) -> String {
     (first..first + 50).map(line).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_sends_the_samples_and_listen_prints_them_and_verifies_their_signatures() {
     let (service, mut listener) = start_with_listener().await;
@@ -189,6 +191,7 @@ async fn publish_sends_the_samples_and_listen_prints_them_and_verifies_their_sig
     assert_eq!(listener.interrupt(TIMEOUT).await, 0, "Ctrl-C stops the command");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_sends_events_of_one_type_at_a_given_rate() {
     let (service, listener) = start_with_listener().await;
@@ -200,6 +203,7 @@ async fn publish_sends_events_of_one_type_at_a_given_rate() {
     assert!(lines.iter().all(|line| line.contains("  message.sent  ")), "{lines:#?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_sends_the_lines_of_a_file_and_of_stdin_in_order() {
     let (service, listener) = start_with_listener().await;
@@ -221,6 +225,7 @@ async fn publish_sends_the_lines_of_a_file_and_of_stdin_in_order() {
     assert_eq!(ids, (0..90).map(|n| format!("n{n}")).collect::<Vec<_>>());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_fails_at_an_invalid_line_after_sending_those_before_it() {
     let (service, listener) = start_with_listener().await;
@@ -234,6 +239,7 @@ async fn publish_fails_at_an_invalid_line_after_sending_those_before_it() {
     until_deliveries(&listener, 1).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_sends_the_lines_of_stdin_while_it_is_still_open() {
     let (service, listener) = start_with_listener().await;
@@ -250,6 +256,7 @@ async fn publish_sends_the_lines_of_stdin_while_it_is_still_open() {
     drop(stdin);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publish_sends_events_over_http_in_order_and_names_the_server_if_it_cannot() {
     let (service, listener) = start_with_listener().await;
@@ -299,6 +306,7 @@ async fn publish_check_names_values_that_change_and_publishes_nothing() {
     assert_eq!(run(&["publish", "--check"], &[]).await.0, 0, "all samples are fine");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn listen_reports_wrong_signatures() {
     let service = Service::start(&[]).await;
@@ -311,6 +319,7 @@ async fn listen_reports_wrong_signatures() {
     assert!(line.contains("X-Webhook-Signature WRONG, webhook-signature WRONG"), "{line}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn listen_can_respond_with_another_status_or_a_delay() {
     let service = Service::start(&[("RECADERO_TIMEOUT", "600ms"), ("RECADERO_RETRY_DELAYS", "1h")]).await;
@@ -329,6 +338,7 @@ async fn listen_can_respond_with_another_status_or_a_delay() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn listen_accepts_several_secrets_and_shows_which_one_signed() {
     let service = Service::start(&[]).await;
@@ -436,6 +446,7 @@ async fn completions_and_man_pages_cover_every_command_and_option() {
     assert!(page.contains("retry\\-delays") && page.contains("RECADERO_RETRY_DELAYS"), "{page}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_line_of_an_error_of_redis_is_found_in_the_printed_script() {
     let redis = crate::rig::redis::Redis::start_with(&[]).await;

@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::rig::receiver::{Receiver, Response};
 use crate::service::{Service, TIMEOUT, metric};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_that_do_not_fulfil_a_condition_never_reach_the_endpoint() {
     let service = Service::start(&[]).await;

@@ -53,6 +53,7 @@ fn samples() -> Vec<(String, Vec<u8>)> {
     samples
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_nine_event_types_are_delivered_with_exact_bodies_and_headers() {
     assert_eq!(
@@ -120,6 +121,7 @@ async fn the_nine_event_types_are_delivered_with_exact_bodies_and_headers() {
     assert_eq!(spans.len(), 9, "each attempt has its own span");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn bodies_are_compact_and_missing_types_and_ids_are_appended() {
     let service = Service::start(&[]).await;
@@ -218,6 +220,7 @@ fn contact(number: usize) -> usize {
     (number / WORKSPACES) * 7 % CONTACTS
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn two_thousand_events_reach_twenty_endpoints_in_order_whatever_fails() {
     let seed: u64 = rand::random();
@@ -324,6 +327,7 @@ fn count_delivered(seed: u64, requests: &[Arc<Request>]) -> usize {
     requests.iter().filter(|request| outcome_of(seed, request).0 == Outcome::Delivered).count()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_per_contact_survives_a_change_of_lanes_with_a_backlog() {
     let service = Service::start(&[]).await;

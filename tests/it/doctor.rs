@@ -57,6 +57,7 @@ fn start_name_server() -> String {
     address
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_working_installation_has_no_problems() {
     let redis = Options { aof: Aof::Everysec, maxmemory: Some(100 << 20), ..Options::default() };
@@ -121,6 +122,7 @@ async fn each_invalid_option_is_named_and_the_other_checks_continue() {
     assert!(!findings.iter().any(|finding| finding.contains("rabbitmq")), "its URL is invalid: {findings:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn what_is_wrong_with_redis_is_named() {
     let (primary, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -180,6 +182,7 @@ async fn manage(port: &Port, path: &str, body: Value) {
     assert!(response.status().is_success(), "{path}: {}", response.status());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn what_is_wrong_with_rabbitmq_is_named() {
     let management = Port::take();
@@ -266,6 +269,7 @@ async fn what_is_wrong_with_rabbitmq_is_named() {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_password_for_tls_is_not_sent_over_http_unless_that_url_is_given() {
     // The default port of the management API is free at this address.

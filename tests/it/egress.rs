@@ -45,6 +45,7 @@ async fn first_failure(service: &Service, endpoint: &Endpoint) -> Value {
     service.attempts(endpoint).await[0]["reason"].clone()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn while_the_proxy_is_unusable_events_and_notices_wait_and_nothing_is_counted() {
     let receiver = Receiver::start(|_| Response::ok().body(r#"{"access_token":"t","token_type":"bearer"}"#)).await;
@@ -81,6 +82,7 @@ async fn while_the_proxy_is_unusable_events_and_notices_wait_and_nothing_is_coun
     assert!(service.process.log().contains("it answers 407"), "{}", service.process.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_attempt_that_is_cut_off_because_the_proxy_stops_is_not_recorded() {
     let receiver = Receiver::with_responses(vec![Response::hang(), Response::ok()]).await;
@@ -99,6 +101,7 @@ async fn an_attempt_that_is_cut_off_because_the_proxy_stops_is_not_recorded() {
     assert_only_delivered(&service, &endpoint, &["1"]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn neither_a_recovery_nor_a_challenge_fails_because_the_proxy_is_down() {
     let receiver = Receiver::start(|request| match challenge::answer(&request.body) {
@@ -125,6 +128,7 @@ async fn neither_a_recovery_nor_a_challenge_fails_because_the_proxy_is_down() {
     service.until_endpoint(&endpoint, "it recovers", |shown| shown["status"] == "enabled").await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_limits_of_a_backlog_apply_while_the_proxy_is_unusable() {
     let (receiver, proxy) = (Receiver::ok().await, Proxy::start(ProxyState::Unauthorized).await);
@@ -141,6 +145,7 @@ async fn the_limits_of_a_backlog_apply_while_the_proxy_is_unusable() {
     assert_eq!(service.attempts(&endpoint).await, Vec::<Value>::new());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn what_a_receiver_does_behind_a_working_proxy_is_its_failure() {
     let receiver = Receiver::start(|request| match request.path.as_str() {
@@ -166,6 +171,7 @@ async fn what_a_receiver_does_behind_a_working_proxy_is_its_failure() {
     assert_eq!(postponed(&service, "proxy").await, 0.0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn while_the_name_servers_are_down_events_wait_and_nothing_is_counted() {
     // With the shorter time limit, attempts end before their lookups do.
@@ -196,6 +202,7 @@ async fn assert_events_wait_for_the_name_servers(timeout: &str) {
     assert_only_delivered(&service, &named, &["1"]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_name_without_an_answer_is_the_failure_of_its_endpoint() {
     tokio::join!(

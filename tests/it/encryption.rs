@@ -19,6 +19,7 @@ fn key(id: &str, byte: u8) -> String {
     format!("{id}:{}", BASE64_STANDARD.encode([byte; 32]))
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn with_a_key_nothing_that_was_sent_can_be_read_from_the_files_of_redis() {
     let receiver = Receiver::start(|request| match request.header("X-Webhook-Resend") {
@@ -77,6 +78,7 @@ async fn with_a_key_nothing_that_was_sent_can_be_read_from_the_files_of_redis() 
     assert_eq!(found.collect::<Vec<_>>(), [""; 0]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn keys_are_rotated_while_events_flow() {
     let (old, new) = (key("old", 1), key("new", 2));

@@ -51,6 +51,7 @@ fn assert_complete_and_in_order(receiver: &Receiver, path: &str, events: usize) 
     assert_eq!(arrived, published.filter(|(_, events)| !events.is_empty()).collect());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_receiver_that_restarts_costs_one_failure_and_all_events_arrive_soon_after_the_retry() {
     const EVENTS: usize = 1_000;
@@ -79,6 +80,7 @@ async fn a_receiver_that_restarts_costs_one_failure_and_all_events_arrive_soon_a
     assert_complete_and_in_order(&receiver, "/", EVENTS);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn retry_after_delays_all_lanes_of_an_endpoint() {
     let service = Service::start(&[("RECADERO_RETRY_DELAYS", "50ms")]).await;
@@ -105,6 +107,7 @@ fn windows(arrivals: &[Instant]) -> Vec<usize> {
     begins.map(|begin| arrivals.iter().filter(|at| (*begin..*begin + second).contains(*at)).count()).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn three_processes_keep_the_rate_of_an_endpoint_without_delaying_others() {
     const EVENTS: usize = 5_000;

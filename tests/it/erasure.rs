@@ -41,6 +41,7 @@ async fn shown(service: &Service, endpoint: &Endpoint, events: &[&str]) -> Strin
     shown
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn after_an_erasure_no_byte_of_the_contact_is_left_and_the_lanes_keep_their_order() {
     let service = Service::start(&[("RECADERO_RETRY_DELAYS", "10m,10m,10m"), ("RECADERO_TIMEOUT", "30s")]).await;

@@ -12,6 +12,7 @@ use crate::service::{Service, TIMEOUT, metric};
 /// Describes `contact.lifecycle.updated`, with a schema.
 pub const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/core/events/contact.lifecycle.updated.yaml");
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_that_do_not_match_their_schema_are_delivered_counted_and_logged_once_a_minute() {
     let service = Service::start(&[("RECADERO_EVENT_TYPES_FILE", EXAMPLE)]).await;
@@ -34,6 +35,7 @@ async fn events_that_do_not_match_their_schema_are_delivered_counted_and_logged_
     assert!(!log.contains("sw0rdfish"), "the log contains nothing of the event: {log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_subscription_to_all_types_has_those_of_the_plan() {
     let directory = tempfile::tempdir().unwrap();

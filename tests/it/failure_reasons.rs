@@ -15,6 +15,7 @@ use crate::service::{Service, TIMEOUT, metric};
 /// The store uses whole milliseconds, so two values may be rounded.
 const ROUNDING: Duration = Duration::from_millis(3);
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_failed_event_is_retried_after_each_delay_then_dropped_and_the_next_is_delivered() {
     let retry_delays = [300, 600, 900].map(Duration::from_millis);
@@ -79,6 +80,7 @@ async fn a_failed_event_is_retried_after_each_delay_then_dropped_and_the_next_is
     assert_eq!(metric(&service.process, "recadero_events_dropped_total{reason=\"retries\"}").await, 1.0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_outcome_except_a_timely_200_is_a_failed_attempt_with_a_reason() {
     let timeout = Duration::from_secs(4);
@@ -162,6 +164,7 @@ async fn every_outcome_except_a_timely_200_is_a_failed_attempt_with_a_reason() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_request_that_is_repeated_on_a_new_connection_is_not_a_failed_attempt() {
     let service = Service::start(&[]).await;

@@ -55,6 +55,7 @@ async fn flood_by_amqp(url: String) {
     Publisher::connect(&url).await.events(events).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_flood_of_events_for_hundreds_of_endpoints_delays_no_other_workspace_for_long_and_loses_nothing() {
     let fixture = AttackFixture::start(&[]).await;

@@ -23,6 +23,7 @@ async fn until_stopped(service: &Service, reasons: &[&str]) {
     until(&format!("the reasons are {reasons:?}"), TIMEOUT, async || stopped(service).await == reasons).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_metric_shows_why_intake_is_stopped() {
     let mut service = Service::start(&[]).await;

@@ -61,6 +61,7 @@ async fn run(program: &str, arguments: &[&str], lines: &[String]) -> Vec<String>
     String::from_utf8(output.stdout).unwrap().lines().map(str::to_owned).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs Node, PHP and Python: run tests/run")]
 #[tokio::test]
 async fn copies_of_a_body_are_those_of_the_json_libraries() {
     const NODE: &str = "for (const body of require('fs').readFileSync(0, 'utf8').split('\\n')) \

@@ -145,6 +145,7 @@ impl QuotaMails {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_headers_of_an_e_mail_identify_its_notice_sender_and_recipients() {
     let sent = QuotaMails::receive().await;
@@ -167,6 +168,7 @@ async fn the_headers_of_an_e_mail_identify_its_notice_sender_and_recipients() {
     assert!(warning.parsed().message_id().unwrap().starts_with("warning-acme-"));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
     let sent = QuotaMails::receive().await;
@@ -198,6 +200,7 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
     assert!(text(warning).contains("3 delivery attempts to the webhooks of"), "{}", text(warning));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn e_mails_are_in_the_language_of_the_workspace() {
     let sent = QuotaMails::receive().await;
@@ -212,6 +215,7 @@ async fn e_mails_are_in_the_language_of_the_workspace() {
     sent.find("eva@globex.test", "Webhook con fallos: 127.0.0.1");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_warning_is_sent_once_per_window_by_all_processes_together() {
     let server = MailServer::start().await;
@@ -233,6 +237,7 @@ async fn a_warning_is_sent_once_per_window_by_all_processes_together() {
     assert_eq!(subjects(&mails), expected);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_notice_of_a_process_that_died_before_sending_is_sent_once_by_the_next() {
     let server = MailServer::start().await;
@@ -250,6 +255,7 @@ async fn a_notice_of_a_process_that_died_before_sending_is_sent_once_by_the_next
     assert!(text(&mails[1]).contains("Connection failed"), "{}", text(&mails[1]));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_notice_whose_sender_died_is_repeated_with_the_same_message_id() {
     let server = MailServer::start().await;
@@ -270,6 +276,7 @@ async fn a_notice_whose_sender_died_is_repeated_with_the_same_message_id() {
     assert_eq!(mails.len(), 2);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_or_interrupted_message_is_sent_again_until_the_server_accepts_it() {
     let server = MailServer::start().await;
@@ -293,6 +300,7 @@ async fn a_refused_or_interrupted_message_is_sent_again_until_the_server_accepts
     assert!(log.contains("451") && log.contains("later") && log.contains("550"), "{log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_mail_server_that_hangs_times_out_and_is_tried_again() {
     let mut server = MailServer::start().await;
@@ -309,6 +317,7 @@ async fn a_mail_server_that_hangs_times_out_and_is_tried_again() {
     assert_eq!(server.smtp.mails().len(), 1);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_recipient_does_not_affect_the_others() {
     let server = MailServer::start().await;
@@ -326,6 +335,7 @@ async fn a_refused_recipient_does_not_affect_the_others() {
     assert!(log.contains("recipient refused") && log.contains("5.1.1 gone"), "{log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_url_selects_tls_and_authentication() {
     let auth = Some(["hooks@corp", "sw0rd/fish"]);
@@ -345,6 +355,7 @@ async fn the_url_selects_tls_and_authentication() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn nothing_is_sent_without_the_tls_or_credentials_of_the_url() {
     let auth = Some(["hooks", "sw0rdfish"]);
@@ -378,6 +389,7 @@ fn other_certificate() -> String {
     file.keep().unwrap().1.to_str().unwrap().to_owned()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn without_recipients_or_a_mail_server_the_notice_is_logged() {
     let server = MailServer::start().await;

@@ -7,6 +7,7 @@ use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_disabled_endpoint_is_reported_to_slack_teams_and_a_program() {
     let service = Service::start(&[]).await;

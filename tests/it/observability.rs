@@ -16,6 +16,7 @@ fn lines(log: &str, message: &str) -> Vec<Value> {
     lines.filter(|line| line["message"] == message).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_log_says_what_runs_and_what_is_in_progress_when_it_stops() {
     let variables = [
@@ -78,6 +79,7 @@ async fn the_log_says_what_runs_and_what_is_in_progress_when_it_stops() {
     drop(hanging);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
     let mut service = Service::start(&[]).await;
@@ -123,6 +125,7 @@ async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
     assert_eq!(metric(&service.process, r#"recadero_server_connected{server="rabbitmq"}"#).await, 1.0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn idle_connections_to_the_ops_port_are_limited_and_do_not_block_probes() {
     const CONNECTIONS: u8 = 160;

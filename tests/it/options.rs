@@ -197,6 +197,7 @@ async fn invalid_combinations_are_one_line_and_exit_status_2() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn secrets_can_be_read_from_files_and_are_never_logged() {
     let directory = tempfile::tempdir().unwrap();
@@ -225,6 +226,7 @@ async fn secrets_can_be_read_from_files_and_are_never_logged() {
     assert_eq!(log.matches("Redis connected").count(), 1, "{log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_store_with_unsuitable_settings_is_refused() {
     let token = ("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN);
@@ -258,6 +260,7 @@ async fn a_store_with_unsuitable_settings_is_refused() {
         .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_rejected_redis_password_is_reported_and_the_process_keeps_trying() {
     let (redis, cluster) = tokio::join!(Redis::start(Options::default()), RedisCluster::start());
@@ -295,6 +298,7 @@ async fn start_proxy(from: u16, to: u16) {
     });
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_process_runs_without_its_servers_and_reports_them_as_missing() {
     let (mut redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -338,6 +342,7 @@ async fn a_process_runs_without_its_servers_and_reports_them_as_missing() {
     assert_eq!(process.term(TIMEOUT).await, 0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn without_a_public_url_serve_logs_a_warning() {
     const WARNING: &str = "RECADERO_PUBLIC_URL is not set";

@@ -148,6 +148,7 @@ async fn json_of(response: reqwest::Response) -> Value {
     serde_json::from_slice(&response.bytes().await.unwrap()).unwrap()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn connections_of_one_address_that_never_read_responses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -155,6 +156,7 @@ async fn connections_of_one_address_that_never_read_responses_do_not_block_other
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 1, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn connections_of_many_addresses_that_never_read_responses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -162,6 +164,7 @@ async fn connections_of_many_addresses_that_never_read_responses_do_not_block_ot
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn idle_connections_of_one_address_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -169,6 +172,7 @@ async fn idle_connections_of_one_address_do_not_block_others() {
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 1, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn idle_connections_of_many_addresses_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -176,6 +180,7 @@ async fn idle_connections_of_many_addresses_do_not_block_others() {
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn slow_request_heads_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -183,6 +188,7 @@ async fn slow_request_heads_do_not_block_others() {
     fixture.assert_unaffected_by(fixture.start_attack(CONNECTIONS, 16, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn slow_anonymous_forms_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -199,6 +205,7 @@ async fn slow_anonymous_forms_do_not_block_others() {
     drop(other);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn slow_event_bodies_of_one_tenant_do_not_block_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -206,6 +213,7 @@ async fn slow_event_bodies_of_one_tenant_do_not_block_others() {
     fixture.assert_unaffected_by(fixture.start_attack(REQUESTS, 3, script)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn hanging_test_events_of_one_tenant_do_not_block_others() {
     /// The number of concurrent test events that one tenant may send.

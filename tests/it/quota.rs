@@ -145,6 +145,7 @@ impl FailingEndpoints {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_31st_failure_disables_an_endpoint_and_30_do_not() {
     let fixture = FailingEndpoints::at_the_limit().await;
@@ -160,6 +161,7 @@ async fn the_31st_failure_disables_an_endpoint_and_30_do_not() {
     assert_eq!((service.failures("globex").await, service.status(globex).await), (20, json!("enabled")));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn enabling_delivers_the_backlog_in_new_retry_cycles_and_resets_the_count() {
     let fixture = FailingEndpoints::at_the_limit().await;
@@ -179,6 +181,7 @@ async fn enabling_delivers_the_backlog_in_new_retry_cycles_and_resets_the_count(
     assert_eq!(service.status(globex).await, "enabled");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn each_warning_change_of_status_and_dropped_event_is_published_once() {
     let mut fixture = FailingEndpoints::at_the_limit().await;
@@ -213,6 +216,7 @@ async fn each_warning_change_of_status_and_dropped_event_is_published_once() {
     assert_eq!(dropped, (1..=15).chain(31..=45).collect::<Vec<_>>());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn failures_of_all_endpoints_and_processes_count_together() {
     let delays = ("RECADERO_RETRY_DELAYS", "5ms");
@@ -258,6 +262,7 @@ async fn failures_of_all_endpoints_and_processes_count_together() {
     drop(second);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn failures_older_than_the_window_do_not_count() {
     let window = Duration::from_secs(8);
@@ -285,6 +290,7 @@ async fn failures_older_than_the_window_do_not_count() {
     );
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn enabling_can_discard_the_backlog() {
     let service = Service::start(&[]).await;
@@ -317,6 +323,7 @@ async fn enabling_can_discard_the_backlog() {
     assert_eq!(types, [("endpoint.disabled", "manual"), ("endpoint.enabled", "manual")]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_entry_of_the_audit_log_is_published() {
     let service = Service::start(&[("RECADERO_RETRY_DELAYS", "5ms"), ("RECADERO_QUOTA_LIMIT", "1")]).await;
@@ -333,6 +340,7 @@ async fn every_entry_of_the_audit_log_is_published() {
     assert!(with_type(&messages, "audit.endpoint_created")[0]["actor"]["kind"] == "admin", "{messages:#?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn notices_about_an_endpoint_are_published_in_the_order_they_were_recorded() {
     let service = Service::start(&[]).await;

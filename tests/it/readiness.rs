@@ -7,6 +7,7 @@ use crate::rig::recadero::Process;
 use crate::rig::redis::{Options, Redis};
 use crate::rig::{TIMEOUT, until};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn while_rabbitmq_is_down_a_process_with_all_roles_is_ready_for_the_api() {
     let (redis, closed) = (Redis::start(Options::default()).await, Port::take());

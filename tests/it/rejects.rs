@@ -113,6 +113,7 @@ fn invalid_messages() -> Vec<(&'static str, &'static str, BasicProperties, Vec<u
     ]
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn invalid_messages_are_rejected_unchanged_and_valid_ones_are_delivered_in_order() {
     let service = Service::start(&[]).await;
@@ -155,6 +156,7 @@ async fn invalid_messages_are_rejected_unchanged_and_valid_ones_are_delivered_in
     assert_eq!(count, expected.iter().filter(|(reason, _)| *reason == "not_json").count() as f64);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_unpaired_surrogate_is_delivered_and_shown_unchanged() {
     let service = Service::start(&[]).await;
@@ -177,6 +179,7 @@ async fn an_unpaired_surrogate_is_delivered_and_shown_unchanged() {
     assert!(text.contains(&format!("\"payload\":{}", bodies[1])), "{text}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_detail_of_not_json_names_the_cause() {
     let service = Service::start(&[]).await;
@@ -202,6 +205,7 @@ async fn the_detail_of_not_json_names_the_cause() {
 }
 
 /// AMQP sends all headers in one frame of limited size.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn large_headers_are_omitted_if_the_reason_does_not_fit() {
     let service = Service::start(&[]).await;
@@ -222,6 +226,7 @@ async fn large_headers_are_omitted_if_the_reason_does_not_fit() {
     receiver.wait_for(1, TIMEOUT).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn messages_at_the_limits_are_delivered() {
     let service = Service::start(&[("RECADERO_EXTRA_EVENT_TYPES", "order.placed")]).await;
@@ -252,6 +257,7 @@ async fn messages_at_the_limits_are_delivered() {
     rejected.assert_empty().await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_id_is_delivered_once_per_workspace() {
     let service = Service::start(&[]).await;
@@ -278,6 +284,7 @@ async fn an_event_id_is_delivered_once_per_workspace() {
     assert_eq!(metric(&service.process, "recadero_events_duplicate_total").await, 2.0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_are_not_stored_while_the_plan_does_not_include_webhooks() {
     let service = Service::start(&[]).await;
@@ -302,6 +309,7 @@ async fn events_are_not_stored_while_the_plan_does_not_include_webhooks() {
     assert_eq!(ids, ["2"], "events without a plan were not stored");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_that_the_store_refuses_is_rejected_as_store_error_and_the_others_are_delivered() {
     let service = Service::start(&[]).await;

@@ -99,6 +99,7 @@ async fn assert_url_refused(service: &Service, url: &str) {
     assert_eq!((status, &problem["code"]), (422, &json!("invalid_url")), "{url}: {problem}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn urls_with_forbidden_addresses_are_refused() {
     let service = Service::start(&[("RECADERO_ALLOW_NETS", "")]).await;
@@ -147,6 +148,7 @@ async fn assert_blocked(service: &Service, endpoint: &Endpoint, reason: &str) {
     );
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn host_names_with_forbidden_addresses_are_never_connected_to() {
     let service = Service::start(&[("RECADERO_ALLOW_NETS", ""), ("RECADERO_RETRY_DELAYS", "1h")]).await;
@@ -164,6 +166,7 @@ async fn host_names_with_forbidden_addresses_are_never_connected_to() {
     listener.assert_untouched();
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_address_of_an_existing_endpoint_is_checked_again_before_each_attempt() {
     let mut service = Service::start(&[]).await;
@@ -176,6 +179,7 @@ async fn the_address_of_an_existing_endpoint_is_checked_again_before_each_attemp
     listener.assert_untouched();
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redirects_are_not_followed() {
     let service = Service::start(&[("RECADERO_ALLOW_NETS", "127.0.0.1"), ("RECADERO_RETRY_DELAYS", "1h")]).await;

@@ -19,6 +19,7 @@ macro_rules! promises {
 
         mod on_redis {
             $(
+                #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
                 #[tokio::test]
                 async fn $promise() {
                     super::$promise(&crate::store::backends::open_redis).await;

@@ -10,6 +10,7 @@ use crate::service::{Service, TIMEOUT, metric};
 /// Longer than the test, so no retry happens in it.
 const RETRY_DELAYS: &str = "10m,10m,10m";
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn waiting_events_of_unsubscribed_types_are_skipped() {
     let service = Service::start(&[("RECADERO_RETRY_DELAYS", RETRY_DELAYS)]).await;

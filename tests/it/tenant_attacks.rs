@@ -107,6 +107,7 @@ async fn publish_to_endpoints(
     until("the attack has started", TIMEOUT, started).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn reading_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -124,6 +125,7 @@ async fn reading_without_a_pause_does_not_delay_others() {
     fixture.assert_others_are_served(CLIENTS).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disabling_and_enabling_without_a_pause_does_not_delay_the_notices_of_others() {
     let smtp = Smtp::start(Options::default()).await;
@@ -152,6 +154,7 @@ async fn disabling_and_enabling_without_a_pause_does_not_delay_the_notices_of_ot
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn creating_and_deleting_endpoints_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[]).await;
@@ -162,6 +165,7 @@ async fn creating_and_deleting_endpoints_without_a_pause_does_not_delay_others()
     fixture.assert_others_are_served(CLIENTS).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn recovering_dropped_events_without_a_pause_does_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_BACKLOG_MAX_EVENTS", "500")]).await;
@@ -206,6 +210,7 @@ fn start_name_server() -> (SocketAddr, Arc<Mutex<HashSet<Vec<u8>>>>) {
     (address, names)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn names_that_never_resolve_do_not_delay_others() {
     /// The number of endpoints whose host names never resolve.
@@ -234,6 +239,7 @@ async fn names_that_never_resolve_do_not_delay_others() {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn unfinished_tls_handshakes_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;
@@ -280,6 +286,7 @@ async fn send_pings(acceptor: TlsAcceptor, stream: TcpStream, connections: Arc<A
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn http2_receivers_that_flood_their_connections_do_not_delay_others() {
     const RECEIVERS: usize = 32;
@@ -305,6 +312,7 @@ async fn http2_receivers_that_flood_their_connections_do_not_delay_others() {
     fixture.assert_others_are_served(RECEIVERS).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn endless_response_bodies_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;
@@ -315,6 +323,7 @@ async fn endless_response_bodies_do_not_delay_others() {
     fixture.assert_others_are_served(ENDPOINTS).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn endless_response_heads_do_not_delay_others() {
     let fixture = AttackFixture::start(&[("RECADERO_MAX_INFLIGHT", "64")]).await;

@@ -82,6 +82,7 @@ async fn publish(service: &Service, traceparent: &str) {
     assert_eq!(response.status(), 202);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn publishing_append_and_attempts_of_an_event_are_one_trace() {
     let collector = Receiver::ok().await;
@@ -152,6 +153,7 @@ async fn publishing_append_and_attempts_of_an_event_are_one_trace() {
     assert!(!all.contains("sw0rdfish") && !all.contains("/hook"), "the path of an endpoint is not exported");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_unsampled_trace_is_forwarded_but_not_exported_and_an_event_without_a_trace_starts_one() {
     let collector = Receiver::ok().await;
@@ -177,6 +179,7 @@ async fn an_unsampled_trace_is_forwarded_but_not_exported_and_an_event_without_a
     assert_eq!(spans.len(), 2);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_unavailable_collector_affects_neither_deliveries_nor_the_shutdown() {
     for (response, error) in

@@ -98,6 +98,7 @@ fn authorization(request: &str) -> Option<String> {
     request.lines().find_map(|line| line.strip_prefix("Authorization: ")).map(str::to_owned)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs Node: run tests/run")]
 #[tokio::test]
 async fn a_token_is_fetched_once_and_replaced_when_the_receiver_refuses_it() {
     let mut server = AuthorizationServer::start();
@@ -164,6 +165,7 @@ async fn an_attempt_whose_token_is_late_because_of_a_shortage_is_postponed_and_t
     assert_eq!((receiver.requests().len(), server.requests().len()), (1, 1));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs Node: run tests/run")]
 #[tokio::test]
 async fn without_a_token_the_attempt_fails_with_auth_and_the_receiver_gets_nothing() {
     let server = AuthorizationServer::start();

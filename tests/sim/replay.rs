@@ -73,6 +73,7 @@ async fn replay(redis: &Redis, seed: u64, ops: &[LoggedOp]) -> Result<(), String
 macro_rules! shards {
     ($($name:ident $shard:literal),+ $(,)?) => {
         $(
+            #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
             #[tokio::test]
             async fn $name() {
                 let redis = Redis::start(Default::default()).await;

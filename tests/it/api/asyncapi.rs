@@ -38,6 +38,7 @@ async fn problems_and_counts(document: &Value) -> Vec<String> {
     output.lines().filter(|line| !line.starts_with(IGNORED_RULE)).map(str::to_owned).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_document_is_valid_and_describes_all_events_outcomes_and_rejected_messages() {
     let document = document().await;
@@ -63,6 +64,7 @@ async fn the_document_is_valid_and_describes_all_events_outcomes_and_rejected_me
     assert!(output[0].starts_with("invalid-ref"), "{output:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_document_describes_the_event_types_of_a_file_with_their_schemas() {
     let document = document_with(&[("RECADERO_EVENT_TYPES_FILE", EXAMPLE)]).await;

@@ -43,6 +43,7 @@ async fn run_python_program(program: &str, arguments: &[&str], directory: &std::
     text
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_document_is_valid_and_has_every_route_of_the_contract() {
     let directory = tempfile::tempdir().unwrap();
@@ -82,6 +83,7 @@ async fn the_document_is_valid_and_has_every_route_of_the_contract() {
     assert_eq!(ids.len(), count, "operation ids are unique");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     let service = Service::start(&[
@@ -131,6 +133,7 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_page_docs_loads_no_external_resources() {
     let service = Service::start(&[]).await;

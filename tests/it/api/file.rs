@@ -26,6 +26,7 @@ async fn apply(service: &Service, file: &str, options: &[&str]) -> (i32, String)
     run(&[&["endpoints", "apply", "-f", path.to_str().unwrap()][..], options].concat(), &variables).await
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn applying_an_export_changes_nothing() {
     let service = Service::start(&[]).await;
@@ -89,6 +90,7 @@ async fn start_with_file_applied() -> Service {
     service
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_dry_run_shows_the_changes_and_makes_none() {
     let (service, kept) = start_with_endpoints().await;
@@ -114,6 +116,7 @@ async fn a_dry_run_shows_the_changes_and_makes_none() {
     assert_eq!(all_workspaces(&service).await, before);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn apply_makes_the_configuration_match_the_file() {
     let (service, kept) = start_with_endpoints().await;
@@ -138,6 +141,7 @@ async fn apply_makes_the_configuration_match_the_file() {
     assert_eq!(other, &before["workspaces"][1], "workspaces that are not in the file do not change");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn applying_again_changes_only_what_differs() {
     let service = start_with_file_applied().await;
@@ -150,6 +154,7 @@ async fn applying_again_changes_only_what_differs() {
     assert!(apply(&service, FILE, &[]).await.1.contains("conditions: "));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_file_deletes_nothing_and_an_invalid_file_changes_nothing() {
     let service = start_with_file_applied().await;
@@ -174,6 +179,7 @@ async fn a_refused_file_deletes_nothing_and_an_invalid_file_changes_nothing() {
     assert_eq!(all_workspaces(&service).await, refused, "invalid files change nothing");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn health_reports_whether_a_process_is_ready_and_the_cause_if_not() {
     let service = Service::start(&[]).await;
@@ -198,6 +204,7 @@ async fn health_reports_whether_a_process_is_ready_and_the_cause_if_not() {
     waiting.kill9();
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn apply_says_which_new_urls_are_not_verified() {
     let service = Service::start(&[("RECADERO_VERIFY_URLS", "true")]).await;

@@ -17,6 +17,7 @@ fn threads(pid: u32) -> Vec<(String, i32)> {
     stats.filter_map(parse).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn requests_have_a_lower_priority_than_deliveries() {
     let service = Service::start(&[]).await;

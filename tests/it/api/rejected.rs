@@ -18,6 +18,7 @@ fn ids(rows: &[Value]) -> Vec<&str> {
     rows.iter().map(|row| row["message_id"].as_str().unwrap()).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn rejected_messages_can_be_listed_repeatedly_and_replayed_after_a_fix() {
     let mut service = Service::start(&[]).await;
@@ -75,6 +76,7 @@ async fn rejected_messages_can_be_listed_repeatedly_and_replayed_after_a_fix() {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_replay_that_rabbitmq_does_not_confirm_keeps_the_message() {
     let service = Service::start(&[]).await;

@@ -14,6 +14,7 @@ use crate::service::{Service, TIMEOUT};
 /// The trace context of a publisher.
 const TRACEPARENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_published_over_http_is_delivered_once_with_signatures() {
     let service = Service::start(&[]).await;
@@ -34,6 +35,7 @@ async fn an_event_published_over_http_is_delivered_once_with_signatures() {
     assert_eq!(requests[0].header("x-webhook-signature").unwrap(), secret.sign_body(&requests[0].body).as_str());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_api_shows_the_payload_and_headers_that_were_sent() {
     let service = Service::start(&[("RECADERO_TIMEOUT", "60s")]).await;
@@ -98,6 +100,7 @@ async fn the_api_shows_the_payload_and_headers_that_were_sent() {
     assert_eq!(request.header("webhook-signature").unwrap().matches("v1,").count(), 1);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn resent_events_keep_their_ids_and_order_and_are_marked() {
     let service = Service::start(&[("RECADERO_RETRY_DELAYS", "10ms")]).await;
@@ -125,6 +128,7 @@ async fn resent_events_keep_their_ids_and_order_and_are_marked() {
     assert_eq!(requests[0].header("x-webhook-resend"), None);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn test_events_do_not_wait_for_the_lane_and_return_the_result() {
     let service = Service::start(&[("RECADERO_TIMEOUT", "500ms"), ("RECADERO_RETRY_DELAYS", "1h")]).await;

@@ -32,6 +32,7 @@ fn assert_stayed_connected(service: &Service) {
     assert!(!log.contains("RabbitMQ unavailable"), "{log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_is_delivered_if_only_unused_properties_are_odd() {
     let (service, receiver, mut publisher) = start(&[]).await;
@@ -50,6 +51,7 @@ async fn an_event_is_delivered_if_only_unused_properties_are_odd() {
     assert_stayed_connected(&service);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_message_whose_used_properties_are_odd_is_rejected_with_the_cause() {
     let (service, receiver, mut publisher) = start(&[]).await;
@@ -77,6 +79,7 @@ async fn a_message_whose_used_properties_are_odd_is_rejected_with_the_cause() {
 }
 
 /// RabbitMQ adds a header to a message that it delivers again.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn properties_that_fill_a_frame_can_be_redelivered() {
     let (mut service, receiver, mut publisher) = start(&[]).await;
@@ -92,6 +95,7 @@ async fn properties_that_fill_a_frame_can_be_redelivered() {
 }
 
 /// RabbitMQ puts a message there as it was published if it expires, or if it cannot be rejected in another way.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn odd_messages_among_the_rejected_ones_can_be_listed_and_replayed() {
     let (service, receiver, mut publisher) = start(&[]).await;
@@ -119,6 +123,7 @@ async fn odd_messages_among_the_rejected_ones_can_be_listed_and_replayed() {
     assert_eq!(until_listed(&service, 1).await[0]["reason"], "unknown_event_type");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_with_a_priority_are_delivered_counted_and_logged() {
     let (service, receiver, mut publisher) = start(&[]).await;
@@ -137,6 +142,7 @@ async fn events_with_a_priority_are_delivered_counted_and_logged() {
 }
 
 /// With `RECADERO_FUZZ_SECONDS`, it tries new seeds for that long. `RECADERO_FUZZ_SEED` repeats one.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn after_a_message_with_any_properties_the_next_event_arrives() {
     let number = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().unwrap());

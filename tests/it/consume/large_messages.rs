@@ -38,6 +38,7 @@ async fn start_alone(lines: &[&str]) -> (Service, Receiver, RawPublisher) {
     (service, receiver, raw)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn large_messages_are_rejected_listed_and_replayed_in_bounded_memory() {
     let lines = ["max_message_size = 134217728", "vm_memory_high_watermark.absolute = 3GB"];
@@ -75,6 +76,7 @@ async fn large_messages_are_rejected_listed_and_replayed_in_bounded_memory() {
     assert_bounded(&service, "a message of 100 MiB");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_body_that_was_too_large_is_kept_whole() {
     let (mut service, receiver, mut publisher) = start_alone(&["max_message_size = 134217728"]).await;
@@ -96,6 +98,7 @@ async fn a_body_that_was_too_large_is_kept_whole() {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn large_events_wait_in_rabbitmq_while_the_store_is_away() {
     let log = publish_while_the_store_is_away(Duration::from_secs(6)).await;
@@ -126,6 +129,7 @@ async fn publish_while_the_store_is_away(outage: Duration) -> String {
     service.process.log()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn large_messages_that_cannot_be_rejected_leave_room_for_the_events_behind_them() {
     let (mut service, receiver, mut publisher) = start(&[]).await;

@@ -45,6 +45,7 @@ async fn until_restored(service: &Service, entity: &str) {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_lost_exchange_binding_or_queue_is_restored_logged_and_counted() {
     let (service, receiver, _) = start(&[]).await;
@@ -75,6 +76,7 @@ async fn a_lost_exchange_binding_or_queue_is_restored_logged_and_counted() {
     until_metric(&service, "recadero_topology_missing", 0).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_hash_exchange_and_each_of_several_queues_are_restored() {
     let (service, receiver, _) = start(&[("RECADERO_AMQP_QUEUES", "3")]).await;
@@ -92,6 +94,7 @@ async fn the_hash_exchange_and_each_of_several_queues_are_restored() {
 }
 
 /// A workspace that moved to another queue would lose the order of its events.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn declaring_the_bindings_again_moves_no_workspace_to_another_queue() {
     let (mut service, ..) = start(&[("RECADERO_AMQP_QUEUES", "3")]).await;
@@ -111,6 +114,7 @@ async fn declaring_the_bindings_again_moves_no_workspace_to_another_queue() {
     assert_eq!((&shares[..3], shares.iter().sum::<u32>()), (&shares[3..], 200));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_process_that_may_not_declare_reports_what_is_lost() {
     let (mut service, ..) = start(&[]).await;

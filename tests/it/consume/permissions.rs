@@ -62,6 +62,7 @@ async fn forward(mut client: TcpStream, server: u16, refuses: Refuses) -> std::i
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_user_who_may_not_declare_passively_can_do_everything_else() {
     let cluster = Cluster::start(1, &[]).await;

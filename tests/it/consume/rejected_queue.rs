@@ -34,6 +34,7 @@ pub async fn until_metric(service: &Service, series: &str, value: usize) {
         .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn rejected_messages_are_replayed_in_their_order_after_they_were_listed() {
     let (service, receiver, _) = start(&[]).await;
@@ -52,6 +53,7 @@ async fn rejected_messages_are_replayed_in_their_order_after_they_were_listed() 
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_that_expire_during_an_outage_are_named_counted_and_can_be_replayed() {
     let (mut service, receiver, mut publisher) = start(&[]).await;

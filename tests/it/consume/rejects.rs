@@ -12,6 +12,7 @@ use crate::rig::publish::{EXCHANGE, Publisher, event, headers};
 use crate::rig::rabbit::Rabbit;
 use crate::rig::{STARTUP_TIMEOUT, until};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_invalid_message_is_rejected_with_its_properties_and_body_unchanged() {
     let rabbit = Rabbit::shared().await;

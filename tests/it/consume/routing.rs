@@ -48,6 +48,7 @@ async fn until_backlog(store: &FaultyStore, workspace: &str, count: usize) {
     until("all events are in the lane", STARTUP_TIMEOUT, async || store.backlog(workspace).await == count as u64).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_nine_event_types_reach_the_lane_in_order_and_unchanged() {
     let rabbit = Rabbit::shared().await;
@@ -74,6 +75,7 @@ fn event_id(sample: &str) -> String {
 }
 
 /// The second router is a standby consumer while the first holds a batch that it never acknowledges.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn unacknowledged_events_of_a_crashed_router_are_appended_once_and_in_order() {
     let rabbit = Rabbit::shared().await;
@@ -102,6 +104,7 @@ async fn unacknowledged_events_of_a_crashed_router_are_appended_once_and_in_orde
     assert_eq!(queue_depth(&rabbit).await, 0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn when_a_router_stops_the_next_one_continues_in_order() {
     let rabbit = Rabbit::shared().await;
@@ -122,6 +125,7 @@ async fn when_a_router_stops_the_next_one_continues_in_order() {
     assert_eq!(store.deliver_all_ids("acme").await, numbers(4000));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn confirmed_events_are_appended_in_order_when_rabbitmq_is_killed() {
     let mut rabbit = Rabbit::start().await;
@@ -162,6 +166,7 @@ async fn confirmed_events_are_appended_in_order_when_rabbitmq_is_killed() {
     assert_eq!(store.deliver_all_ids("acme").await, numbers(1500));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn while_the_store_is_full_events_stay_in_rabbitmq_in_order() {
     let rabbit = Rabbit::shared().await;
@@ -184,6 +189,7 @@ async fn while_the_store_is_full_events_stay_in_rabbitmq_in_order() {
     assert_eq!(store.deliver_all_ids("acme").await, numbers(2000));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn with_several_queues_the_order_of_each_workspace_is_kept() {
     let rabbit = Rabbit::shared().await;

@@ -48,6 +48,7 @@ fn expect_refused(error: BrokerError) -> String {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_check_declares_nothing_and_a_declaration_can_be_repeated() {
     let rabbit = Rabbit::shared().await;
@@ -65,6 +66,7 @@ async fn a_check_declares_nothing_and_a_declaration_can_be_repeated() {
 }
 
 /// A start also checks for queues that exist only if the number of queues was different before.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_first_start_logs_no_errors_about_missing_queues() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -76,6 +78,7 @@ async fn the_first_start_logs_no_errors_about_missing_queues() {
     assert!(log.contains("RabbitMQ connected") && !log.contains("ERROR") && !log.contains("WARN"), "{log}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_notifier_declares_or_checks_the_exchange_for_outcomes() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -107,6 +110,7 @@ async fn a_notifier_declares_or_checks_the_exchange_for_outcomes() {
 }
 
 /// The cause of a lost connection is logged only once.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn broker_connected_is_1_only_if_all_queues_are_consumed() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -144,6 +148,7 @@ async fn broker_connected_is_1_only_if_all_queues_are_consumed() {
     );
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_error_names_the_setting_that_differs() {
     let rabbit = Rabbit::shared().await;
@@ -161,6 +166,7 @@ async fn an_error_names_the_setting_that_differs() {
     assert!(text.contains("x-"), "the message names the argument that differs: {text}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_different_number_of_queues_is_refused() {
     for (first, then) in [(1, 3), (3, 1), (3, 2), (2, 3)] {
@@ -174,6 +180,7 @@ async fn a_different_number_of_queues_is_refused() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_message_that_no_queue_takes_is_an_error() {
     let rabbit = Rabbit::shared().await;
@@ -202,6 +209,7 @@ async fn a_message_that_no_queue_takes_is_an_error() {
     expect_refused(publisher.publish(vec![long]).await.unwrap_err());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn during_a_memory_alarm_publishing_fails_without_a_long_wait() {
     let rabbit = Rabbit::start_with(&["vm_memory_high_watermark.absolute = 20MB"]).await;
@@ -218,6 +226,7 @@ async fn during_a_memory_alarm_publishing_fails_without_a_long_wait() {
     assert!(started.elapsed() < std::time::Duration::from_secs(10), "only the first call waits for the timeout");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_publish_command_sends_the_samples_and_the_lines_of_a_file() {
     let rabbit = Rabbit::shared().await;

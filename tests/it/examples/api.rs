@@ -24,6 +24,7 @@ fn script(guide: &str) -> String {
     script
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_command_lines_of_the_api_guide_work() {
     let service = Service::start(&[("RECADERO_TOKEN_KEYS", "a-key-for-tokens-of-tests-0123456789")]).await;
@@ -43,6 +44,7 @@ async fn the_command_lines_of_the_api_guide_work() {
     assert_eq!((status, &problem["code"]), (404, &json!("not_found")), "the guide deletes what it has created");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_that_a_receiver_has_missed_are_sent_again() {
     let service = Service::start(&[]).await;

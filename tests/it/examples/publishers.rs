@@ -16,6 +16,7 @@ async fn run(mut command: Command) -> String {
     String::from_utf8(result.stdout).unwrap()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_of_the_example_publishers_arrive_in_order() {
     let service = Service::start(&[]).await;

@@ -134,6 +134,7 @@ impl RunningReceiver {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_example_receiver_accepts_only_valid_signatures_and_handles_an_event_once() {
     let directory = tempfile::tempdir().unwrap();
@@ -178,6 +179,7 @@ async fn every_example_receiver_accepts_only_valid_signatures_and_handles_an_eve
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_example_receiver_accepts_two_secrets_during_a_rotation() {
     let directory = tempfile::tempdir().unwrap();
@@ -203,6 +205,7 @@ async fn every_example_receiver_accepts_two_secrets_during_a_rotation() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_example_receiver_can_verify_the_signature_of_the_body() {
     let (original, secret) = signed_request().await;
@@ -253,6 +256,7 @@ async fn console_snippets(scheme: &str, directory: &Path) -> Vec<Example> {
     snippets
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_receiver_that_the_console_shows_accepts_only_valid_signatures() {
     let directory = tempfile::tempdir().unwrap();
@@ -281,6 +285,7 @@ async fn every_receiver_that_the_console_shows_accepts_only_valid_signatures() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_receiver_confirms_its_url_once_it_has_the_secret() {
     let service = Service::start(&[("RECADERO_VERIFY_URLS", "true")]).await;

@@ -17,6 +17,7 @@ const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 
 /// RabbitMQ closes the channel of a router that does not acknowledge messages in time, and the router consumes them
 /// again. In the full form the timeout is one minute, as long as the router itself waits for the store.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_store_outage_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats_nothing() {
     let timeout = Duration::from_secs(sized(2, 60));
@@ -49,6 +50,7 @@ async fn a_store_outage_longer_than_rabbitmqs_consumer_timeout_loses_and_repeats
 }
 
 /// RabbitMQ blocks connections that publish. Connections that only consume and acknowledge are not affected.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn during_rabbitmqs_memory_alarm_confirmed_events_are_delivered_and_nothing_is_lost() {
     let cluster = Cluster::start(1, &[]);
@@ -83,6 +85,7 @@ async fn during_rabbitmqs_memory_alarm_confirmed_events_are_delivered_and_nothin
 }
 
 /// The publisher and Recadero connect through a load balancer.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn killing_the_queues_leader_loses_and_repeats_nothing() {
     let (receiver, redis, mut cluster) =

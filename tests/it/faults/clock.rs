@@ -10,6 +10,7 @@ use crate::rig::until;
 
 const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn two_workers_whose_clocks_are_two_hours_apart_keep_order_retries_and_quota() {
     // Every fifth event fails at its first attempt.

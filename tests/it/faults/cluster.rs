@@ -27,6 +27,7 @@ fn repeats(receiver: &Receiver, tenant: usize) -> usize {
     requests.len() - names.collect::<std::collections::HashSet<_>>().len()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn killing_a_cluster_primary_loses_at_most_what_its_replica_lacked() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
@@ -71,6 +72,7 @@ async fn killing_a_cluster_primary_loses_at_most_what_its_replica_lacked() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn slots_that_move_under_traffic_lose_and_repeat_nothing() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;

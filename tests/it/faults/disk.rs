@@ -18,6 +18,7 @@ const FREE_BYTES: u64 = 64 << 10;
 /// The minimum number of unsynced bytes that the power failure must lose. With fewer, the test proves nothing.
 const UNSYNCED_BYTES: u64 = 64 << 10;
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_full_disk_pauses_the_intake_until_there_is_room() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
@@ -56,6 +57,7 @@ async fn a_full_disk_pauses_the_intake_until_there_is_room() {
     assert_eq!(metric(&process, "events_rejected_total", "").await, 0.0, "a full disk does not cause rejected events");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn acknowledged_events_survive_when_redis_exits_on_a_full_disk() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
@@ -128,11 +130,13 @@ async fn lose_power(aof: Aof, durability: &str, unsynced: u64) -> usize {
     lost
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_power_failure() {
     assert_eq!(lose_power(Aof::Always, "disk", 0).await, 0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_waitaof_keeps_acknowledged_events_after_a_power_failure() {
     if has_waitaof(&Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await).await {
@@ -140,6 +144,7 @@ async fn disk_by_waitaof_keeps_acknowledged_events_after_a_power_failure() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn memory_loses_unsynced_events_in_a_power_failure() {
     assert!(

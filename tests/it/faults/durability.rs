@@ -23,6 +23,7 @@ pub(super) async fn has_waitaof(redis: &Redis) -> bool {
     has
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn memory_is_acknowledged_by_a_redis_that_keeps_nothing() {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
@@ -35,12 +36,14 @@ async fn memory_is_acknowledged_by_a_redis_that_keeps_nothing() {
     ledger.verify(&receiver, &LANES).report(&[]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_kill() {
     disk_keeps_acknowledged_events_after_a_kill(Redis::start(Options { aof: Aof::Always, ..Options::default() }).await)
         .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_by_waitaof_keeps_acknowledged_events_after_a_kill() {
     let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
@@ -70,6 +73,7 @@ async fn disk_keeps_acknowledged_events_after_a_kill(mut redis: Redis) {
     assert_eq!(findings.repeats, 0, "{findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn disk_on_a_server_that_cannot_promise_it_is_refused_at_the_start() {
     let everysec = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
@@ -97,6 +101,7 @@ async fn disk_on_a_server_that_cannot_promise_it_is_refused_at_the_start() {
     report(&[("servers refused", refused.into())]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn replica_is_acknowledged_only_when_the_replica_has_it() {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);

@@ -64,6 +64,7 @@ impl Stage {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sixty_four_lanes_failing_while_their_endpoint_is_disabled_and_enabled_count_exactly() {
     const LANES: usize = 64;
@@ -164,6 +165,7 @@ fn ids(ledger: &Ledger, contact: u64) -> Vec<String> {
     ledger.0.iter().filter(|entry| entry.contact == contact).map(|entry| entry.id.clone()).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_crash_while_thousands_of_lanes_resume_loses_and_reorders_nothing() {
     const CONTACTS: u64 = 60;

@@ -34,6 +34,7 @@ pub(super) async fn until_in_sync(primary: &Redis) {
     until("the replica is in sync", TIMEOUT, in_sync).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_primary_that_sentinels_replace_under_traffic_loses_at_most_what_its_replica_lacked() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
@@ -70,6 +71,7 @@ async fn a_primary_that_sentinels_replace_under_traffic_loses_at_most_what_its_r
     ]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_fail_over_to_a_lagging_replica_loses_what_it_lacked_and_nothing_else() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(100))).await;
@@ -120,6 +122,7 @@ async fn a_fail_over_to_a_lagging_replica_loses_what_it_lacked_and_nothing_else(
     assert!(findings.repeats <= unrecorded + 2 * lanes, "{findings}, {unrecorded} unrecorded");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn caches_do_not_serve_changes_that_a_failover_has_lost() {
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);

@@ -35,6 +35,7 @@ fn latency(ledger: &Ledger, receiver: &Receiver) -> (Duration, Duration) {
     (latencies[latencies.len() - 1], latencies[latencies.len() / 2])
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn thousands_of_endpoints_that_begin_to_hang_at_once_do_not_delay_others() {
     // As many endpoints per permit as 10,000 endpoints with the default options.
@@ -82,6 +83,7 @@ async fn thousands_of_endpoints_that_begin_to_hang_at_once_do_not_delay_others()
     assert!(longest < ARRIVES_WITHIN, "{longest:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_dead_endpoint_with_a_full_backlog_does_not_delay_others() {
     const BACKLOG_MAX: u64 = 200;

@@ -51,6 +51,7 @@ impl ProxiedService {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn connections_that_are_reset_lose_and_repeat_nothing() {
     let service = ProxiedService::start().await;
@@ -67,6 +68,7 @@ async fn connections_that_are_reset_lose_and_repeat_nothing() {
     service.finish(traffic).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_network_that_drops_all_traffic_is_detected_and_loses_and_repeats_nothing() {
     let service = ProxiedService::start().await;
@@ -88,6 +90,7 @@ async fn a_network_that_drops_all_traffic_is_detected_and_loses_and_repeats_noth
     service.finish(traffic).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_very_slow_network_loses_and_repeats_nothing() {
     let service = ProxiedService::start().await;

@@ -26,21 +26,25 @@ const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 /// The number of workspaces whose endpoints are changed.
 const CHANGED_WORKSPACES: usize = 64;
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinel_failovers_with_one_replica_lose_nothing() {
     with_sentinels(1, sized(1, 20)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinel_failovers_with_two_replicas_lose_nothing() {
     with_sentinels(2, sized(1, 20)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn cluster_failovers_with_one_replica_lose_nothing() {
     with_cluster(1, sized(3, 20)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn cluster_failovers_with_two_replicas_lose_nothing() {
     with_cluster(2, sized(3, 20)).await;

@@ -30,6 +30,7 @@ async fn servers(delay: Duration) -> (Redis, Rabbit, Receiver) {
     (redis, rabbit, receiver)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn killing_one_of_two_processes_repeats_at_most_one_event_per_lane() {
     let (redis, rabbit, receiver) = servers(ms(20)).await;
@@ -52,6 +53,7 @@ async fn killing_one_of_two_processes_repeats_at_most_one_event_per_lane() {
     assert!(findings.longest_gap < LEASE + Duration::from_secs(9), "lanes continue when their leases end: {findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_sigterm_drains_without_any_repeat() {
     let (redis, rabbit, receiver) = servers(RESPONSE_DELAY).await;
@@ -74,6 +76,7 @@ async fn a_sigterm_drains_without_any_repeat() {
     assert!(findings.longest_gap < LEASE, "the lanes did not wait for their leases to end: {findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_rolling_restart_under_traffic_loses_and_repeats_nothing() {
     let (redis, rabbit, receiver) = servers(RESPONSE_DELAY).await;

@@ -17,6 +17,7 @@ use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn one_id_published_three_times_at_once_is_delivered_once() {
     let receiver = Receiver::ok().await;
@@ -40,6 +41,7 @@ async fn one_id_published_three_times_at_once_is_delivered_once() {
     report(&[("ids", EVENTS.into()), ("publishes", (3 * EVENTS).into()), ("deliveries", ids.len().into())]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_31st_failure_arriving_on_two_processes_at_once_disables_and_notifies_once() {
     // The responses to all requests are sent at the same time, two seconds after the first request.

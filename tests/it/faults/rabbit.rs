@@ -38,6 +38,7 @@ pub async fn proxied(rabbit: &Rabbit) -> (Proxy, String) {
     (proxy, url.to_string())
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn rabbitmq_killed_and_restarted_loses_and_repeats_nothing() {
     let receiver = receiver().await;
@@ -65,6 +66,7 @@ async fn rabbitmq_killed_and_restarted_loses_and_repeats_nothing() {
     assert_eq!((queue_depth(&rabbit, QUEUE).await, queue_depth(&rabbit, REJECTED).await), (0, 0));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_consumer_cut_off_in_the_middle_of_batches_loses_and_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -93,6 +95,7 @@ async fn a_consumer_cut_off_in_the_middle_of_batches_loses_and_repeats_nothing()
     assert_eq!(queue_depth(&rabbit, REJECTED).await, 0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_router_killed_after_the_append_and_before_the_ack_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -123,6 +126,7 @@ async fn a_router_killed_after_the_append_and_before_the_ack_repeats_nothing() {
     );
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn no_crash_loop_with_a_full_prefetch_dead_letters_a_healthy_event() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -158,6 +162,7 @@ async fn no_crash_loop_with_a_full_prefetch_dead_letters_a_healthy_event() {
     assert_eq!(queue_depth(&rabbit, REJECTED).await, 0, "no event was dead-lettered");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_deleted_queue_is_declared_again_and_later_events_arrive() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);

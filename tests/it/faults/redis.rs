@@ -25,6 +25,7 @@ async fn receiver() -> Receiver {
     Receiver::start(|_| Response::ok().after(ms(10))).await
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_killed_and_restarted_from_an_aof_that_is_always_synced_loses_and_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -49,11 +50,13 @@ async fn redis_killed_and_restarted_from_an_aof_that_is_always_synced_loses_and_
     assert_eq!(findings.repeats, 0, "the process recorded all outcomes: {findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_killed_in_the_middle_of_its_writes_loses_and_repeats_nothing_when_its_log_is_repaired() {
     torn_writes(false).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_killed_in_the_middle_of_its_writes_loses_and_repeats_nothing_once_its_log_is_rewritten() {
     torn_writes(true).await;
@@ -86,6 +89,7 @@ async fn torn_writes(skip_repair: bool) {
     assert_eq!(findings.repeats, 0, "the process recorded all outcomes: {findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_killed_and_restarted_from_an_aof_synced_every_second_loses_at_most_what_it_held_back() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -107,6 +111,7 @@ async fn redis_killed_and_restarted_from_an_aof_synced_every_second_loses_at_mos
     findings.report(&[("kills", 1.into())]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_stopped_for_ten_seconds_loses_and_repeats_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -132,6 +137,7 @@ async fn redis_stopped_for_ten_seconds_loses_and_repeats_nothing() {
     assert_eq!(findings.repeats, 0, "{findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn scripts_forgotten_under_load_disturb_nothing() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);
@@ -156,6 +162,7 @@ async fn scripts_forgotten_under_load_disturb_nothing() {
     assert!(findings.longest_gap < Duration::from_secs(10), "no lane waited for the end of a lease: {findings}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn replies_of_redis_that_are_lost_lose_nothing_and_count_nothing_twice() {
     let rabbit = Rabbit::shared().await;
@@ -195,6 +202,7 @@ async fn replies_of_redis_that_are_lost_lose_nothing_and_count_nothing_twice() {
     assert_eq!(findings.retries, failed);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     const MAX: u64 = 24 << 20;
@@ -222,6 +230,7 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     assert!(process.log().contains("Redis memory above 80 %"), "{}", process.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_full_redis_pauses_the_intake_and_deliveries_make_room() {
     let rabbit = Rabbit::shared().await;

@@ -46,6 +46,7 @@ async fn verify(process: &Process, receiver: &Receiver, ledger: &Ledger, figures
     ledger.verify(receiver, &LANES).report(figures);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_replica_that_hangs_is_given_up_after_a_grace_period_and_awaited_again() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
@@ -72,6 +73,7 @@ async fn a_replica_that_hangs_is_given_up_after_a_grace_period_and_awaited_again
     verify(&process, &receiver, &ledger, &[("acknowledged after at most", format_duration(longest))]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_dead_replica_is_given_up_only_when_most_sentinels_confirm_the_primary() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
@@ -100,6 +102,7 @@ async fn a_dead_replica_is_given_up_only_when_most_sentinels_confirm_the_primary
     verify(&process, &receiver, &ledger, &[]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_dead_replica_of_a_cluster_is_given_up_when_the_primaries_agree() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
@@ -116,6 +119,7 @@ async fn a_dead_replica_of_a_cluster_is_given_up_when_the_primaries_agree() {
     verify(&process, &receiver, &ledger, &[]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn where_wait_is_refused_auto_warns_and_acts_as_memory() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
@@ -135,6 +139,7 @@ async fn where_wait_is_refused_auto_warns_and_acts_as_memory() {
     verify(&process, &receiver, &ledger, &[]).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_single_server_gets_no_further_command_per_write() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());
@@ -148,6 +153,7 @@ async fn a_single_server_gets_no_further_command_per_write() {
     report(&[("events", ledger.0.len().into()), ("calls of WAIT", 0.into())]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_cluster_is_still_found_when_the_only_node_of_the_url_is_dead() {
     let (receiver, rabbit, mut ledger) = (Receiver::ok().await, Rabbit::shared().await, Ledger::default());

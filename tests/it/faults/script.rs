@@ -13,6 +13,7 @@ use crate::rig::until;
 
 const LANES: [u16; 8] = [1, 1, 1, 1, 1, 1, 1, 4];
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn events_whose_script_fails_every_time_are_rejected_without_affecting_others() {
     let (receiver, rabbit) = (receiver().await, Rabbit::shared().await);

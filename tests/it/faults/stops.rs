@@ -13,6 +13,7 @@ use crate::rig::until;
 
 const LANES: [u16; 6] = [1, 1, 1, 1, 1, 4];
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_deliverer_stopped_in_mid_post_past_its_lease_repeats_one_event_per_lane_at_most() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(100))).await;
@@ -44,6 +45,7 @@ async fn a_deliverer_stopped_in_mid_post_past_its_lease_repeats_one_event_per_la
     assert!(elapsed > Duration::from_secs(8), "the lanes were taken over before their leases ended: {elapsed:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_router_stopped_until_another_took_its_queue_disturbs_nothing_when_it_resumes() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(5))).await;

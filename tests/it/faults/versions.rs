@@ -43,6 +43,7 @@ async fn scripts(redis: &Redis) -> usize {
     count.unwrap().trim().parse().unwrap()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;

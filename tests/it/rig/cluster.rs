@@ -24,6 +24,7 @@ impl Cluster {
     /// Starts `count` nodes, with additional lines of `rabbitmq.conf`. The first takes about 7 seconds, each of the
     /// others 8 more.
     pub async fn start(count: usize, lines: &[&str]) -> Self {
+        guard::require_servers();
         let directory = tempfile::Builder::new().prefix("recadero-cluster-").tempdir().unwrap();
         let epmd_port = Port::take();
         let mut command = guard::command(directory.path(), "epmd");

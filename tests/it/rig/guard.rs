@@ -32,6 +32,13 @@ pub struct Guarded {
     status: Option<i32>,
 }
 
+/// Panics in a plain `cargo test`, which must pass on a machine without servers, Python and Node.
+pub fn require_servers() {
+    if !cfg!(feature = "testing") {
+        panic!("this test needs servers: pass `--features testing`, and mark it as CONTRIBUTING.md says");
+    }
+}
+
 /// Creates a command that runs `program` under a guard. Add arguments and variables, and pass it to [`Guarded::start`].
 pub fn command(directory: &Path, program: impl AsRef<OsStr>) -> Command {
     let mut command = Command::new("sh");

@@ -7,6 +7,7 @@ use tokio::sync::OnceCell;
 
 /// The interpreter of the virtual environment. `tests/python.sh` creates it in the target directory.
 pub async fn python() -> PathBuf {
+    super::guard::require_servers();
     static PYTHON: OnceCell<PathBuf> = OnceCell::const_new();
     PYTHON.get_or_init(|| async { tokio::task::spawn_blocking(install).await.unwrap() }).await.clone()
 }

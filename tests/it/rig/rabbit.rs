@@ -160,6 +160,7 @@ impl Node {
     }
 
     async fn launch(&mut self) {
+        guard::require_servers();
         let mut command = guard::command(self.directory.path(), "sh");
         command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/rig/rabbit.sh"));
         command

@@ -15,6 +15,7 @@ use super::wait::STARTUP_TIMEOUT;
 
 /// The server under test: `redis-server`, or the program that `RECADERO_TEST_REDIS_SERVER` names, such as a newer one.
 pub fn program() -> String {
+    guard::require_servers();
     std::env::var("RECADERO_TEST_REDIS_SERVER").unwrap_or_else(|_| "redis-server".to_owned())
 }
 

@@ -22,6 +22,7 @@ fn text(value: &redis::Value) -> String {
     redis::from_redis_value_ref(value).unwrap()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_with_an_aof_keeps_its_data_when_killed() {
     let mut redis = Redis::start(Options { aof: Aof::Always, ..Options::default() }).await;
@@ -37,6 +38,7 @@ async fn redis_with_an_aof_keeps_its_data_when_killed() {
     assert_eq!(text(&redis.cli(&["GET", "event"]).await), "kept");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_without_an_aof_is_empty_after_a_kill() {
     let mut redis = Redis::start(Options::default()).await;
@@ -46,6 +48,7 @@ async fn redis_without_an_aof_is_empty_after_a_kill() {
     assert_eq!(redis.cli(&["GET", "event"]).await, redis::Value::Nil);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_redis_replica_follows_its_primary() {
     let primary = Redis::start(Options::default()).await;
@@ -56,6 +59,7 @@ async fn a_redis_replica_follows_its_primary() {
     .await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn redis_refuses_writes_beyond_its_memory_limit() {
     let redis = Redis::start(Options { maxmemory: Some(12 << 20), ..Options::default() }).await;
@@ -72,6 +76,7 @@ async fn redis_refuses_writes_beyond_its_memory_limit() {
     assert!((1..12).contains(&stored), "{stored}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_paused_redis_does_not_reply() {
     let mut redis = Redis::start(Options::default()).await;
@@ -99,6 +104,7 @@ async fn get(channel: &lapin::Channel, queue: &str) -> Option<(String, Vec<u8>)>
     Some((id, message.data.clone()))
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_private_rabbitmq_keeps_a_quorum_queue_when_killed() {
     let mut rabbit = Rabbit::start().await;
@@ -116,6 +122,7 @@ async fn a_private_rabbitmq_keeps_a_quorum_queue_when_killed() {
     assert_eq!(get(&channel, "q").await, None);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn tests_on_a_shared_rabbitmq_are_isolated() {
     let (first, second) = (Rabbit::shared().await, Rabbit::shared().await);
@@ -209,6 +216,7 @@ async fn a_guarded_process_has_an_exit_status_and_a_log() {
 /// Set for the test process that will be killed.
 const VICTIM: &str = "RECADERO_TEST_VICTIM";
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_servers_of_a_killed_test_are_killed() {
     if let Some(report) = std::env::var_os(VICTIM) {

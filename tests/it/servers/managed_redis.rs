@@ -95,6 +95,7 @@ async fn record_key(service: &Service, endpoint: &Endpoint) -> String {
     ::redis::from_redis_value::<Vec<String>>(keys).unwrap().remove(0)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_sharded_redis_behind_a_proxy_gets_a_call_for_each_partition() {
     let bus = Port::take();
@@ -127,6 +128,7 @@ async fn a_sharded_redis_behind_a_proxy_gets_a_call_for_each_partition() {
     assert!(findings.iter().any(|finding| finding.text.contains("sharded")), "{findings:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_poll_is_logged_and_makes_the_process_unready() {
     let service = Service::start(&[]).await;
@@ -137,6 +139,7 @@ async fn a_refused_poll_is_logged_and_makes_the_process_unready() {
     until_ready(&service.process).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_operation_that_keeps_failing_in_one_partition_is_logged() {
     let service = Service::start(&[]).await;
@@ -145,6 +148,7 @@ async fn an_operation_that_keeps_failing_in_one_partition_is_logged() {
     until("the failures are logged", TIMEOUT, async || count_log_lines(&service.process, &line) == 1).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_lua_error_for_one_workspace_does_not_stop_the_intake() {
     let (service, receiver) = (Service::start(&[]).await, Receiver::ok().await);
@@ -160,6 +164,7 @@ async fn a_lua_error_for_one_workspace_does_not_stop_the_intake() {
     until("the other event is rejected", TIMEOUT, async || metric(&service.process, rejected).await == 1.0).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_silent_subscription_is_replaced() {
     let redis = Redis::start_with(&[]).await;
@@ -175,6 +180,7 @@ async fn a_silent_subscription_is_replaced() {
     assert_eq!(count_log_lines(&service.process, &["WARN", "pub/sub", "silent"]), 1, "{}", service.process.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_that_cannot_be_decrypted_does_not_delay_those_before_it() {
     // A lease outlasts the test, so no event may wait for one to end.
@@ -211,6 +217,7 @@ async fn assert_diagnosed(redis: &Redis, durability: Durability, words: &str) {
     assert_eq!(redis.cli(&["DBSIZE"]).await, ::redis::Value::Int(0));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_durability_that_the_server_cannot_reach_is_named_at_the_start_and_by_doctor() {
     let (aof, never_syncs) = (["--appendonly", "yes"], ["--appendfsync", "no"]);
@@ -238,6 +245,7 @@ async fn a_durability_that_the_server_cannot_reach_is_named_at_the_start_and_by_
     futures_util::future::join_all(cases.map(check)).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_missing_replica_is_named_at_the_start_and_by_doctor() {
     let (unused, serving) = (Redis::start_with(&[]).await, Service::start(&[("RECADERO_DURABILITY", "replica")]));

@@ -5,6 +5,7 @@ use crate::rig::cluster::Cluster;
 use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
 use crate::rig::redis::{Options, Redis};
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_password_is_reported_until_it_is_accepted_again() {
     let (mut redis, rabbit) = tokio::join!(Redis::start(Options::default()), Cluster::start(1, &[]));

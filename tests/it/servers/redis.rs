@@ -23,6 +23,7 @@ async fn with_password() -> Redis {
     redis
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_percent_encoded_password_works_in_sentinel_urls() {
     let (redis, rabbit) = tokio::join!(with_password(), Rabbit::shared());
@@ -37,6 +38,7 @@ async fn a_percent_encoded_password_works_in_sentinel_urls() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinels_have_their_own_credentials() {
     let (redis, rabbit) = tokio::join!(with_password(), Rabbit::shared());
@@ -60,6 +62,7 @@ async fn sentinels_have_their_own_credentials() {
     Process::serve(&accepted.each_ref().map(|(name, value)| (*name, value.as_str()))).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_single_url_can_be_the_configuration_endpoint_of_a_cluster() {
     let (cluster, rabbit) = tokio::join!(RedisCluster::start(), Rabbit::shared());
@@ -71,6 +74,7 @@ async fn a_single_url_can_be_the_configuration_endpoint_of_a_cluster() {
     assert_eq!(unavailable_cause(&process, "store").await, None);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_error_says_if_the_server_is_a_sentinel() {
     let redis = Redis::start(Options::default()).await;
@@ -87,6 +91,7 @@ async fn an_error_says_if_the_server_is_a_sentinel() {
     assert!(output.contains("redis-sentinel://"), "{output}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn missing_permissions_are_one_warning_with_the_consequences_and_the_acl_rule() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -111,6 +116,7 @@ async fn connections_of(redis: &Redis, user: &str) -> BTreeSet<String> {
     of_user.map(|line| line.split(' ').next().unwrap().to_owned()).collect()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn without_permission_to_publish_events_are_delivered_without_reconnecting() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
@@ -139,6 +145,7 @@ async fn without_permission_to_publish_events_are_delivered_without_reconnecting
     assert!(after.is_superset(&before), "{before:?} {after:?}: {}", router.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn connections_to_redis_are_named_after_the_roles_and_the_host_also_after_a_reconnect() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());

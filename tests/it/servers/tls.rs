@@ -68,6 +68,7 @@ fn port_of(url: &str) -> u16 {
     url::Url::parse(url).unwrap().port().unwrap()
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn private_cas_of_the_servers_are_not_trusted_for_deliveries_and_vice_versa() {
     let (servers, endpoints) = (Ca::new(), Ca::new());
@@ -135,6 +136,7 @@ async fn private_cas_of_the_servers_are_not_trusted_for_deliveries_and_vice_vers
     assert_eq!(reported, 1, "{}", service.process.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_invalid_server_certificate_is_reported_in_one_line_with_the_address_and_the_cause() {
     let (ca, other) = (Ca::new(), Ca::new());
@@ -172,6 +174,7 @@ async fn an_invalid_server_certificate_is_reported_in_one_line_with_the_address_
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_missing_or_untrusted_client_certificate_is_reported_in_one_line() {
     let (ca, other) = (Ca::new(), Ca::new());
@@ -203,6 +206,7 @@ async fn a_missing_or_untrusted_client_certificate_is_reported_in_one_line() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinels_and_the_primary_can_use_different_tls_settings_and_passwords() {
     let ca = Ca::new();
@@ -241,6 +245,7 @@ async fn sentinels_and_the_primary_can_use_different_tls_settings_and_passwords(
     assert!(!process.log().contains("of-sentinels") && !process.log().contains("w%rd"), "{}", process.log());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_cluster_with_tls_and_client_certificates_works_with_one_url() {
     let ca = Ca::new();
@@ -260,6 +265,7 @@ async fn a_cluster_with_tls_and_client_certificates_works_with_one_url() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn nodes_that_announce_ip_addresses_are_verified_against_the_host_name_of_the_url() {
     let ca = Ca::new();
@@ -288,6 +294,7 @@ async fn nodes_that_announce_ip_addresses_are_verified_against_the_host_name_of_
     until_all_nodes_work().await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_primary_that_sentinels_report_by_ip_address_needs_a_certificate_for_it_or_for_the_url() {
     let ca = Ca::new();

@@ -182,6 +182,7 @@ async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
     assert!((ops, seed) != (OPS, SEED) || missing.is_empty(), "the operations do not cover every result");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_memory_store_and_the_redis_store_agree() {
     let (ops, seed) = (setting("RECADERO_DIFF_OPS", OPS), setting("RECADERO_DIFF_SEED", SEED));

@@ -36,6 +36,7 @@ impl Sink for Emitted {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_store_operation_is_reported() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;

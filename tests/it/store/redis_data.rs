@@ -37,6 +37,7 @@ pub fn key(name: &str) -> String {
     format!("t:{{p{partition:04}}}:{name}")
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn deleting_a_workspace_deletes_its_keys() {
     let fixture = StoreFixture::open(&open_redis).await;
@@ -64,6 +65,7 @@ async fn deleting_a_workspace_deletes_its_keys() {
     assert_eq!(remaining, expected, "only the routing version, unsent notices and counters remain");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_shared_body_is_deleted_with_its_last_event() {
     let fixture = StoreFixture::open(&open_redis).await;
@@ -81,6 +83,7 @@ async fn a_shared_body_is_deleted_with_its_last_event() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_completes_an_interrupted_release_of_lanes() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -93,6 +96,7 @@ async fn maintenance_completes_an_interrupted_release_of_lanes() {
     assert!(!keys(fixture.server()).await.contains("releasing"));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_completes_an_interrupted_deletion() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -125,6 +129,7 @@ async fn with_policy(fixture: &StoreFixture, change: impl FnOnce(&mut Policy)) -
     StoreFixture::with_clock(Arc::new(store), fixture.clock.clone(), policy).await
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_longer_dedupe_window_applies_at_once() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -144,6 +149,7 @@ async fn a_longer_dedupe_window_applies_at_once() {
     assert_eq!(longer.publish(&["a"]).await.outcomes, [AppendOutcome::Stored]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_shorter_dedupe_window_forgets_no_recent_id() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -156,6 +162,7 @@ async fn a_shorter_dedupe_window_forgets_no_recent_id() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_lanes_of_a_finished_lane_generation_are_deleted() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -174,6 +181,7 @@ async fn the_lanes_of_a_finished_lane_generation_are_deleted() {
     assert!(!queue_exists().await, "there are enough newer payloads");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_lanes_of_a_finished_lane_generation_remain_while_commits_can_be_repeated() {
     let mut policy = Policy::default();
@@ -191,6 +199,7 @@ async fn the_lanes_of_a_finished_lane_generation_remain_while_commits_can_be_rep
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Lost));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_lane_whose_current_event_is_missing_continues_with_the_next() {
     for (number, outcome) in [Outcome::Delivered, failed()].into_iter().enumerate() {
@@ -207,6 +216,7 @@ async fn a_lane_whose_current_event_is_missing_continues_with_the_next() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_lane_whose_only_event_is_missing_becomes_idle() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -226,6 +236,7 @@ async fn a_lane_whose_only_event_is_missing_becomes_idle() {
     assert_eq!((ready, fixture.deliver_all().await), (vec![lane("ep_a")], vec!["next".to_owned()]));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_lease_is_for_the_first_event_in_the_queue() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -238,6 +249,7 @@ async fn a_lease_is_for_the_first_event_in_the_queue() {
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Idle));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_that_is_twice_in_its_queue_does_not_repeat_forever() {
     const REPEAT_FIRST: &str =
@@ -262,6 +274,7 @@ async fn copy_field(fixture: &StoreFixture, from: &str, to: &str) {
     fixture.server().query(&["EVAL", COPY, "1", &key("endpoint:w/ep_a"), from, to]).await.expect("EVAL");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_makes_lanes_due_that_are_missing_from_the_set_of_due_lanes() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -280,6 +293,7 @@ async fn maintenance_makes_lanes_due_that_are_missing_from_the_set_of_due_lanes(
     assert_eq!(fixture.deliver_all().await, ["b"]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_append_does_not_lease_a_lane_that_already_has_events() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -294,6 +308,7 @@ async fn an_append_does_not_lease_a_lane_that_already_has_events() {
     assert_eq!(fixture.deliver_all().await, ["b", "c"]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_releases_held_lanes_when_the_entitled_plans_have_changed() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -311,6 +326,7 @@ async fn maintenance_releases_held_lanes_when_the_entitled_plans_have_changed() 
     assert_eq!(fixture.deliver_all().await, ["2"]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_held_lane_that_its_previous_worker_continues_is_not_released() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -323,6 +339,7 @@ async fn a_held_lane_that_its_previous_worker_continues_is_not_released() {
     assert_eq!(fixture.run_maintenance().await.ready, [], "the worker is sending the next event");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_releases_held_lanes_when_the_default_plan_has_changed() {
     let fixture = StoreFixture::open(&open_redis).await;
@@ -338,6 +355,7 @@ async fn maintenance_releases_held_lanes_when_the_default_plan_has_changed() {
     assert_eq!(entitled.lease(&lane).await.event.id, ev("1"));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn maintenance_releases_neither_disabled_endpoints_nor_newer_lane_generations() {
     let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
@@ -351,6 +369,7 @@ async fn maintenance_releases_neither_disabled_endpoints_nor_newer_lane_generati
     assert_eq!(fixture.due(Pool::Healthy).await, [lane("ep_b")]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_append_succeeds_when_enforcing_the_limits_fails() {
     let mut policy = Policy::default();
@@ -364,6 +383,7 @@ async fn an_append_succeeds_when_enforcing_the_limits_fails() {
     assert_eq!(fixture.publish(&["3"]).await.outcomes, [AppendOutcome::Stored], "the same connection can still append");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_step_of_maintenance_drops_a_bounded_number_of_events() {
     const EVENTS: usize = 1_500;
@@ -388,6 +408,7 @@ async fn a_step_of_maintenance_drops_a_bounded_number_of_events() {
     assert!(calls("evalsha") >= 4, "{stats}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn several_processes_can_create_endpoints_in_one_workspace_at_once() {
     const PROCESSES: usize = 4;

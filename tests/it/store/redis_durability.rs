@@ -19,6 +19,7 @@ fn require_disk(options: &mut Options) {
     options.durability = Durability::Disk;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_disk_requires_a_server_that_syncs_every_write() {
     let without_aof = Redis::start_with(&["--appendonly", "no"]).await;
@@ -37,6 +38,7 @@ async fn has_waitaof(server: &Redis) -> bool {
     has
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_disk_waits_for_waitaof() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
@@ -58,6 +60,7 @@ async fn durability_disk_waits_for_waitaof() {
     assert!(matches!(appender.persist().await, Err(StoreError::NotDurable(_))), "the server no longer writes to disk");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_replica_waits_for_the_disk_of_the_replica() {
     let aof = ["--appendonly", "yes"];
@@ -84,6 +87,7 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
     assert!(matches!(&result, Err(StoreError::NotDurable(why)) if why.contains("replica's disk")), "{result:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_disk_checks_the_settings_of_the_server_again() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
@@ -98,6 +102,7 @@ async fn durability_disk_checks_the_settings_of_the_server_again() {
     store.open_appender().await.expect("appender").persist().await.expect("the events are on disk again");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_server_with_several_partitions_is_waited_for_once() {
     let primary = Redis::start_with(&[]).await;
@@ -120,6 +125,7 @@ async fn a_server_with_several_partitions_is_waited_for_once() {
     panic!("the replica never has the events");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_replica_fails_without_a_replica() {
     let primary = Redis::start_with(&[]).await;
@@ -135,6 +141,7 @@ async fn durability_replica_fails_without_a_replica() {
     );
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_replica_requires_one_replica() {
     let primary = Redis::start_with(&[]).await;
@@ -152,6 +159,7 @@ async fn durability_replica_requires_one_replica() {
     panic!("the replica never has the events");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn on_a_cluster_events_lost_in_a_failover_are_not_reported_as_durable() {
     let cluster = RedisCluster::start().await;

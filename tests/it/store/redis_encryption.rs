@@ -63,6 +63,7 @@ async fn expect_readable(store: RedisStore) {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn rotating_encrypts_everything_with_the_first_key_and_can_be_repeated() {
     let server = Redis::start_with(&["--rdbcompression", "no"]).await;
@@ -88,6 +89,7 @@ async fn rotating_encrypts_everything_with_the_first_key_and_can_be_repeated() {
     expect_readable(open_with(&server, encryption(&["b"], true)).await).await;
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_wrong_or_missing_key_is_refused_before_anything_is_written() {
     let server = Redis::start_with(&[]).await;
@@ -113,6 +115,7 @@ async fn a_wrong_or_missing_key_is_refused_before_anything_is_written() {
 }
 
 /// A process that was not restarted since the last change of its keys.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_key_that_another_process_still_uses_is_not_forgotten() {
     let server = Redis::start_with(&[]).await;

@@ -46,6 +46,7 @@ async fn fixture_with_payloads(count: u64) -> (StoreFixture, Lease) {
     (fixture, lease)
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_can_be_dropped_with_any_number_of_kept_payloads() {
     for count in PAYLOADS_KEPT {
@@ -63,6 +64,7 @@ async fn an_event_can_be_dropped_with_any_number_of_kept_payloads() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_endpoint_can_be_changed_with_any_number_of_kept_payloads() {
     for count in PAYLOADS_KEPT {
@@ -82,6 +84,7 @@ async fn an_endpoint_can_be_changed_with_any_number_of_kept_payloads() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_event_can_be_appended_to_any_number_of_lanes() {
     const LANES: u16 = 8_001;

@@ -40,12 +40,14 @@ pub fn expect_refused(opened: Result<RedisStore, StoreError>) -> String {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_redis_that_evicts_keys_is_refused() {
     let server = Redis::start_with(&["--maxmemory-policy", "allkeys-lru"]).await;
     assert!(expect_refused(open(&server, |_| ()).await).contains("noeviction"));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_different_number_of_partitions_is_refused() {
     let server = Redis::start_with(&[]).await;
@@ -54,6 +56,7 @@ async fn a_different_number_of_partitions_is_refused() {
     assert!(why.contains("RECADERO_PARTITIONS"), "{why}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn data_with_another_schema_version_is_refused() {
     for (version, advice) in [("1", "run `recadero migrate`"), ("1000", "use a newer release")] {
@@ -75,6 +78,7 @@ async fn open_appender(store: &RedisStore) -> Result<Box<dyn Appender>, String> 
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn no_events_are_appended_after_the_eviction_policy_has_changed() {
     let server = Redis::start_with(&[]).await;
@@ -92,6 +96,7 @@ async fn no_events_are_appended_after_the_eviction_policy_has_changed() {
     assert!(open_appender(&store).await.is_ok());
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn every_primary_of_a_cluster_is_checked() {
     let cluster = RedisCluster::start_without_replicas(&["--appendonly", "yes", "--appendfsync", "always"]).await;
@@ -115,6 +120,7 @@ async fn every_primary_of_a_cluster_is_checked() {
 }
 
 /// Deliverers conclude from a poll that the holders of leases can commit.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_poll_fails_exactly_when_a_commit_does() {
     let cases: [(&[&str], bool); 3] = [
@@ -137,6 +143,7 @@ async fn a_poll_fails_exactly_when_a_commit_does() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_protocol_in_the_url_has_no_effect() {
     let server = Redis::start_with(&[]).await;
@@ -150,6 +157,7 @@ async fn the_protocol_in_the_url_has_no_effect() {
     assert_eq!(fixture.deliver_all().await, ["a"]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_primary_is_found_through_sentinels() {
     let server = Redis::start_with(&[]).await;
@@ -171,6 +179,7 @@ async fn the_primary_is_found_through_sentinels() {
     panic!("the store did not find the primary");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_full_redis_refuses_events_and_can_still_deliver() {
     let server = Redis::start_with(&[]).await;
@@ -191,6 +200,7 @@ async fn a_full_redis_refuses_events_and_can_still_deliver() {
     assert_eq!(fixture.store.get_and_delete(&name).await.expect("get_and_delete").as_deref(), Some("text"));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_operation_is_refused_only_for_its_own_errors() {
     let server = Redis::start_with(&[]).await;
@@ -206,6 +216,7 @@ async fn an_operation_is_refused_only_for_its_own_errors() {
     assert!(matches!(damaged, Err(StoreError::Refused(_))), "{damaged:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn missing_permissions_are_reported_when_the_store_opens() {
     let server = Redis::start_with(&[]).await;
@@ -223,6 +234,7 @@ async fn missing_permissions_are_reported_when_the_store_opens() {
     assert!(matches!(&forbidden, Some(StoreError::Unavailable(why)) if why.contains("hget")), "{forbidden:?}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_store_reconnects_after_a_restart_of_redis() {
     let mut server = Redis::start_with(&[]).await;
@@ -246,6 +258,7 @@ async fn the_store_reconnects_after_a_restart_of_redis() {
     panic!("the store did not reconnect");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_time_is_that_of_the_server() {
     let server = Redis::start_with(&[]).await;
@@ -258,6 +271,7 @@ async fn the_time_is_that_of_the_server() {
     assert!(at_ms > 1_700_000_000_000, "{at_ms}");
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_deliverer_receives_its_notifications() {
     let server = Redis::start_with(&[]).await;
@@ -268,6 +282,7 @@ async fn a_deliverer_receives_its_notifications() {
     assert_eq!(notifications.recv().await.expect("a notification"), [lane("ep_a")]);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_store_works_on_a_cluster() {
     let cluster = RedisCluster::start_without_replicas(&[]).await;
@@ -297,6 +312,7 @@ async fn the_store_works_on_a_cluster() {
     assert!(fixture.store.memory_usage().await.expect("memory").used > 0);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn in_a_cluster_events_are_evicted_only_from_the_node_under_memory_pressure() {
     let cluster = RedisCluster::start_without_replicas(&[]).await;
