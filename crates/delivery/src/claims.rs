@@ -82,7 +82,11 @@ pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested
             Err(StoreError::Refused(_)) if requests.len() > 1 => {
                 return claim_one_by_one(context, requests).await;
             }
-            Err(error) => tracing::debug!(%error, "claim failed"),
+            Err(error) => {
+                let partition =
+                    requests.first().map(|first| Partition::of(&first.lane.workspace, context.partitions).0);
+                tracing::debug!(%error, partition, "claim failed");
+            }
         }
         if context.components.clock.monotonic().saturating_sub(requested_at) > BEGIN_WITHIN {
             break;

@@ -186,7 +186,7 @@ impl CommitQueue {
                 Ok(results) => return results,
                 Err(StoreError::Refused(_)) => return self.commit_one_by_one(commits).await,
                 Err(error) => {
-                    tracing::debug!(%error, "commit failed; retrying");
+                    tracing::debug!(%error, partition = partition.0, "commit failed; retrying");
                     retrying.get_or_insert_with(|| Retrying::new(&self.group(partition).retrying));
                     tokio::time::sleep(backoff.next_delay()).await;
                 }

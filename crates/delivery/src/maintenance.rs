@@ -207,6 +207,7 @@ impl Maintenance {
         if suppressed_notices > self.suppressed_notices.replace(suppressed_notices).unwrap_or(suppressed_notices) {
             tracing::warn!(
                 suppressed_notices,
+                shed = suppressed_notices,
                 "outbox full: suppressing notices about drops, quota warnings and the audit log"
             );
         }

@@ -279,7 +279,11 @@ impl Scheduler {
         self.tasks.close();
         let attempts = self.workers.len() + self.slow_workers.len();
         if tokio::time::timeout_at(until, self.tasks.wait()).await.is_err() {
-            tracing::warn!(attempts, "attempts did not finish within the shutdown grace period; they may be repeated");
+            tracing::warn!(
+                attempts,
+                working = attempts,
+                "attempts did not finish within the shutdown grace period; they may be repeated"
+            );
         }
     }
 

@@ -2,6 +2,8 @@
 //!
 //! Every line about an event has the fields `workspace`, `endpoint`, `event_id` and `trace_id`, as far as they are known.
 //!
+//! Fields are part of the contract, so `event`, `took_ms` and `took_us` repeat other fields under the first release's names.
+//!
 //! Invariant: no line contains a payload, an endpoint's URL or a secret.
 //!
 //! Levels:
@@ -114,10 +116,12 @@ impl Sink for LogSink {
     fn record(&self, event: &TelemetryEvent<'_>) {
         match event {
             TelemetryEvent::Routed { event_type, workspace, event_id, lanes, traceparent } => {
-                debug!(%workspace, %event_id, trace_id = trace_id(*traceparent), %event_type, lanes, "event routed");
+                let trace_id = trace_id(*traceparent);
+                debug!(%workspace, %event_id, trace_id, %event_type, lanes, event = %event_id, "event routed");
             }
             TelemetryEvent::Duplicate { workspace, event_id, traceparent } => {
-                debug!(%workspace, %event_id, trace_id = trace_id(*traceparent), "duplicate event ignored");
+                let trace_id = trace_id(*traceparent);
+                debug!(%workspace, %event_id, trace_id, event = %event_id, "duplicate event ignored");
             }
             TelemetryEvent::Unmatched { workspace, event_id, traceparent } => {
                 trace!(%workspace, %event_id, trace_id = trace_id(*traceparent), "event without subscribed endpoints");
@@ -282,7 +286,8 @@ impl Sink for LogSink {
             | TelemetryEvent::PacedEndpoints { .. }
             | TelemetryEvent::Memory { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {
-                trace!(%operation, duration_us = micros(*duration), "store operation finished");
+                let duration_us = micros(*duration);
+                trace!(%operation, duration_us, took_us = duration_us, "store operation finished");
             }
         }
     }
@@ -349,6 +354,8 @@ fn log_delivery(event: &TelemetryEvent<'_>) {
         duration_ms = millis(*duration),
         reconnected,
         latency_ms = latency.map(millis),
+        event = %event_id,
+        took_ms = millis(*duration),
         "event delivered"
     );
 }
@@ -385,6 +392,8 @@ fn log_failure(event: &TelemetryEvent<'_>) {
         duration_ms = millis(*duration),
         reconnected,
         retry_in_ms = retry_in.map(millis),
+        event = %event_id,
+        took_ms = millis(*duration),
         "attempt failed"
     );
 }

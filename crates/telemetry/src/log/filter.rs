@@ -15,7 +15,24 @@ const OWN_MODULES: &str = "recadero";
 const WITHOUT_LAPIN: &str = "lapin=off";
 
 /// Names that modules have in other releases, each with its name in this one. A filter may use either.
-const OTHER_NAMES: [(&str, &str); 22] = [
+const OTHER_NAMES: [(&str, &str); 39] = [
+    ("recadero::command", "recadero::cli"),
+    ("recadero::command::dev", "recadero::dev"),
+    ("recadero::consume", "recadero_intake"),
+    ("recadero::consume::amqp", "recadero_amqp"),
+    ("recadero::deliver", "recadero_delivery"),
+    ("recadero::deliver::guard", "recadero_sender::dns"),
+    ("recadero::deliver::send", "recadero_sender"),
+    ("recadero::deliver::sweeper", "recadero_delivery::maintenance"),
+    ("recadero::notify", "recadero_notify"),
+    ("recadero::notify::mail", "recadero_notify::smtp"),
+    ("recadero::observe", "recadero_telemetry"),
+    ("recadero::observe::trace", "recadero_telemetry::otlp"),
+    ("recadero::operate", "recadero_api"),
+    ("recadero::operate::console", "recadero_console"),
+    ("recadero::store::redis", "recadero_redis"),
+    ("recadero::store::redis::intake", "recadero_redis::append"),
+    ("recadero::store::redis::server", "recadero_redis::connection"),
     ("recadero_cli::cli", "recadero::cli"),
     ("recadero_cli::config", "recadero::config"),
     ("recadero_cli::dns", "recadero_sender::dns"),
@@ -109,6 +126,29 @@ mod tests {
         assert!(shows("recadero_telemetry::log", Level::DEBUG) && !shows("recadero_telemetry::otlp", Level::INFO));
         assert!(shows("recadero_delivery::worker", Level::INFO) && shows("recadero_sender::egress", Level::INFO));
         assert!(!shows("recadero_notify::mail", Level::ERROR) && shows("recadero_notify", Level::WARN));
+    }
+
+    #[test]
+    fn a_filter_of_the_first_release_selects_the_same_lines() {
+        for (name, module) in [
+            ("recadero::command", "recadero::cli::serve::startup"),
+            ("recadero::command", "recadero::dev::traffic"),
+            ("recadero::command::serve", "recadero::cli::serve"),
+            ("recadero::deliver", "recadero_delivery::claims"),
+            ("recadero::deliver::guard::system", "recadero_sender::dns::system"),
+            ("recadero::deliver::sweeper", "recadero_delivery::maintenance"),
+            ("recadero::notify::mail", "recadero_notify::smtp"),
+            ("recadero::observe::log", "recadero_telemetry::log"),
+            ("recadero::observe::trace::export", "recadero_telemetry::otlp::export"),
+            ("recadero::operate", "recadero_api::serve"),
+            ("recadero::store", "recadero_redis::open"),
+        ] {
+            let only = parse_filter(&format!("off,{name}=info")).unwrap();
+            assert!(only.would_enable(module, &Level::INFO), "{name} shows {module}");
+            assert!(!only.would_enable("recadero::app", &Level::ERROR), "{name} shows nothing else");
+            let without = parse_filter(&format!("info,{name}=off")).unwrap();
+            assert!(!without.would_enable(module, &Level::ERROR), "{name} hides {module}");
+        }
     }
 
     #[test]
