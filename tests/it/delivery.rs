@@ -360,3 +360,21 @@ async fn order_per_contact_survives_a_change_of_lanes_with_a_backlog() {
     }
     assert_eq!(arrived, published);
 }
+
+#[tokio::test]
+async fn an_endpoints_own_header_wins_over_one_that_a_later_release_sends() {
+    let service = Service::start(&[]).await;
+    let receiver = Receiver::ok().await;
+    let own = json!({"url": receiver.url(), "events": ["*"], "headers": {"X-Webhook-Sequence": "mine"}});
+    let endpoint = service.connect_with("acme", own).await;
+    let mut sent = Vec::new();
+    for (count, change) in (1..).zip([json!({"X-Other": "1"}), json!({"X-Webhook-Sequence": null})]) {
+        service.call_endpoint(&endpoint, "PATCH", "", json!({"headers": change})).await;
+        service.publisher.event("message.sent", "acme", &format!("e{count}"), b"{}").await;
+        let request = receiver.wait_for(count, TIMEOUT).await.pop().unwrap();
+        service.until_idle(&endpoint).await;
+        let sequences = request.headers.iter().filter(|(name, _)| name == "X-Webhook-Sequence");
+        sent.extend(sequences.map(|(_, value)| value.clone()));
+    }
+    assert_eq!(sent, ["mine", "2"]);
+}

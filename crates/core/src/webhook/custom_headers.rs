@@ -7,7 +7,7 @@ use http::header::AUTHORIZATION;
 use http::{HeaderName, HeaderValue};
 use serde::{Deserialize, Serialize};
 
-use super::header_names::SET_BY_RECADERO;
+use super::header_names::RESERVED;
 
 /// The maximum number of custom headers of an endpoint (contract, section 3).
 pub const CUSTOM_HEADERS_MAX: usize = 10;
@@ -109,7 +109,7 @@ impl CustomHeaders {
 
 /// The names that cannot be set, in lower case, and the prefix of further such names.
 pub fn reserved_names() -> (Vec<String>, &'static str) {
-    let set_by_recadero = SET_BY_RECADERO.map(|name| name.to_string()).into_iter();
+    let set_by_recadero = RESERVED.map(|name| name.to_string()).into_iter();
     (set_by_recadero.chain(CONNECTION_HEADERS.map(str::to_owned)).collect(), PROXY_PREFIX)
 }
 
@@ -118,7 +118,7 @@ fn check_name(text: String) -> Result<HeaderName, HeaderProblem> {
         Ok(name) if text.len() <= HEADER_NAME_BYTES_MAX => name,
         _ => return Err(HeaderProblem::Name(text.chars().take(HEADER_NAME_BYTES_MAX).collect())),
     };
-    if SET_BY_RECADERO.contains(&name) {
+    if RESERVED.contains(&name) {
         return Err(HeaderProblem::SetByRecadero(name));
     }
     if CONNECTION_HEADERS.contains(&name.as_str()) || name.as_str().starts_with(PROXY_PREFIX) {
@@ -177,7 +177,7 @@ mod tests {
 
     #[test]
     fn reserved_and_hop_by_hop_headers_are_refused_in_any_case() {
-        for name in SET_BY_RECADERO {
+        for name in RESERVED {
             let upper_case = name.as_str().to_uppercase();
             assert_eq!(check(&[(&upper_case, "v")]), Err(HeaderProblem::SetByRecadero(name)));
         }
@@ -195,6 +195,15 @@ mod tests {
         ] {
             assert!(matches!(check(&[(name, "v")]), Err(HeaderProblem::ConnectionHeader(_))), "{name}");
         }
+    }
+
+    #[test]
+    fn no_name_is_reserved_that_the_first_release_allowed() {
+        let (names, prefix) = reserved_names();
+        let of_first_release = "content-type user-agent x-webhook-signature x-webhook-event x-webhook-attempt \
+            x-webhook-resend webhook-id webhook-timestamp webhook-signature traceparent \
+            connection content-length host keep-alive te trailer transfer-encoding upgrade";
+        assert_eq!((names.join(" ").as_str(), prefix), (of_first_release, "proxy-"));
     }
 
     #[test]

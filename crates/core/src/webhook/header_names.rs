@@ -22,7 +22,7 @@ pub const WEBHOOK_SIGNATURE: HeaderName = HeaderName::from_static("webhook-signa
 /// W3C Trace Context.
 pub const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
-/// The headers that Recadero sets, which cannot be custom headers of an endpoint.
+/// The headers that Recadero sets. A custom header replaces those that are not [`RESERVED`].
 pub const SET_BY_RECADERO: [HeaderName; 11] = [
     CONTENT_TYPE,
     USER_AGENT,
@@ -30,6 +30,22 @@ pub const SET_BY_RECADERO: [HeaderName; 11] = [
     X_WEBHOOK_EVENT,
     X_WEBHOOK_ATTEMPT,
     X_WEBHOOK_SEQUENCE,
+    X_WEBHOOK_RESEND,
+    WEBHOOK_ID,
+    WEBHOOK_TIMESTAMP,
+    WEBHOOK_SIGNATURE,
+    TRACEPARENT,
+];
+
+/// The headers of Recadero that cannot be custom headers of an endpoint.
+///
+/// Never add to this list: an endpoint may have a custom header with the new name, and its receiver relies on the value.
+pub const RESERVED: [HeaderName; 10] = [
+    CONTENT_TYPE,
+    USER_AGENT,
+    X_WEBHOOK_SIGNATURE,
+    X_WEBHOOK_EVENT,
+    X_WEBHOOK_ATTEMPT,
     X_WEBHOOK_RESEND,
     WEBHOOK_ID,
     WEBHOOK_TIMESTAMP,

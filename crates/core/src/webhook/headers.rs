@@ -98,6 +98,7 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
     if resend {
         headers.insert(X_WEBHOOK_RESEND, TRUE);
     }
+    // Last, so that they replace headers of Recadero that are not reserved.
     for (name, value) in custom_headers.iter() {
         headers.insert(name.clone(), value.clone());
     }
