@@ -13,6 +13,7 @@ use crate::service::{Service, StoreKind};
 
 promises! {
     a_workspace_can_be_created_changed_and_deleted,
+    a_deletion_answers_204_if_the_client_prefers_a_minimal_response,
     workspaces_are_listed_in_pages_and_found_by_name,
     the_quota_shows_failures_by_endpoint,
     built_in_event_types_have_names_and_samples_and_precede_custom_ones,
@@ -41,6 +42,23 @@ async fn a_workspace_can_be_created_changed_and_deleted(kind: StoreKind) {
     let receipt = json!({"started_at": now, "ended_at": now, "endpoints": 0, "waiting_events": 0});
     assert_eq!((deleted.status, deleted.body), (200, receipt));
     assert!(service.delete("/v1/workspaces/w.1").await.problem().starts_with("404 not_found "));
+}
+
+async fn a_deletion_answers_204_if_the_client_prefers_a_minimal_response(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    for (preferences, status) in [
+        ("return=minimal", 204),
+        ("wait=5, Return = \"minimal\"; other=1", 204),
+        ("respond-async\r\nPrefer: return=minimal", 204),
+        ("return=representation, return=minimal", 200),
+        ("nonsense", 200),
+    ] {
+        service.put("/v1/workspaces/w", r#"{"plan":"advanced"}"#).await;
+        let deleted = service.send_with("DELETE", "/v1/workspaces/w", &format!("Prefer: {preferences}\r\n"), "").await;
+        let is_applied = deleted.head.contains("preference-applied: return=minimal");
+        assert_eq!((deleted.status, deleted.text.is_empty(), is_applied), (status, status == 204, status == 204));
+        assert_eq!(service.get("/v1/workspaces/w").await.status, 404, "{preferences}");
+    }
 }
 
 async fn workspaces_are_listed_in_pages_and_found_by_name(kind: StoreKind) {

@@ -80,6 +80,7 @@ pub mod notices;
 pub mod page;
 #[doc(hidden)]
 pub mod path;
+mod prefer;
 #[doc(hidden)]
 pub mod problem;
 #[doc(hidden)]

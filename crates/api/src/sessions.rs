@@ -69,7 +69,7 @@ pub struct CreatedToken {
     /// A link that opens the console with the access of the token. It works once, within 10 minutes. If
     /// `RECADERO_PUBLIC_URL` is not set, the link is relative to the address of the service. Null if the token lacks the
     /// scope `endpoints:read`.
-    #[schema(format = "uri-reference")]
+    #[schema(format = "uri-reference", required = true)]
     console_url: Option<String>,
 }
 

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
+use axum::response::Response;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
@@ -20,6 +21,7 @@ use crate::auth::Admin;
 use crate::body::{Body, integer_or_null};
 use crate::page::{Page, PageParams, Params};
 use crate::path::WorkspacePath;
+use crate::prefer::Prefer;
 use crate::rate::{RateChange, RateView};
 use crate::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
 
@@ -214,14 +216,18 @@ pub async fn get(
     path = "/v1/workspaces/{workspace}",
     operation_id = "delete_workspace",
     tag = "Workspaces",
-    params(WorkspacePath),
-    responses((status = 200, body = DeletionReceipt)),
+    params(WorkspacePath, Prefer),
+    responses(
+        (status = 200, body = DeletionReceipt),
+        (status = 204, description = "Success, with `Prefer: return=minimal`"),
+    ),
 )]
 pub async fn delete(
     State(api): State<Arc<Api>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
-) -> Result<Json<DeletionReceipt>, Problem> {
+    prefer: Prefer,
+) -> Result<Response, Problem> {
     let started_ms = api.now_ms();
     let endpoints = api.store.routing(&workspace).await?.routes.len();
     let count = api.store.delete_workspace(&workspace).await?.ok_or_else(no_workspace)?;
@@ -236,7 +242,7 @@ pub async fn delete(
             traceparent: None,
         });
     }
-    Ok(Json(DeletionReceipt {
+    Ok(prefer.respond(DeletionReceipt {
         started_at: rfc3339(started_ms),
         ended_at: rfc3339(api.now_ms()),
         endpoints,

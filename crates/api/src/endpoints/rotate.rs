@@ -16,9 +16,9 @@ use crate::conditional::{IfMatch, Tagged};
 use crate::path::EndpointPath;
 use crate::{Api, Code, Problem, ProblemReason, fields, problem};
 
-/// Options for rotating a secret.
+/// Options for rotating a secret. Other fields are ignored.
+// The first release does not read this body, so its clients may send any fields.
 #[derive(Deserialize, ToSchema)]
-#[serde(deny_unknown_fields)]
 pub struct Rotate {
     /// How long the previous secret stays active, in hours. Defaults to 24.
     #[serde(default, deserialize_with = "integer_or_null")]
