@@ -49,6 +49,11 @@ pub mod consume {
 pub mod deliver {
     pub use recadero_delivery::*;
     pub use recadero_sender::{self as send, resolve, shortage};
+
+    /// The module [`webhook::sign`](crate::webhook::sign), with the names that it has in the first release.
+    pub mod sign {
+        pub use recadero_core::webhook::sign::{VerificationError as Forged, *};
+    }
 }
 
 /// [Telemetry events](recadero_core::observe) with their sinks.

@@ -6,12 +6,14 @@
 mod client;
 mod file;
 mod plan;
+mod response;
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use anyhow::{Context, bail};
 use reqwest::Method;
+use serde_json::{Value, json};
 use url::Url;
 
 use self::client::Client;
@@ -59,6 +61,9 @@ struct Apply {
     /// Show the changes without making them
     #[arg(long)]
     dry_run: bool,
+    /// Print one line of JSON for each change, and nothing else
+    #[arg(long)]
+    json: bool,
 }
 
 /// Print all workspaces and endpoints as a YAML file for `apply`
@@ -113,15 +118,24 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
     }
     let mut changes = 0;
     for step in &steps {
-        if options.dry_run {
-            println!("{step}");
-            changes += 1;
-        } else if let Some(details) = execute(&client, step).await.with_context(|| step.to_string())? {
-            println!("{step}{details}");
-            changes += 1;
+        let effect = match options.dry_run {
+            true => Effect::Changed,
+            false => execute(&client, step).await.with_context(|| step.to_string())?,
+        };
+        let created = match &effect {
+            Effect::Unchanged => continue,
+            Effect::Changed => None,
+            Effect::Created(created) => Some(created),
+        };
+        // Each line at once: if a later step fails, the secrets of new endpoints must not be lost.
+        match options.json {
+            true => println!("{}", json_line(step, created, options.dry_run)),
+            false => println!("{step}{}", created.map(details).unwrap_or_default()),
         }
+        changes += 1;
     }
     match (changes, options.dry_run) {
+        _ if options.json => {}
         (0, _) => println!("no changes"),
         (count, true) => println!("{count} to apply (dry run)"),
         (count, false) => println!("{count} applied"),
@@ -129,8 +143,15 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Executes a step. Returns details for the output, or `None` if the step changed nothing.
-async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<String>> {
+/// What a step has done.
+enum Effect {
+    Unchanged,
+    Changed,
+    /// With the API's response.
+    Created(Value),
+}
+
+async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Effect> {
     match step {
         PlannedStep::Set { workspace, body, .. } => {
             client.request(Method::PUT, &format!("/v1/workspaces/{workspace}"), Some(body)).await?;
@@ -143,21 +164,51 @@ async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<S
             let before = client.request(Method::GET, &path, None).await?.etag;
             // Only the API knows whether a header already has this value.
             if client.request(Method::PATCH, &path, Some(body)).await?.etag == before {
-                return Ok(None);
+                return Ok(Effect::Unchanged);
             }
         }
         PlannedStep::Create { workspace, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints");
-            let created = client.request(Method::POST, &path, Some(body)).await?.body;
-            let text = |name: &str| created[name].as_str().unwrap_or_default().to_owned();
-            let unverified = match text("verification_error").as_str() {
-                "" => String::new(),
-                error => format!(" (disabled until its URL is verified: {error})"),
-            };
-            return Ok(Some(format!(" id {} secret {}{unverified}", text("id"), text("secret"))));
+            return Ok(Effect::Created(client.request(Method::POST, &path, Some(body)).await?.body));
         }
     }
-    Ok(Some(String::new()))
+    Ok(Effect::Changed)
+}
+
+/// The end of the line about a new endpoint.
+fn details(created: &Value) -> String {
+    let text = |name: &str| created[name].as_str().unwrap_or_default();
+    let unverified = match text("verification_error") {
+        "" => String::new(),
+        error => format!(" (disabled until its URL is verified: {error})"),
+    };
+    format!(" id {} secret {}{unverified}", text("id"), text("secret"))
+}
+
+/// A step for programs (contract, section 7).
+fn json_line(step: &PlannedStep, created: Option<&Value>, dry_run: bool) -> Value {
+    let of_new = |name: &str| created.map(|created| created[name].clone());
+    let mut line = match step {
+        PlannedStep::Set { workspace, changes, .. } => {
+            json!({"action": "set_workspace", "workspace": workspace, "changes": changes})
+        }
+        PlannedStep::Delete { workspace, id, url } => {
+            json!({"action": "delete_endpoint", "workspace": workspace, "endpoint": id, "url": url})
+        }
+        PlannedStep::Change { workspace, id, changes, .. } => {
+            json!({"action": "change_endpoint", "workspace": workspace, "endpoint": id, "changes": changes})
+        }
+        PlannedStep::Create { workspace, url, .. } => json!({
+            "action": "create_endpoint",
+            "workspace": workspace,
+            "endpoint": of_new("id"),
+            "url": url,
+            "secret": of_new("secret"),
+            "verification_error": of_new("verification_error"),
+        }),
+    };
+    line["dry_run"] = dry_run.into();
+    line
 }
 
 fn read(path: &PathBuf) -> anyhow::Result<String> {
@@ -177,8 +228,6 @@ fn read(path: &PathBuf) -> anyhow::Result<String> {
 
 #[cfg(test)]
 mod tests {
-    use serde_json::Value;
-
     use super::*;
 
     const EXAMPLE: &str = include_str!("endpoints/example.yaml");

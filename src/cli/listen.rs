@@ -52,7 +52,7 @@ pub struct Options {
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified
     ///
     /// Repeat the option during a secret rotation, with the newest secret first: a signature by any of the secrets is
-    /// accepted.
+    /// accepted. A text that does not begin with whsec_ verifies only X-Webhook-Signature.
     #[arg(long = "secret", value_name = "SECRET", env = "RECADERO_SECRET", hide_env_values = true)]
     #[arg(help_heading = SIGNATURES)]
     secrets: Vec<String>,
@@ -93,8 +93,13 @@ struct Listener {
 pub fn run(options: Options) -> anyhow::Result<()> {
     let is_set = |secret: &&String| !secret.is_empty();
     let secrets: Vec<_> = options.secrets.iter().filter(is_set).map(|text| secret(text)).collect::<Result<_, _>>()?;
-    let mode =
-        if secrets.is_empty() { "without --secret, signatures are not verified" } else { "verifying signatures" };
+    let mode = if secrets.is_empty() {
+        "without --secret, signatures are not verified"
+    } else if secrets.iter().all(|secret| secret.expose().starts_with(sign::PREFIX)) {
+        "verifying signatures"
+    } else {
+        "a secret that does not begin with `whsec_` verifies only X-Webhook-Signature"
+    };
     let listener = Listener {
         secrets,
         reject_invalid: options.reject_invalid || options.forward.is_some(),
@@ -121,13 +126,10 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 
 /// Parses a secret. The error does not repeat it: it may be right except for a character.
 fn secret(text: &str) -> Result<Secret, UsageError> {
-    let problem = match Secret::parse(text) {
-        Ok(secret) if text.starts_with(sign::PREFIX) => return Ok(secret),
-        Ok(_) => "a secret begins with `whsec_`".to_owned(),
-        Err(problem) => problem.to_string(),
-    };
-    let problem = format!("{problem}; copy it from where you created the endpoint or rotated its secret");
-    Err(UsageError { option: "secret", problem })
+    Secret::parse(text).map_err(|problem| UsageError {
+        option: "secret",
+        problem: format!("{problem}; copy it from where you created the endpoint or rotated its secret"),
+    })
 }
 
 async fn receive(State(listener): State<Arc<Listener>>, method: Method, headers: HeaderMap, body: Bytes) -> Response {
@@ -180,7 +182,7 @@ mod tests {
     #[test]
     fn a_text_that_is_not_a_secret_is_refused_without_repeating_it() {
         assert!(secret("whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD").is_ok());
-        for text in ["nonsense", "whsec_", "whsec_not base64", "C2FVsBQIhrscChlQIMV+b5sSYspob7oD"] {
+        for text in ["whsec_", "whsec_not base64", &"x".repeat(sign::SECRET_TEXT_MAX + 1)] {
             let problem = secret(text).expect_err(text).to_string();
             assert!(problem.starts_with("--secret: ") && !problem.replace("`whsec_`", "").contains(text), "{problem}");
         }

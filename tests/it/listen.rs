@@ -110,10 +110,21 @@ async fn each_request_is_a_line_of_json() {
 
 #[tokio::test]
 async fn a_text_that_cannot_be_a_secret_is_refused() {
-    for secret in ["sw0rdfish", "whsec_sw0rdfish!"] {
-        let (status, printed) = run(&["listen", "--secret", secret], &[]).await;
-        assert!(status == 2 && printed.starts_with("recadero: --secret: "), "{printed}");
-        assert!(printed.contains("`whsec_`") && !printed.contains("sw0rdfish"), "{printed}");
-    }
+    let (status, printed) = run(&["listen", "--secret", "whsec_sw0rdfish!"], &[]).await;
+    assert!(status == 2 && printed.starts_with("recadero: --secret: "), "{printed}");
+    assert!(printed.contains("`whsec_`") && !printed.contains("sw0rdfish"), "{printed}");
     assert_eq!(run(&["listen", "--reject-invalid"], &[]).await.0, 2, "there is nothing to verify");
+}
+
+#[tokio::test]
+async fn a_secret_without_the_prefix_verifies_the_contracts_test_vector() {
+    let _ = rustls::crypto::ring::default_provider().install_default();
+    let listener = Listener::start(&["--secret", "secret", "--reject-invalid"]).await;
+    listener.until_printed("verifies only X-Webhook-Signature").await;
+    for (body, status) in [(r#"{"event":"message","data":"test"}"#, 200), (BODY, 401)] {
+        let request = reqwest::Client::new()
+            .post(format!("http://127.0.0.1:{}/", listener.port.number()))
+            .header("X-Webhook-Signature", "UtAE5LaeNjrL33PUEQfh69YKw7UhrrkOL9tQN0+xIrI=");
+        assert_eq!(request.body(body).send().await.unwrap().status().as_u16(), status, "{body}");
+    }
 }

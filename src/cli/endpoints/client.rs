@@ -8,6 +8,7 @@ use serde_json::Value;
 use url::Url;
 
 use super::file::{Endpoint, Workspace};
+use super::response;
 use crate::cli::unreachable::unreachable;
 
 /// The timeout of a request. It is longer than the API's own, so the API's error arrives first.
@@ -88,9 +89,9 @@ impl Client {
 
     async fn with_endpoints(&self, workspace: Value) -> anyhow::Result<Workspace> {
         const OTHER_RELEASE: &str = "unexpected response; the API may be of another release";
-        let mut workspace: Workspace = serde_json::from_value(workspace).context(OTHER_RELEASE)?;
+        let mut workspace = response::workspace(workspace).context(OTHER_RELEASE)?;
         let endpoints = self.list(&format!("/v1/workspaces/{}/endpoints", workspace.id)).await?;
-        let endpoints: Result<Vec<Endpoint>, _> = endpoints.into_iter().map(serde_json::from_value).collect();
+        let endpoints: Result<Vec<Endpoint>, _> = endpoints.into_iter().map(response::endpoint).collect();
         workspace.endpoints = Some(endpoints.context(OTHER_RELEASE)?);
         Ok(workspace)
     }

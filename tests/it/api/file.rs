@@ -5,6 +5,7 @@ use std::fs;
 use serde_json::{Value, json};
 
 use crate::rig::recadero::{ADMIN_TOKEN, run};
+use crate::rig::receiver::{Receiver, Response};
 use crate::service::{Endpoint, Service};
 
 /// All workspaces with their endpoints, as the API returns them.
@@ -142,6 +143,59 @@ async fn apply_makes_the_configuration_match_the_file() {
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn apply_prints_a_line_of_json_for_each_change() {
+    let (service, kept) = start_with_endpoints().await;
+    let lines = async |options: &[&str]| -> Vec<Value> {
+        let (status, output) = apply(&service, FILE, options).await;
+        assert_eq!(status, 0, "{output}");
+        output.lines().map(|line| serde_json::from_str(line).expect(line)).collect()
+    };
+    let (planned, applied) = (lines(&["--json", "--dry-run"]).await, lines(&["--json"]).await);
+    for (lines, dry_run) in [(&planned, true), (&applied, false)] {
+        let actions: Vec<_> = lines.iter().map(|line| line["action"].as_str().unwrap()).collect();
+        assert_eq!(
+            actions,
+            ["set_workspace", "change_endpoint", "create_endpoint", "delete_endpoint", "set_workspace"]
+        );
+        assert!(lines.iter().all(|line| line["dry_run"] == dry_run), "{lines:?}");
+        assert_eq!((&lines[1]["workspace"], &lines[1]["endpoint"]), (&json!("acme"), &json!(kept.id)));
+    }
+    assert_eq!((&planned[2]["url"], &planned[2]["secret"]), (&json!("https://r.example/new"), &Value::Null));
+    let path = format!("/v1/workspaces/acme/endpoints/{}/reveal-secret", applied[2]["endpoint"].as_str().unwrap());
+    assert_eq!(service.call("POST", &path, Value::Null).await["secret"], applied[2]["secret"]);
+    assert_eq!(lines(&["--json"]).await, [] as [Value; 0]);
+}
+
+#[tokio::test]
+async fn the_commands_ignore_fields_of_responses_that_they_do_not_know() {
+    let later_release = Receiver::start(|request| {
+        let rate = json!({"events": 5, "per_seconds": 1, "burst": 1, "later": 1});
+        let workspace = json!({"id": "acme", "plan": "advanced", "rate": rate, "later": {}});
+        let endpoint = json!({
+            "id": "ep_1", "url": "https://r.example/", "events": ["*"], "headers": ["x-key"], "rate": rate, "later": [],
+            "auth": {"type": "basic", "username": "u", "later": 1}, "client_certificate": {"subject": "CN=a", "later": 1},
+        });
+        let page = |item| json!({"data": [item], "next_cursor": null, "later": 1});
+        let body = match request.path.split('?').next().unwrap() {
+            "/v1/workspaces" => page(workspace),
+            "/v1/workspaces/acme" => workspace,
+            _ => page(endpoint),
+        };
+        Response::ok().body(body.to_string())
+    })
+    .await;
+    let url = later_release.url();
+    let variables = [("RECADERO_API_URL", url.as_str()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+    let (status, exported) = run(&["endpoints", "export"], &variables).await;
+    assert!(status == 0 && !exported.contains("later"), "{exported}");
+    assert!(["ep_1", "x-key", "events: 5", "username: u", "CN=a"].iter().all(|it| exported.contains(it)), "{exported}");
+    let file = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&file, exported).unwrap();
+    let applied = run(&["endpoints", "apply", "-f", file.path().to_str().unwrap()], &variables).await;
+    assert_eq!(applied, (0, "no changes\n".to_owned()));
+}
+
 #[tokio::test]
 async fn applying_again_changes_only_what_differs() {
     let service = start_with_file_applied().await;

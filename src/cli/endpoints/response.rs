@@ -1,0 +1,78 @@
+//! Reads responses of the API into the types of the file.
+//!
+//! An unknown field is a mistake in a file, but a response of a later release may have any. They are left out here.
+//! Rejected: a second set of types for responses, which would repeat every field.
+
+use serde::de::value::MapDeserializer;
+use serde::de::{Deserializer, IntoDeserializer, Visitor};
+use serde::{Deserialize, forward_to_deserialize_any};
+use serde_json::{Error, Value};
+
+use super::file::{Endpoint, Workspace};
+
+/// What the API shows of the credentials for a receiver.
+const AUTH_FIELDS: [&str; 5] = ["type", "username", "token_url", "client_id", "scope"];
+
+/// What the API shows of a client certificate.
+const CERTIFICATE_FIELDS: [&str; 4] = ["subject", "issuer", "expires_at", "fingerprint"];
+
+/// Reads a workspace, without its endpoints.
+pub fn workspace(response: Value) -> Result<Workspace, Error> {
+    Workspace::deserialize(KnownFields(response))
+}
+
+/// Reads an endpoint.
+pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
+    let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
+    // These are compared with the file as a whole, so an unknown field would look like a change.
+    if let Some(auth) = &mut endpoint.auth {
+        auth.retain(|name, _| AUTH_FIELDS.contains(&name.as_str()));
+    }
+    if let Some(certificate) = &mut endpoint.client_certificate {
+        certificate.retain(|name, _| CERTIFICATE_FIELDS.contains(&name.as_str()));
+    }
+    Ok(endpoint)
+}
+
+/// A value that gives a struct, and the structs in its fields, only the fields that they have.
+struct KnownFields(Value);
+
+impl<'de> Deserializer<'de> for KnownFields {
+    type Error = Error;
+
+    fn deserialize_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        self.0.deserialize_any(visitor)
+    }
+
+    fn deserialize_option<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
+        if self.0.is_null() { visitor.visit_none() } else { visitor.visit_some(self) }
+    }
+
+    fn deserialize_newtype_struct<V: Visitor<'de>>(self, _name: &'static str, visitor: V) -> Result<V::Value, Error> {
+        visitor.visit_newtype_struct(self)
+    }
+
+    fn deserialize_struct<V: Visitor<'de>>(
+        self,
+        _name: &'static str,
+        fields: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        let Value::Object(object) = self.0 else { return self.deserialize_any(visitor) };
+        let known = object.into_iter().filter(|(name, _)| fields.contains(&name.as_str()));
+        visitor.visit_map(MapDeserializer::new(known.map(|(name, value)| (name, Self(value)))))
+    }
+
+    forward_to_deserialize_any! {
+        bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf unit unit_struct seq tuple
+        tuple_struct map enum identifier ignored_any
+    }
+}
+
+impl IntoDeserializer<'_, Error> for KnownFields {
+    type Deserializer = Self;
+
+    fn into_deserializer(self) -> Self {
+        self
+    }
+}
