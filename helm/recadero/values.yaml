@@ -489,7 +489,7 @@ prometheusRule:
   # URL to put in front of `docs/runbook.md#…` in the runbook links of alerts and dashboards. Defaults to the documents on
   # docs.rs.
   runbookBase: ""
-  # Names of alerts to leave out.
+  # Names of alerts to leave out. A name of the first release stands for its successor, here and in `overrides`.
   # @schema {items: {$ref: "#/definitions/alert"}}
   without: []
   # Changes to alerts, by name: {RecaderoStoreFull: {for: 10m, labels: {severity: warning}}}
@@ -595,6 +595,18 @@ topology:
   enabled: false
   # Secret with a RECADERO_AMQP_URL whose user can configure RabbitMQ. Defaults to the URL of the service.
   existingSecret: ""
+
+# Job that runs `recadero migrate` at the start of `helm upgrade`. Enable it for a second upgrade, when all pods have the new
+# release, and disable it afterwards.
+migration:
+  # Create the Job. After it has run, the previous release cannot use the data.
+  enabled: false
+  # Only report what the migration would do, and how much memory it needs.
+  dryRun: false
+  # Remove the keys of storage format 1, which the migration keeps.
+  clean: false
+  # Confirm that no process of an earlier release runs, for a Redis that does not list its clients.
+  noOldProcesses: false
 
 # ServiceAccount of the pods. They do not use the Kubernetes API.
 serviceAccount:
@@ -721,7 +733,7 @@ extraContainers: []
 extraObjects: []
 
 # RabbitMQ and Redis for trying the chart. NOT FOR PRODUCTION: a restart loses all data, and the
-# passwords are public.
+# password of RabbitMQ is public. Without `secrets.admin-tokens`, the chart creates a random token.
 trial:
   # Deploy RabbitMQ and Redis without persistence.
   enabled: false

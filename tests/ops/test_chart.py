@@ -83,7 +83,13 @@ class EveryValidChart(unittest.TestCase):
 
     def test_two_renders_are_equal(self):
         for name, first in GOOD.items():
-            self.assertEqual(first, render(name), name)
+            second = render(name)
+            if values_of(name).get("trial", {}).get("enabled"):
+                # Without a cluster, the admin token of a trial is new each time.
+                tokens = [one(objects, "Secret", release(objects))["stringData"] for objects, _ in (first, second)]
+                self.assertNotEqual(*(data["RECADERO_ADMIN_TOKENS"] for data in tokens), name)
+                tokens[1]["RECADERO_ADMIN_TOKENS"] = tokens[0]["RECADERO_ADMIN_TOKENS"]
+            self.assertEqual(first, second, name)
 
     @for_each_good_chart
     def test_names_are_unique(self, _, objects):

@@ -428,7 +428,7 @@ class Options(unittest.TestCase):
 
 class Coverage(unittest.TestCase):
     def test_there_is_a_test_for_every_file_of_values(self):
-        tests = "".join(read(f"tests/ops/{name}.py") for name in ("test_chart", "test_chart_values"))
+        tests = "".join(read(f"tests/ops/{name}.py") for name in ("test_chart", "test_chart_upgrade", "test_chart_values"))
         self.assertEqual([values for values in GOOD if f'"{values}"' not in tests], [])
 
     def test_the_image_has_a_numeric_user(self):

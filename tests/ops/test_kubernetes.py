@@ -3,6 +3,7 @@
 There are no nodes, so the cluster starts nothing. Without the server, which tests/ops/run installs, the tests are skipped.
 """
 
+import base64
 import functools
 import http.client
 import json
@@ -12,8 +13,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from chart import GOOD, pods
-from project import PROGRAMS
+import helm_python as helm
+
+from chart import GOOD, chart, pods
+from project import PROGRAMS, TOP
 from servers import Process, free_port, until
 
 NAMESPACE = "prod"
@@ -74,6 +77,7 @@ class ApiServer(unittest.TestCase):
             "--service-account-signing-key-file", key, "--disable-admission-plugins", "ServiceAccount",
         )
         cls.addClassCleanup(server.end)
+        cls.url = f"https://127.0.0.1:{port}"
         # The server makes its certificate at the start.
         cls.connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=30, context=ssl._create_unverified_context())
         cls.addClassCleanup(cls.connection.close)
@@ -135,6 +139,48 @@ class ApiServer(unittest.TestCase):
                 with self.subTest(values=values, pod=name):
                     metadata = template["metadata"] | {"name": f"{name}-pod"}
                     self.apply({"apiVersion": "v1", "kind": "Pod", "metadata": metadata, "spec": template["spec"]})
+
+    def helm(self):
+        cluster = {"name": "test", "cluster": {"server": self.url, "insecure-skip-tls-verify": True}}
+        return helm.Config(namespace=NAMESPACE, kubeconfig_content=json.dumps({
+            "apiVersion": "v1", "kind": "Config", "current-context": "test", "clusters": [cluster],
+            "users": [{"name": "test", "user": {"token": "secret"}}],
+            "contexts": [{"name": "test", "context": {"cluster": "test", "user": "test", "namespace": NAMESPACE}}],
+        }))
+
+    def admin_token(self, release):
+        secret = self.request("GET", f"/api/v1/namespaces/{NAMESPACE}/secrets/{release}-recadero")[1]
+        return base64.b64decode(secret["data"]["RECADERO_ADMIN_TOKENS"]).decode()
+
+    def test_each_trial_has_a_random_token_that_upgrades_keep(self):
+        trial, client = {"trial": {"enabled": True}}, self.helm()
+        for release in ("one", "two"):
+            client.install(chart, release, trial)
+        token = self.admin_token("one")
+        self.assertRegex(token, "^[A-Za-z0-9]{48}$")
+        self.assertNotEqual(token, self.admin_token("two"))
+        client.upgrade(chart, "one", trial | {"ingress": {"enabled": True, "host": "hooks.example.com"}})
+        self.assertEqual(self.admin_token("one"), token)
+
+    def test_a_trial_with_the_second_releases_token_cannot_be_made_public(self):
+        trial, client = {"trial": {"enabled": True}}, self.helm()
+        client.install(chart, "known", trial | {"secrets": {"admin-tokens": "trial-token-that-everyone-knows-0000"}})
+        with self.assertRaisesRegex(helm.HelmError, "this trial has a public admin token: set secrets.admin-tokens"):
+            client.upgrade(chart, "known", trial | {"ingress": {"enabled": True, "host": "hooks.example.com"}})
+
+    def test_helm_reuses_the_values_of_every_release(self):
+        releases, client = list(TOP.glob("tests/releases/*/surface-values.json")), self.helm()
+        self.assertGreaterEqual(len(releases), 2)
+        for path in releases:
+            # Of the installed chart, only its values matter.
+            old = Path(self.enterContext(tempfile.TemporaryDirectory()))
+            (old / "Chart.yaml").write_text("{apiVersion: v2, name: recadero, version: 0.1.0}")
+            (old / "values.yaml").write_bytes(path.read_bytes())
+            release = f"from-{path.parent.name}"
+            client.install(str(old), release, {"trial": {"enabled": True}, "replicas": 3})
+            client.upgrade(chart, release, reuse_values=True)
+            spec = self.request("GET", f"/apis/apps/v1/namespaces/{NAMESPACE}/deployments/{release}-recadero")[1]["spec"]
+            self.assertEqual((spec["replicas"], spec["template"]["spec"]["securityContext"]["runAsUser"]), (3, 10001))
 
 
 if __name__ == "__main__":

@@ -78,7 +78,8 @@ class Options(unittest.TestCase):
 
     def test_the_schema_lists_all_alerts(self):
         schema = load(f"{CHART}/values.schema.json")
-        self.assertEqual(schema["definitions"]["alert"]["enum"], [rule["alert"] for rule in alerts()])
+        former = list(load(f"{CHART}/files/former-alerts.yml"))
+        self.assertEqual(schema["definitions"]["alert"]["enum"], [rule["alert"] for rule in alerts()] + former)
 
     def test_every_variable_in_the_documents_is_an_option(self):
         known = {variable for variable, _ in options().values()}
@@ -147,7 +148,11 @@ class Commands(unittest.TestCase):
             for command, arguments in re.findall(r"(?:`|^|\$ )recadero ([a-z]+)((?: +[^\s`|]+)*)", text, re.M):
                 for flag in re.findall(r" (--[a-z-]+)", arguments):
                     if command in commands:
-                        self.assertIn(flag, help_of(command), f"{path}: recadero {command}")
+                        # The first word may be a subcommand.
+                        text = help_of(command)
+                        if f"\n  {arguments.split()[0]} " in text.partition("\nCommands:")[2]:
+                            text = help_of(command, arguments.split()[0])
+                        self.assertIn(flag, text, f"{path}: recadero {command}")
 
 
 if __name__ == "__main__":

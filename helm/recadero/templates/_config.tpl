@@ -60,10 +60,16 @@
 {{- $name := include "recadero.fullname" . -}}
 {{- $_ := set $data "RECADERO_AMQP_URL" (printf "amqp://recadero:recadero@%s-trial-rabbitmq:5672/%%2f" $name) -}}
 {{- $_ := set $data "RECADERO_REDIS_URL" (printf "redis://%s-trial-redis:6379" $name) -}}
-{{- /* Public like the trial's other passwords. A random one would change with every rendering. */ -}}
-{{- if not $data.RECADERO_ADMIN_TOKENS }}{{ $_ := set $data "RECADERO_ADMIN_TOKENS" "trial-token-that-everyone-knows-0000" }}{{ end -}}
+{{- /* secret.yaml fills in the token. A random one here would change the checksum of the pods with every rendering. */ -}}
+{{- if not $data.RECADERO_ADMIN_TOKENS }}{{ $_ := set $data "RECADERO_ADMIN_TOKENS" "" }}{{ end -}}
 {{- end -}}
 {{- toJson $data -}}
+{{- end -}}
+
+{{/* The admin token of a trial: the installed one, or else a random one. */}}
+{{- define "recadero.trialToken" -}}
+{{- $installed := (lookup "v1" "Secret" .Release.Namespace (include "recadero.fullname" .)).data | default dict -}}
+{{- get $installed "RECADERO_ADMIN_TOKENS" | b64dec | default (randAlphaNum 48) -}}
 {{- end -}}
 
 {{- define "recadero.secretName" -}}

@@ -1,4 +1,4 @@
-{{/* Parts that the pods of the Deployments, the topology Job and the test have in common. Each takes {root, values,
+{{/* Parts that the pods of the Deployments, the Jobs and the test have in common. Each takes {root, values,
      component}: the values are those of a workload. */}}
 
 {{- define "recadero.image" -}}

@@ -33,8 +33,9 @@
 {{- if or (index $v.secrets "amqp-url") (index $v.secrets "redis-url") -}}
 {{- fail "trial.enabled installs its own RabbitMQ and Redis: remove secrets.amqp-url and secrets.redis-url, or set trial.enabled=false" -}}
 {{- end -}}
-{{- if and $isPublic (not (index $v.secrets "admin-tokens")) -}}
-{{- fail "trial.enabled has a public admin token: set secrets.admin-tokens to make the API available outside of the cluster (create one with: openssl rand -hex 32)" -}}
+{{- /* The second release gave every trial this token, and an upgrade keeps it. */ -}}
+{{- if and $isPublic (not (index $v.secrets "admin-tokens")) (eq (include "recadero.trialToken" .) "trial-token-that-everyone-knows-0000") -}}
+{{- fail "this trial has a public admin token: set secrets.admin-tokens to make the API available outside of the cluster (create one with: openssl rand -hex 32)" -}}
 {{- end -}}
 {{- end -}}
 

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- include "recadero.validate" . -}}
 apiVersion: v1
 kind: ConfigMap

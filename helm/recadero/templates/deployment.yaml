@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- $grace := include "recadero.seconds" (index .Values.config "shutdown-grace") | int }}
 {{- $checksums := dict
   "checksum/config" (include "recadero.config" . | sha256sum)

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- range .Values.extraObjects }}
 ---
 {{ tpl (kindIs "string" . | ternary . (toYaml .)) $ }}

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- with .Values.ingress }}
 {{- if .enabled }}
 {{- $hosts := include "recadero.ingressHosts" $ | fromJsonArray }}

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- /* The files contain the selector of Docker Compose, the default age limit and the published runbook. */}}
 {{- $runbook := "https://docs.rs/crate/recadero/latest/source/" }}
 {{- $runbookBase := .Values.prometheusRule.runbookBase | default $runbook }}
@@ -6,6 +7,14 @@
 {{- $ageLimit := index .Values.config "backlog-max-age" | include "recadero.seconds" }}
 {{- $text := .Files.Get "files/alerts.yml" | replace `job="recadero"` $selector | replace "* 259200" (print "* " $ageLimit) }}
 {{- $rules := $text | replace $runbook $runbookBase | fromYaml }}
+{{- $without := .Values.prometheusRule.without | default list }}
+{{- $overrides := deepCopy (.Values.prometheusRule.overrides | default dict) }}
+{{- range $former, $alert := .Files.Get "files/former-alerts.yml" | fromYaml }}
+{{- if and $alert (has $former $without) }}{{ $without = append $without $alert }}{{ end }}
+{{- if and $alert (hasKey $overrides $former) }}
+{{- $_ := set $overrides $alert (mergeOverwrite (get $overrides $former) (get $overrides $alert | default dict)) }}
+{{- end }}
+{{- end }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
@@ -20,8 +29,8 @@ spec:
       rules:
         {{- range .rules }}
         {{- $alert := .alert | default "" }}
-        {{- if not (has $alert $.Values.prometheusRule.without) }}
-        {{- $rule := mergeOverwrite . (deepCopy (get $.Values.prometheusRule.overrides $alert | default dict)) }}
+        {{- if not (has $alert $without) }}
+        {{- $rule := mergeOverwrite . (deepCopy (get $overrides $alert | default dict)) }}
         - {{- toYaml $rule | nindent 10 }}
         {{- end }}
         {{- end }}

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- if .Values.networkPolicy.enabled }}
 {{- $forbidden := .Files.Get "files/forbidden-nets.yml" | fromYaml }}
 {{- $ports := list }}

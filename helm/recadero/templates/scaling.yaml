@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- if .Values.podDisruptionBudget.enabled }}
 {{- range $component, $of := include "recadero.workloads" . | fromJson }}
 ---

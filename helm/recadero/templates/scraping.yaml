@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- define "recadero.scrapeSettings" -}}
 port: ops
 path: /metrics

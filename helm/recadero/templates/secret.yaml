@@ -1,4 +1,8 @@
+{{- include "recadero.completeValues" . -}}
 {{- with include "recadero.secrets" . | fromJson }}
+{{- if and $.Values.trial.enabled (not .RECADERO_ADMIN_TOKENS) }}
+{{- $_ := set . "RECADERO_ADMIN_TOKENS" (include "recadero.trialToken" $) }}
+{{- end }}
 apiVersion: v1
 kind: Secret
 metadata:

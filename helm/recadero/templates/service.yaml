@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- if include "recadero.hasApi" . }}
 apiVersion: v1
 kind: Service

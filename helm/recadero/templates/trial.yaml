@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- if .Values.trial.enabled }}
 # NOT FOR PRODUCTION: one pod each, no data on disk, and a public password.
 {{- $name := include "recadero.fullname" . }}

@@ -1,3 +1,4 @@
+{{- include "recadero.completeValues" . -}}
 {{- /* Runs with the options, settings and NetworkPolicy of the service's pods. */}}
 {{- $context := dict "root" . "values" .Values "component" "test" }}
 {{- $roles := list }}

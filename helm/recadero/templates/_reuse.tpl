@@ -1,0 +1,20 @@
+{{/* `helm upgrade --reuse-values` replaces values.yaml with that of the installed chart, so newer values are missing. Every
+     template calls this first, to add what the first release lacks. It must not do so for other releases, where a missing
+     value was removed with null. Templates treat the values that were added after the second release as optional. */}}
+{{- define "recadero.completeValues" -}}
+{{- $isFirstRelease := not (hasKey .Values "automountServiceAccountToken") -}}
+{{- if $isFirstRelease -}}
+{{- include "recadero.addMissing" (dict "values" .Values "defaults" (.Files.Get "files/added-values.yml" | fromYaml)) -}}
+{{- end -}}
+{{- end -}}
+
+{{/* Adds the keys of `defaults` that `values` lacks. `merge` would also replace false, 0 and "". */}}
+{{- define "recadero.addMissing" -}}
+{{- range $key, $default := .defaults -}}
+{{- if not (hasKey $.values $key) -}}
+{{- $_ := set $.values $key $default -}}
+{{- else if and (kindIs "map" $default) (kindIs "map" (get $.values $key)) -}}
+{{- include "recadero.addMissing" (dict "values" (get $.values $key) "defaults" $default) -}}
+{{- end -}}
+{{- end -}}
+{{- end -}}

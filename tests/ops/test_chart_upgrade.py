@@ -1,0 +1,145 @@
+"""Upgrades of the chart: the values of earlier releases, and the Job for the migration."""
+
+import shutil
+import tempfile
+import unittest
+from pathlib import Path
+
+import helm_python as helm
+import yaml
+
+from chart import GOOD, Loader, chart, environment, kind, one, pods, values_of
+from project import CHART, TOP, alerts, load
+
+MINIMAL = values_of("good-minimal")
+
+
+def upgrade(values, of=chart):
+    """Returns the objects and the notes of an upgrade."""
+    rendered = of.render(values, name="demo", namespace="prod", is_upgrade=True)
+    texts = [text for path, text in sorted(rendered.items()) if not path.endswith("NOTES.txt")]
+    notes = rendered["recadero/templates/NOTES.txt"]
+    return [item for text in texts for item in yaml.load_all(text, Loader) if item], notes
+
+
+def merged(defaults, values):
+    nested = {key: merged(defaults[key], values[key]) for key in values if isinstance(defaults.get(key), dict)}
+    return defaults | values | nested
+
+
+class ReusedValues(unittest.TestCase):
+    """`helm upgrade --reuse-values` renders the chart with the values.yaml of the installed one."""
+
+    def with_defaults(self, defaults):
+        directory = Path(self.enterContext(tempfile.TemporaryDirectory())) / "recadero"
+        shutil.copytree(TOP / CHART, directory)
+        (directory / "values.yaml").write_text(yaml.safe_dump(defaults))
+        return helm.Chart.load(str(directory))
+
+    def test_values_that_a_release_lacks_get_their_defaults(self):
+        releases = list(TOP.glob("tests/releases/*/surface-values.json"))
+        self.assertGreaterEqual(len(releases), 2)
+        parts = ("serviceMonitor", "prometheusRule", "dashboards", "topology")
+        everything = {part: {"enabled": True} for part in parts} | {"autoscaling": {"kind": "hpa"}}
+        for path in releases:
+            reused = self.with_defaults(load(path))
+            complete = self.with_defaults(merged(load(f"{CHART}/values.yaml"), load(path)))
+            for values in (
+                {},
+                everything | {"ingress": {"enabled": True, "host": "hooks.example.com"}},
+                {"layout": "roles", "autoscaling": {"kind": "keda"}},
+                {"strategy": {"type": "Recreate"}, "migration": {"enabled": True}, "revisionHistoryLimit": 0},
+            ):
+                with self.subTest(release=path.parent.name, values=values):
+                    self.assertEqual(upgrade(MINIMAL | values, reused), upgrade(MINIMAL | values, complete))
+
+    def test_a_value_that_was_removed_with_null_stays_removed(self):
+        objects, _ = upgrade(MINIMAL | {"livenessProbe": None})
+        self.assertNotIn("livenessProbe", one(objects, "Deployment")["spec"]["template"]["spec"]["containers"][0])
+
+    def test_every_template_completes_the_values(self):
+        # Helm does not promise the order in which it renders them.
+        templates = TOP / CHART / "templates"
+        for path in [*templates.rglob("*.yaml"), templates / "NOTES.txt"]:
+            self.assertTrue(path.read_text().startswith('{{- include "recadero.completeValues" . -}}'), path.name)
+
+
+class FormerAlerts(unittest.TestCase):
+    def rules(self, **settings):
+        objects, _ = upgrade(MINIMAL | {"prometheusRule": {"enabled": True, **settings}})
+        groups = one(objects, "PrometheusRule")["spec"]["groups"]
+        return {rule["alert"]: rule for group in groups for rule in group["rules"] if "alert" in rule}
+
+    def test_leaving_one_out_leaves_out_its_successor(self):
+        rules = self.rules(without=["RecaderoIntakeStalled", "RecaderoNoActiveConsumer", "RecaderoQueueMetricsMissing"])
+        left_out = {rule["alert"] for rule in alerts()} - set(rules)
+        self.assertEqual(left_out, {"RecaderoQueueStalled", "RecaderoNoRouter"})
+
+    def test_an_override_changes_the_successor_unless_that_has_its_own(self):
+        expected = self.rules()
+        expected["RecaderoQueueStalled"] |= {"for": "9m", "labels": {"severity": "info"}}
+        expected["RecaderoNoRouter"]["for"] = "7m"
+        self.assertEqual(expected, self.rules(overrides={
+            "RecaderoIntakeStalled": {"for": "8m", "labels": {"severity": "info"}},
+            "RecaderoQueueStalled": {"for": "9m"},
+            "RecaderoNoActiveConsumer": {"for": "7m"},
+            "RecaderoQueueMetricsMissing": {"for": "6m"},
+        }))
+
+
+class Migration(unittest.TestCase):
+    def test_it_is_off_by_default_and_the_notes_of_an_upgrade_say_how_to_run_it(self):
+        objects, notes = upgrade(MINIMAL)
+        self.assertEqual(kind(objects, "Job"), [])
+        self.assertRegex(notes, r"(?s)second upgrade.*helm -n prod upgrade demo CHART .*--set migration.enabled=true")
+        self.assertNotIn("migration", GOOD["good-minimal"][1], "an installation has nothing to migrate")
+
+    def test_the_second_upgrade_runs_the_job_first_and_changes_nothing_else(self):
+        objects, notes = upgrade(MINIMAL | {"migration": {"enabled": True}})
+        job = one(objects, "Job")
+        self.assertEqual(job["metadata"]["annotations"]["helm.sh/hook"], "pre-upgrade")
+        self.assertEqual([item for item in objects if item is not job], upgrade(MINIMAL)[0])
+        self.assertIn(f"logs job/{job['metadata']['name']}", notes)
+
+    def test_the_values_select_the_flags(self):
+        for value, flags in (
+            ("enabled", []),
+            ("dryRun", ["--dry-run"]),
+            ("clean", ["--clean"]),
+            ("noOldProcesses", ["--no-old-processes"]),
+        ):
+            objects, _ = upgrade(MINIMAL | {"migration": {"enabled": True, value: True}})
+            (container,) = one(objects, "Job")["spec"]["template"]["spec"]["containers"]
+            self.assertEqual(container["args"], ["migrate", *flags])
+
+    def test_with_one_deployment_per_role_it_has_the_settings_of_the_deliverers(self):
+        objects, _ = GOOD["good-migration"]
+        variables = environment(objects, one(objects, "Job")["spec"]["template"])
+        self.assertEqual(variables["RECADERO_REDIS_PASSWORD_FILE"], "/run/redis/password")
+        self.assertEqual(variables["RECADERO_ENCRYPTION_KEYS"], {"name": "recadero-keys", "key": "keys"})
+
+    def test_it_has_the_configuration_secrets_and_restrictions_of_the_pods(self):
+        for name in GOOD:
+            with self.subTest(values=name):
+                objects, _ = upgrade(values_of(name) | {"migration": {"enabled": True}})
+                (job,) = (template for name, template in pods(objects) if name.endswith("-migration"))
+                by_component = {
+                    item["metadata"]["labels"].get("app.kubernetes.io/component"): item["spec"]["template"]
+                    for item in kind(objects, "Deployment")
+                }
+                pod = next(by_component[role] for role in ("all", "deliverer", "router") if role in by_component)
+                of_job, of_pod = (environment(objects, template) for template in (job, pod))
+                for variables in (of_job, of_pod):
+                    # The Job does not listen.
+                    variables.update(RECADERO_HTTP_ADDR="", RECADERO_OPS_ADDR="")
+                self.assertEqual(of_job, of_pod)
+                for field in ("image", "envFrom", "securityContext", "volumeMounts", "resources"):
+                    self.assertEqual(*(it["spec"]["containers"][0].get(field) for it in (job, pod)), field)
+                for field in ("serviceAccountName", "securityContext", "volumes", "imagePullSecrets", "nodeSelector"):
+                    self.assertEqual(job["spec"].get(field), pod["spec"].get(field), field)
+                selector = one(objects, "NetworkPolicy")["spec"]["podSelector"]["matchLabels"]
+                self.assertLessEqual(selector.items(), job["metadata"]["labels"].items())
+
+
+if __name__ == "__main__":
+    unittest.main()
