@@ -10,7 +10,7 @@
 # Publish events:         docker compose exec recadero recadero publish --workspace demo --count 100 --rate 10
 # Run three processes:    docker compose up --scale recadero=3
 #
-# There are three profiles. The file .env selects all of them; to select some, set COMPOSE_PROFILES or use --profile:
+# There are three profiles, and all start by default. To select some, set COMPOSE_PROFILES or use --profile:
 #
 #   core             Recadero, its servers and a mailbox, which the other profiles include
 #   demo             a receiver, and a workspace with an endpoint for it
@@ -18,8 +18,9 @@
 #
 # For development only: the passwords are in this file. All ports listen on 127.0.0.1.
 
+# These services have no profile, so they always start. The empty profile of the others is the one that Compose 2 and later
+# selects if no other is named, for example with an .env of your own.
 x-core: &core
-  profiles: [core, demo, observability]
   restart: unless-stopped
 
 services:
@@ -106,7 +107,7 @@ services:
 
   # Receives the deliveries and prints them.
   receiver:
-    profiles: [demo]
+    profiles: [demo, ""]
     restart: unless-stopped
     image: recadero:local
     command: [listen, --addr, "0.0.0.0:3000"]
@@ -116,7 +117,7 @@ services:
 
   # Creates a workspace and an endpoint for the receiver, and exits.
   demo:
-    profiles: [demo]
+    profiles: [demo, ""]
     image: curlimages/curl:8.10.1
     entrypoint: [/bin/sh, /setup.sh]
     environment:
@@ -129,7 +130,7 @@ services:
       receiver: {condition: service_started}
 
   prometheus:
-    profiles: [observability]
+    profiles: [observability, ""]
     restart: unless-stopped
     image: prom/prometheus:v2.55.1
     volumes:
@@ -146,7 +147,7 @@ services:
       retries: 12
 
   grafana:
-    profiles: [observability]
+    profiles: [observability, ""]
     restart: unless-stopped
     image: grafana/grafana:11.3.1
     environment:

@@ -43,7 +43,7 @@ RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/build/target,sharing=locked \
     find src crates -type f -exec touch {} + \
     && CARGO_PROFILE_DIST_STRIP=symbols cargo auditable build --profile dist --locked --package recadero \
-    && cp "target/$CARGO_BUILD_TARGET/dist/recadero" /recadero
+    && cp "target/$CARGO_BUILD_TARGET/dist/recadero" "target/$CARGO_BUILD_TARGET/dist/recadero-bench" /
 
 FROM debian:bookworm-slim@sha256:99c0b25c46d0214d5a2091092e7908907dcaecd6a962cde0ac700acee222b6f3
 ARG VERSION=dev
@@ -57,7 +57,8 @@ LABEL org.opencontainers.image.title="Recadero" \
 # CA certificates to verify receivers. Derived images can add their own. Without this file, Recadero uses Mozilla's
 # certificates, which are part of the binary.
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
-COPY --from=build /recadero /usr/local/bin/recadero
+# `recadero bench` runs the second program.
+COPY --from=build /recadero /recadero-bench /usr/local/bin/
 COPY LICENSE README.md /usr/share/doc/recadero/
 
 # A numeric id, because runAsNonRoot of Kubernetes requires one. The user needs no name and no home directory.

@@ -5,6 +5,7 @@ import re
 import shutil
 import subprocess
 import sys
+import tomllib
 import unittest
 from pathlib import Path
 
@@ -49,11 +50,14 @@ class Compose(unittest.TestCase):
         self.assertGreater(seconds(recadero["stop_grace_period"]), grace + 5)
 
     def test_every_profile_is_complete_and_starts_by_default(self):
-        profiles = {name: set(service["profiles"]) for name, service in COMPOSE.items()}
+        # A service without a profile always starts. Without .env, Compose selects the empty profile.
+        every = {"", "core", "demo", "observability"}
+        profiles = {name: set(service.get("profiles", every)) for name, service in COMPOSE.items()}
         (default,) = re.findall(r"^COMPOSE_PROFILES=(.+)$", read(".env"), re.M)
         self.assertEqual(set(default.split(",")), {"core", "demo", "observability"})
-        self.assertEqual(set().union(*profiles.values()), {"core", "demo", "observability"})
+        self.assertEqual(set().union(*profiles.values()), every)
         for name, service in COMPOSE.items():
+            self.assertIn("", profiles[name], f"{name} starts without .env")
             for needed in service.get("depends_on", {}):
                 self.assertLessEqual(profiles[name], profiles[needed], (name, needed))
             # The service `demo` creates an endpoint and exits.
@@ -110,6 +114,10 @@ class Image(unittest.TestCase):
             self.assertRegex(image, r"@sha256:[0-9a-f]{64}\b")
         self.assertIn("--platform=$BUILDPLATFORM", images[0])
         self.assertNotRegex(last_stage(), r"(?m)^RUN ")
+
+    def test_it_has_the_program_that_recadero_bench_runs(self):
+        self.assertIn("COPY --from=build /recadero /recadero-bench /usr/local/bin/\n", last_stage())
+        self.assertRegex(read("deploy/Dockerfile"), r'--package recadero \\\n +&& cp .*/dist/recadero-bench" /\n')
 
     def test_the_health_check_is_for_liveness(self):
         self.assertIn('CMD ["recadero", "health", "--live"]', last_stage())
@@ -180,6 +188,19 @@ class Package(unittest.TestCase):
         tops = {file.split("/")[0] for file in files}
         self.assertLessEqual(copied() - {"crates"}, tops)
         self.assertEqual(tops & {".ci", ".env", "deploy", "helm", "docker-compose.yml"}, set())
+
+
+class Manifest(unittest.TestCase):
+    def test_cargo_run_starts_recadero(self):
+        self.assertEqual(tomllib.loads(read("Cargo.toml"))["package"]["default-run"], "recadero")
+        self.assertEqual([*TOP.glob("crates/*/src/main.rs"), *TOP.glob("crates/*/src/bin")], [])
+
+    def test_crates_binary_and_chart_have_one_version_which_the_changelog_describes(self):
+        version = tomllib.loads(read("Cargo.toml"))["workspace"]["package"]["version"]
+        chart = load("helm/recadero/Chart.yaml")
+        self.assertEqual((chart["version"], chart["appVersion"]), (version, version))
+        self.assertEqual(subprocess.check_output([BINARY, "--version"], text=True), f"recadero {version}\n")
+        self.assertRegex(read("CHANGELOG.md"), rf"(?m)^## {re.escape(version)}( |$)")
 
 
 class Run(unittest.TestCase):
