@@ -361,6 +361,7 @@ async fn order_per_contact_survives_a_change_of_lanes_with_a_backlog() {
     assert_eq!(arrived, published);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn an_endpoints_own_header_wins_over_one_that_a_later_release_sends() {
     let service = Service::start(&[]).await;

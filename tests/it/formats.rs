@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use crate::faults::installation::{Installation, metric, set_plan};
+use serde_json::json;
+
+use crate::faults::installation::{Installation, create_endpoint, metric, set_plan};
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{Process, run};
@@ -60,6 +62,25 @@ async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doct
     let (status, output) = run(&["migrate"], &installation.variables()).await;
     assert!(status == 0 && output.contains("from format 3 to format 4"), "{output}");
     until("the process notices the format", TIMEOUT, async || gauges(&process).await == (4.0, 0.0)).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_run() {
+    let (redis, _rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    let process = installation.serve().await;
+    set_plan(&process, "acme").await;
+    let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
+    let endpoint = format!("{list}/{}", create_endpoint(&process, "acme", url, 1).await);
+    let body = json!({"url": url, "events": ["*"], "headers": {"X-Webhook-Sequence": "mine"}});
+    for (method, path) in [("POST", list), ("PATCH", &endpoint)] {
+        let (status, problem) = process.api(method, path, Some(&body)).await;
+        assert!(status == 409 && problem["detail"].as_str().unwrap().contains("`recadero migrate`"), "{problem}");
+    }
+    assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
+    until("the request is accepted", TIMEOUT, async || process.api("PATCH", &endpoint, Some(&body)).await.0 == 200)
+        .await;
 }
 
 fn store_options(redis: &Redis) -> recadero::store::redis::Options {

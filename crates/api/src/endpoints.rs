@@ -212,6 +212,7 @@ impl Api {
                     Err(error) => return Err(error.into()),
                 }
             }
+            self.require_format_of(&endpoint.config)?;
             if endpoint.config.url != before.url && !before.unverified {
                 self.verify_url(workspace, &endpoint).await?;
             }

@@ -72,6 +72,7 @@ pub mod erasure;
 pub mod events;
 #[doc(hidden)]
 pub mod fields;
+mod format;
 #[doc(hidden)]
 pub mod idempotency;
 #[doc(hidden)]

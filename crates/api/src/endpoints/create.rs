@@ -170,6 +170,7 @@ impl Api {
     ) -> Result<(Endpoint, Option<Problem>), Problem> {
         let request = serde_json::to_string(&create).expect("texts and numbers are JSON");
         let config = self.new_config(create)?;
+        self.require_format_of(&config)?;
         self.require_plan(workspace).await?;
         self.require_event_types(workspace, None, &config.events).await?;
         let claimed = self.claim_id(workspace, key, &request).await?;

@@ -1,0 +1,28 @@
+//! Refuses requests that would store what the previous release cannot read, while it may still run.
+
+use recadero_core::store::records::Config;
+use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
+
+use crate::{Api, Code, Problem};
+
+impl Api {
+    /// Refuses a field of a request unless the store has this format or a later one. `what` needs the format.
+    pub fn require_format(&self, format: u64, field: &str, what: &str) -> Result<(), Problem> {
+        let stored = self.store.format();
+        if stored >= format {
+            return Ok(());
+        }
+        let advice = "the operator has to finish the upgrade with `recadero migrate`";
+        let sentence = format!("{what} needs storage format {format}, and the store has format {stored}; {advice}");
+        Err(Problem::with_field(Code::Conflict, field, sentence))
+    }
+
+    /// Refuses a configuration that needs a later format.
+    pub(crate) fn require_format_of(&self, config: &Config) -> Result<(), Problem> {
+        // The release of format 3 fails every delivery to an endpoint that has it.
+        if config.headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str()) {
+            self.require_format(4, "headers", "an own X-Webhook-Sequence")?;
+        }
+        Ok(())
+    }
+}
