@@ -1,0 +1,472 @@
+"""Opens the dumps of earlier releases (tests/releases) with today's binary, and tests `recadero migrate` on them.
+
+Redis and the binary run at the date of the dump, whatever the date of the machine is. RECADERO_FAULTS=full selects the
+long form: more combinations of dumps and servers, and a kill at every step of `migrate`.
+"""
+
+import concurrent.futures
+import contextlib
+import itertools
+import json
+import os
+import re
+import unittest
+
+from project import TOP
+from releases import ENCRYPTION, QUOTA_LIMIT, Broker, Installation, finish, observe, run
+from servers import BINARY, free_port
+from stores import Client, Clock, Cluster, Proxy, Sentinel, Store, read_lines, wait_for
+
+IS_FULL = os.environ.get("RECADERO_FAULTS") == "full"
+NEWEST_FORMAT = 4
+# How many installations are observed at the same time. They mostly wait.
+OBSERVED_AT_ONCE = 4
+# At how many steps `migrate` is killed, unless the long form is selected.
+SAMPLED_STEPS = 8
+# What differs between two migrations of the same data: keys that are drawn at random, and the number of the run.
+VARYING = re.compile(r'contact_key\\":\\"[^"]*|\["migration_run", "\d+"\]')
+UNUSED_PORT = free_port()
+
+
+class Dump:
+    """The files that tests/releases/make-dump has written."""
+
+    def __init__(self, name):
+        directory = TOP / "tests/releases" / name
+        self.keys, self.observed = read_lines(directory / "keys.jsonl"), {}
+        for subject, *rest in read_lines(directory / "observed.jsonl"):
+            self.observed[subject] = rest[0] if len(rest) == 1 else self.observed.get(subject, {}) | {rest[0]: rest[1]}
+        self.facts = json.loads((directory / "facts.json").read_bytes()) | {"paths": list(self.observed["answers"])}
+        self.settings = self.facts["settings"]
+
+    @contextlib.contextmanager
+    def loaded(self, kind=Store):
+        with kind(Clock(self.facts["at"])) as store:
+            store.load(self.keys)
+            yield store
+
+
+FIRST = Dump("d1a6fd7/dump")
+FIRST_WITH_1024_PARTITIONS = Dump("d1a6fd7/dump-1024-partitions")
+SECOND = Dump("b1b2d17/dump")
+SECOND_ENCRYPTED = Dump("b1b2d17/dump-encrypted")
+
+
+def migrate(store, settings, *options):
+    """Runs `migrate`, which has to succeed."""
+    done = finish(run(BINARY, store, settings, "migrate", *options))
+    assert done.returncode == 0, done
+    return done
+
+
+def differences(old, new, path=""):
+    """Lists what is in `old` and is missing or different in `new`. Objects may gain fields."""
+    if isinstance(old, dict) and isinstance(new, dict):
+        found = [differences(old[name], new.get(name, "(missing)"), f"{path} {name}") for name in old]
+    elif isinstance(old, list) and isinstance(new, list) and len(old) == len(new):
+        found = [differences(*pair, f"{path} {index}") for index, pair in enumerate(zip(old, new, strict=True))]
+    else:
+        return [] if old == new else [f"{path}: {old!r} became {new!r}"]
+    return list(itertools.chain(*found))
+
+
+def changed_data(expected, state):
+    """Lists the keys of partitions that a state lacks or has changed. The fences of `migrate` are no data."""
+    keys = [key for key in expected if "{p" in key and not key.endswith(":migration")]
+    return [key for key in keys if state.get(key) != expected[key]]
+
+
+def sample(items, count):
+    """Returns items from the middles of equal parts."""
+    return sorted({items[len(items) * (2 * part + 1) // (2 * count)] for part in range(count)})
+
+
+def load_tests(_loader, tests, _pattern):
+    """Notes which classes will run, so their installations can be observed in parallel."""
+    Promises.selected = {type(test) for suite in tests for test in suite if isinstance(test, Promises)}
+    return tests
+
+
+def setUpModule():
+    Promises.broker = unittest.enterModuleContext(Broker())
+    pool = unittest.enterModuleContext(concurrent.futures.ThreadPoolExecutor(OBSERVED_AT_ONCE))
+    classes = [case for case in Promises.selected if IS_FULL or not case.is_long]
+    Promises.started = {case: pool.submit(case.upgrade) for case in classes}
+
+
+class Promises:
+    """What holds after an upgrade. `old` is what the release did with a dump, and `new` what today's binary does."""
+
+    selected = ()
+    maxDiff = None
+    is_long = False
+    store = Store
+    settings = {}
+    # The options of each `migrate` that runs before `serve`, and whether one runs while events are delivered.
+    migrations = [[]]
+    migrates_meanwhile = False
+    final_format = NEWEST_FORMAT
+
+    @classmethod
+    def upgrade(cls):
+        settings = cls.dump.settings | cls.settings
+        cls.broker.wait()
+        with cls.dump.loaded(cls.store) as store, Installation(BINARY, store, cls.broker, settings) as site:
+            for options in cls.migrations:
+                migrate(store, settings, *options)
+            seen = observe(site, cls.dump.facts, lambda: cls.migrates_meanwhile and migrate(store, settings))
+            with site.serving("api,deliverer"):
+                gauges = [
+                    wait_for(name, lambda name=name: site.metric(name))
+                    for name in ("store_format", "store_format_newest")
+                ]
+                wait_for("the purge", lambda: not [key for key in site.keys() if key.endswith(":purging")])
+            return seen | {
+                "format": store.format(),
+                "gauges": gauges,
+                "keys": site.keys(),
+                "stored": json.dumps(store.dump()),
+            }
+
+    @classmethod
+    def setUpClass(cls):
+        if cls.is_long and not IS_FULL:
+            raise unittest.SkipTest("only with RECADERO_FAULTS=full")
+        cls.old, cls.new = cls.dump.observed, cls.started[cls].result() if cls in cls.started else cls.upgrade()
+
+    def assert_kept(self, *subjects):
+        for subject in subjects:
+            self.assertEqual(differences(self.old[subject], self.new[subject]), [], subject)
+
+    def deliveries(self, seen, *fields):
+        return {
+            name: [[one.get(field) for field in ("id", *fields)] for one in all_]
+            for name, all_ in seen["deliveries"].items()
+        }
+
+    def test_the_api_answers_what_the_release_answered(self):
+        self.assert_kept("answers")
+
+    def test_tokens_sessions_codes_and_idempotency_keys_stay_valid(self):
+        self.assertEqual(
+            [self.new["credentials"][name] for name in ("token", "session", "unused code")], [200, 200, 303]
+        )
+        self.assert_kept("credentials", "created_again")
+
+    def test_waiting_events_are_delivered_in_order_with_their_bodies_and_headers(self):
+        fields = ("body", "X-Webhook-Event", "X-Webhook-Resend", "X-Api-Key", "Authorization", "traced")
+        self.assertEqual(self.deliveries(self.new, *fields), self.deliveries(self.old, *fields))
+
+    def test_a_pending_retry_keeps_its_time_and_its_number(self):
+        self.assertEqual(self.new["too_early"], [])
+        self.assertEqual(self.new["deliveries"]["retrying"][0]["X-Webhook-Attempt"], "3")
+        self.assertEqual(self.deliveries(self.new, "X-Webhook-Attempt"), self.deliveries(self.old, "X-Webhook-Attempt"))
+
+    def test_deliveries_are_signed_with_the_old_secrets(self):
+        self.assertEqual(self.deliveries(self.new, "webhook-signature"), self.deliveries(self.old, "webhook-signature"))
+        for delivery in itertools.chain(*self.new["deliveries"].values()):
+            oldest_secret = min(secret for secret in delivery["webhook-signature"] if isinstance(secret, int))
+            self.assertEqual(delivery["X-Webhook-Signature"], oldest_secret, delivery)
+
+    def test_sequence_numbers_go_on_and_an_own_header_of_that_name_wins(self):
+        for name, endpoint in self.dump.facts["endpoints"].items():
+            old, new = (
+                [one.get("X-Webhook-Sequence") for one in seen["deliveries"][name]] for seen in (self.old, self.new)
+            )
+            if any(old):
+                self.assertEqual(new, old, name)
+            else:
+                numbers = [int(number) for number in new]
+                self.assertEqual(sorted(numbers) if endpoint["has_lanes"] else numbers, sorted(set(numbers)), name)
+
+    def test_dropped_and_kept_events_can_be_resent(self):
+        self.assert_kept("resent")
+        self.assertIn(["dropped-hang-0", "true"], self.deliveries(self.new, "X-Webhook-Resend")["dropping"])
+        self.assertIn(["large-and-shared", "true"], self.deliveries(self.new, "X-Webhook-Resend")["healthy"])
+
+    def test_an_id_that_was_seen_is_still_a_duplicate(self):
+        self.assertEqual(self.new["duplicates"], len(self.dump.facts["ids_seen"]))
+
+    def test_the_failures_in_the_quota_still_count(self):
+        self.assertLess(self.new["failures_until_disabled"]["failing"], QUOTA_LIMIT)
+        self.assert_kept("failures_until_disabled", "later_outcomes")
+
+    def test_pending_notices_are_sent_under_their_ids(self):
+        self.assertIn("endpoint.disabled", [outcome["type"] for outcome in self.new["outcomes"]])
+        self.assert_kept("outcomes", "mails", "notices_by_webhook")
+
+    def test_a_deleted_endpoint_is_purged(self):
+        endpoint = self.dump.facts["deleted"]["purged"]["path"].rpartition("/")[2]
+        self.assertTrue([key for key in self.dump.keys if endpoint in key["key"]])
+        self.assertEqual([key for key in self.new["keys"] if endpoint in key], [])
+
+    def test_only_migrate_raises_the_format(self):
+        self.assertEqual(
+            [self.new["format"], *self.new["gauges"]], [self.final_format, self.final_format, NEWEST_FORMAT]
+        )
+
+
+class FirstRelease(Promises, unittest.TestCase):
+    dump = FIRST
+
+
+class FirstReleaseOnACluster(Promises, unittest.TestCase):
+    dump, store, settings, migrations = FIRST, Cluster, ENCRYPTION, [[], ["--clean"]]
+
+    def test_secrets_and_payloads_are_encrypted_if_there_is_a_key(self):
+        for text in ("whsec_", "example-key", "example example"):
+            self.assertIn(text, json.dumps(self.dump.keys))
+            self.assertNotIn(text, self.new["stored"])
+
+
+class FirstReleaseThroughSentinel(Promises, unittest.TestCase):
+    dump, store = FIRST, Sentinel
+
+
+class FirstReleaseWithEqualHashTags(Promises, unittest.TestCase):
+    """From partition 1,000 on, some keys have the same name in format 1 and in later formats."""
+
+    dump, migrations = FIRST_WITH_1024_PARTITIONS, [[], ["--clean"]]
+
+
+class FirstReleaseWithEqualHashTagsOnACluster(Promises, unittest.TestCase):
+    dump, store, is_long = FIRST_WITH_1024_PARTITIONS, Cluster, True
+
+
+class SecondReleaseBeforeMigrate(Promises, unittest.TestCase):
+    dump, migrations, final_format = SECOND, [], 3
+
+
+class SecondReleaseAfterMigrate(Promises, unittest.TestCase):
+    dump = SECOND_ENCRYPTED
+
+
+class SecondReleaseEncryptedBeforeMigrate(Promises, unittest.TestCase):
+    dump, migrations, final_format, is_long = SECOND_ENCRYPTED, [], 3, True
+
+
+class SecondReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
+    dump, store, migrations, migrates_meanwhile = SECOND, Cluster, [], True
+
+
+class OnADump(unittest.TestCase):
+    """Runs commands on a store whose clock stands still, so equal runs write equal times."""
+
+    maxDiff = None
+
+    def load(self, dump, kind=Store):
+        self.dump, self.store = dump, self.enterContext(dump.loaded(kind))
+        self.reset()
+
+    def reset(self):
+        self.store.clock.set(self.dump.facts["at"], stopped=True)
+        self.store.load(self.dump.keys)
+
+    def start(self, *arguments, **settings):
+        # No RabbitMQ listens on the reserved port.
+        addresses = {
+            "RECADERO_AMQP_URL": f"amqp://127.0.0.1:{UNUSED_PORT}",
+            "RECADERO_HTTP_ADDR": "127.0.0.1:0",
+            "RECADERO_OPS_ADDR": "127.0.0.1:0",
+        }
+        return run(BINARY, self.store, self.dump.settings | addresses | settings, *arguments)
+
+    def migrate(self, *options):
+        return migrate(self.store, self.dump.settings, *options)
+
+    def state(self):
+        """Returns the data by key, without the values that vary."""
+        return {key["key"]: VARYING.sub("", json.dumps(key)) for key in self.store.dump()}
+
+    def assert_state(self, expected):
+        state = self.state()
+        changed = [key for key in sorted(state.keys() | expected.keys()) if state.get(key) != expected.get(key)]
+        self.assertEqual(changed, [], [side.get(key) for key in changed[:1] for side in (expected, state)])
+
+    def assert_refused(self, arguments, words, **settings):
+        """Asserts that a command fails with a message that has the words, and changes nothing."""
+        before = self.state()
+        done = finish(self.start(*arguments, **settings))
+        self.assertEqual(done.returncode, 1, done)
+        self.assertIn(words, done.stdout + done.stderr)
+        self.assert_state(before)
+
+
+class Command(OnADump):
+    def test_serve_refuses_format_1_and_names_the_command(self):
+        self.load(FIRST)
+        self.assert_refused(["serve"], "recadero migrate")
+
+    def test_a_dry_run_changes_nothing_and_says_how_much_memory_is_needed(self):
+        for dump in (SECOND, FIRST):
+            self.load(dump)
+            before = self.state()
+            self.migrate("--dry-run", "--clean")
+            summary = self.migrate("--dry-run").stdout
+            self.assert_state(before)
+        self.assertRegex(summary, r"\d ?[kKM]i?B")
+
+    def test_the_old_keys_stay_until_clean_and_only_they_go(self):
+        self.load(FIRST)
+        for other in ("other:{p01}:part", "recadero:staging:{p01}:part", "recadero-staging:{p01}:part"):
+            self.store.redis("SET", other, "of another prefix")
+        old = {name: key for name, key in self.state().items() if name.startswith("recadero:{p")}
+        self.migrate()
+        migrated = self.state()
+        self.assertEqual([name for name in old if migrated.get(name) != old[name]], [])
+        self.migrate("--dry-run", "--clean")
+        self.assert_state(migrated)
+        self.migrate("--clean")
+        kept = {name: key for name, key in migrated.items() if name not in old}
+        # It says whether old keys are left.
+        self.assert_state(kept | {"recadero:meta": self.state()["recadero:meta"]})
+        self.assertEqual(self.store.format(), NEWEST_FORMAT)
+
+    def test_a_second_run_has_nothing_to_do(self):
+        for dump in (FIRST, SECOND):
+            self.load(dump)
+            self.migrate()
+            migrated = self.state()
+            self.migrate()
+            self.assert_state(migrated)
+
+    def test_an_empty_store_needs_no_migration(self):
+        self.load(FIRST)
+        self.store.load([])
+        self.migrate()
+        self.assertIn(self.store.format(), (0, NEWEST_FORMAT))
+
+    def test_another_number_of_partitions_is_refused(self):
+        self.load(FIRST)
+        self.assert_refused(["migrate"], "RECADERO_PARTITIONS", RECADERO_PARTITIONS="8")
+
+    def test_it_refuses_while_an_old_deliverer_is_registered(self):
+        for dump in (FIRST, SECOND):
+            self.load(dump)
+            self.store.redis("ZADD", "recadero:members", int(self.store.clock.now() * 1000), "example-deliverer")
+            self.assert_refused(["migrate", "--no-old-processes"], "example-deliverer")
+            self.store.clock.advance(60)
+            self.migrate()
+
+    def test_it_refuses_while_an_old_process_is_connected_to_any_primary(self):
+        self.load(SECOND, Cluster)
+        for port in self.store.primaries:
+            with contextlib.closing(Client(port)) as client:
+                client("CLIENT", "SETNAME", "recadero-router+api@old.example.com")
+                self.assert_refused(["migrate"], "old.example.com")
+        self.migrate()
+
+    def test_it_refuses_while_a_client_without_a_name_runs_scripts_as_the_first_release_does(self):
+        self.load(FIRST)
+        with contextlib.closing(Client(self.store.port)) as client:
+            client("EVAL", "return 1", 0)
+            self.assert_refused(["migrate"], "--no-old-processes")
+            self.migrate("--no-old-processes")
+
+    def test_without_client_list_the_operator_has_to_say_that_no_old_process_runs(self):
+        for dump in (FIRST, SECOND):
+            self.load(dump)
+            self.store.redis("ACL", "SETUSER", "default", "-client|list")
+            self.assert_refused(["migrate"], "--no-old-processes")
+            self.migrate("--no-old-processes")
+            self.assertEqual(self.store.format(), NEWEST_FORMAT)
+
+
+class Interruptions(OnADump):
+    """Whatever happens to `migrate`, running it again has the result of an undisturbed run."""
+
+    def undisturbed(self, options):
+        """Returns the commands of an undisturbed run, and its result."""
+        commands = []
+        with Proxy(self.store, commands.append) as proxy:
+            done = finish(self.start("migrate", *options, RECADERO_REDIS_URL=proxy.url))
+        self.assertEqual(done.returncode, 0, done)
+        return commands, self.state()
+
+    def kill_at(self, step, lose_reply, options):
+        """Lets so many commands through, and kills the process at the next one."""
+        steps = itertools.count()
+        with Proxy(self.store, lambda _: next(steps) == step, lose_reply) as proxy:
+            process = self.start("migrate", *options, RECADERO_REDIS_URL=proxy.url)
+            wait_for("the step", lambda: proxy.stopped.wait(0.1) or process.poll() is not None)
+            process.kill()
+            finish(process)
+        self.assertTrue(proxy.stopped.is_set(), "migrate has ended before this step")
+
+    def assert_resumes(self, dump, *options, only=b"", sampled=SAMPLED_STEPS):
+        """Kills `migrate` at each command that matches `only`, or at a sample of them."""
+        self.load(dump)
+        original = self.state()
+        commands, expected = self.undisturbed(options)
+        steps = [step for step, command in enumerate(commands) if re.search(only, b" ".join(command))]
+        if IS_FULL:
+            kills = itertools.product(steps, (False, True))
+        else:
+            scripts = [step for step in steps if commands[step][0] == b"EVALSHA"]
+            kills = zip(sample(scripts, sampled), itertools.cycle((True, False)), strict=False)
+        # The process keeps nothing, so kills that leave the same data have the same consequences.
+        states = []
+        for step, lose_reply in kills:
+            with self.subTest(step=step, lose_reply=lose_reply, command=str(commands[step])[:200]):
+                self.reset()
+                self.kill_at(step, lose_reply, options)
+                if (state := self.state()) in states:
+                    continue
+                states.append(state)
+                if self.store.format() == 1:
+                    # The first release would start.
+                    self.assertEqual(changed_data(original, state), [])
+                if changed_data(expected, state):
+                    self.assert_refused(["serve"], "recadero migrate")
+                self.migrate(*options)
+                self.assert_state(expected)
+        self.assertGreater(len(states), 1)
+
+    def test_format_1_killed_at_any_step(self):
+        self.assert_resumes(FIRST, "--clean")
+
+    def test_format_1_with_equal_hash_tags_killed_at_any_step(self):
+        # Most commands are for empty partitions. These two have equal tags and data.
+        self.assert_resumes(FIRST_WITH_1024_PARTITIONS, "--clean", only=rb"\{p(1009|1010)}|recadero:meta", sampled=2)
+
+    def test_format_3_killed_at_any_step(self):
+        self.assert_resumes(SECOND)
+
+    def test_a_run_that_was_overtaken_changes_nothing_more(self):
+        self.load(FIRST)
+        commands, expected = self.undisturbed([])
+        scripts = [step for step, command in enumerate(commands) if command[0] == b"EVALSHA"]
+        for step in scripts if IS_FULL else sample(scripts, 3):
+            with self.subTest(step=step):
+                self.reset()
+                overtaken, delivered = self.overtake_at(step)
+                self.assertEqual(changed_data(expected, overtaken), [])
+                self.assertEqual(changed_data(delivered, self.state()) + changed_data(self.state(), delivered), [])
+                self.assertEqual(self.store.redis("HMGET", "recadero:meta", "schema", "raising_from"), [b"4", None])
+
+    def overtake_at(self, step):
+        """Holds up a run while another one completes and the queues are emptied. Returns the states after these two."""
+        steps, states = itertools.count(), []
+
+        def overtake(_command):
+            if next(steps) == step:
+                self.migrate()
+                states.append(self.state())
+                self.store.redis("DEL", *self.store.redis("KEYS", "recadero:{p????}:queue:*"))
+                states.append(self.state())
+
+        with Proxy(self.store, overtake) as proxy:
+            finish(self.start("migrate", RECADERO_REDIS_URL=proxy.url))
+        return states
+
+    def test_two_at_once(self):
+        self.load(FIRST)
+        _, expected = self.undisturbed([])
+        self.reset()
+        runs = [finish(process) for process in [self.start("migrate") for _ in range(2)]]
+        self.assertIn(sorted(done.returncode for done in runs), ([0, 0], [0, 1]), runs)
+        self.assert_state(expected)
+
+
+if __name__ == "__main__":
+    unittest.main()
