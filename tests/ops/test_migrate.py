@@ -116,10 +116,8 @@ class Promises:
                 migrate(store, settings, *options)
             seen = observe(site, cls.dump.facts, lambda: cls.migrates_meanwhile and migrate(store, settings))
             with site.serving("api,deliverer"):
-                gauges = [
-                    wait_for(name, lambda name=name: site.metric(name))
-                    for name in ("store_format", "store_format_newest")
-                ]
+                gauges = [wait_for("the format", lambda: site.metric("store_schema_version"))]
+                gauges.append(site.metric('store_migration_pending{step="migrate"}'))
                 wait_for("the purge", lambda: not [key for key in site.keys() if key.endswith(":purging")])
             return seen | {
                 "format": store.format(),
@@ -201,9 +199,8 @@ class Promises:
         self.assertEqual([key for key in self.new["keys"] if endpoint in key], [])
 
     def test_only_migrate_raises_the_format(self):
-        self.assertEqual(
-            [self.new["format"], *self.new["gauges"]], [self.final_format, self.final_format, NEWEST_FORMAT]
-        )
+        is_pending = self.final_format < NEWEST_FORMAT
+        self.assertEqual([self.new["format"], *self.new["gauges"]], [self.final_format, self.final_format, is_pending])
 
 
 class FirstRelease(Promises, unittest.TestCase):
