@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::decide::signing::{Secrets, SigningSecret};
+use recadero_core::sha256;
 use recadero_core::store::Result;
 use recadero_core::store::records::{Config, STATS_HOURS};
 use redis::Pipeline;
@@ -145,6 +146,9 @@ impl PartitionCopy<'_> {
 fn convert_config(json: &[u8]) -> Option<Config> {
     let OldConfig { version, url, events, description, lanes, headers, secrets, created_ms, updated_ms } =
         serde_json::from_slice(json).ok()?;
+    // Like a random key, it is unknown to those without the secret. But each run of the migration has the same one.
+    let digest = sha256::digest(&[b"contact key", secrets.first()?.text.as_bytes()]);
+    let contact_key = u64::from_be_bytes(*digest.first_chunk()?);
     let numbered = secrets.into_iter().rev().zip(1..);
     let mut secrets: Vec<_> =
         numbered.map(|(old, number)| SigningSecret { text: old.text, number, until_ms: old.until_ms }).collect();
@@ -166,7 +170,7 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         rate: None,
         recover: false,
         unverified: false,
-        contact_key: rand::random(),
+        contact_key,
         created_ms,
         updated_ms,
     })
