@@ -292,6 +292,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         gentle_enable: rules.gentle_enable,
         verify_urls: rules.verify_urls,
         plans: Plans { entitled: rules.entitled_plans, default: rules.default_plan },
+        memory_max: limits.redis_max_memory,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

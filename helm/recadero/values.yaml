@@ -214,6 +214,9 @@ config:
   # Maximum size of the waiting and dropped events per endpoint.
   # @schema {$ref: "#/definitions/size"}
   backlog-max-bytes: 64MiB
+  # Memory limit of each Redis primary whose maxmemory is unset or hidden, such as 4GiB.
+  # @schema {$ref: "#/definitions/sizeOrEmpty"}
+  redis-max-memory: ""
   # Maximum time that an event waits.
   # @schema {$ref: "#/definitions/duration"}
   backlog-max-age: 72h

@@ -365,6 +365,10 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
+    /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then backlogs of
+    /// inactive endpoints are evicted, and at it the intake waits
+    #[arg(long, env = "RECADERO_REDIS_MAX_MEMORY", value_name = "SIZE", value_parser = size(1 << 20..=1 << 50))]
+    pub redis_max_memory: Option<u64>,
     /// Maximum time that an event waits
     #[arg(long, env = "RECADERO_BACKLOG_MAX_AGE", value_name = "DURATION")]
     #[arg(default_value = "72h", value_parser = duration(MS..=YEAR))]

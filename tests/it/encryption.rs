@@ -13,6 +13,8 @@ use crate::rig::redis::{Aof, Options};
 use crate::service::{Service, TIMEOUT};
 
 /// The event type of all events.
+/// What a compressed body contains.
+const ZSTD_MAGIC: &[u8] = b"\x02\x01\x28\xb5\x2f\xfd";
 const TYPE: &str = "message.sent";
 
 fn key(id: &str, byte: u8) -> String {
@@ -49,7 +51,8 @@ async fn with_a_key_nothing_that_was_sent_can_be_read_from_the_files_of_redis() 
         json!({"url": "https://127.0.0.1/", "events": ["contact.created"], "client_certificate": client_certificate});
     service.connect_with("acme", body).await;
     for text in ["accepted", "refused"] {
-        let body = json!({"text": text, "more": "body-1a"}).to_string();
+        let body = json!({"text": text, "more": "body-1a", "contact": {"firstName": "Ana", "lastName": "Lim"}});
+        let body = body.to_string();
         service.publisher.event(TYPE, "acme", &format!("event-{text}"), body.as_bytes()).await;
     }
     // Each endpoint gets the first event once and the second one twice.
@@ -76,6 +79,8 @@ async fn with_a_key_nothing_that_was_sent_can_be_read_from_the_files_of_redis() 
     let secrets = [secret, &key_line, "url-1a", "header-1a", "body-1a", "answer-1a", "note-1a"];
     let found = secrets.into_iter().filter(|text| is_in_files(text));
     assert_eq!(found.collect::<Vec<_>>(), [""; 0]);
+    // Compression alone can hide a text as well.
+    assert!(!files.windows(ZSTD_MAGIC.len()).any(|window| window == ZSTD_MAGIC), "a body is only compressed");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

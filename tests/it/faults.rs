@@ -19,6 +19,7 @@ pub mod figures;
 pub mod installation;
 mod isolation;
 mod ledger;
+mod memory;
 mod network;
 mod planned_failovers;
 mod processes;

@@ -5,10 +5,11 @@ use std::collections::BTreeMap;
 
 use serde_json::json;
 
-use crate::faults::installation::{Installation, create_endpoint, metric, set_plan};
+use crate::faults::installation::{Installation, create_endpoint, key, metric, set_plan};
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{Process, run};
+use crate::rig::receiver::Receiver;
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
 use crate::service::TIMEOUT;
@@ -81,6 +82,55 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
     until("the request is accepted", TIMEOUT, async || process.api("PATCH", &endpoint, Some(&body)).await.0 == 200)
         .await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_read() {
+    let (redis, rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    let installation = installation.with("RECADERO_LOG_ATTEMPTS", "1");
+    let (process, receiver) = (installation.serve().await, Receiver::ok().await);
+    set_plan(&process, "w0").await;
+    let endpoint = create_endpoint(&process, "w0", &receiver.url(), 1).await;
+    let path = format!("/v1/workspaces/w0/endpoints/{endpoint}");
+    let publisher = Publisher::connect(rabbit.url()).await;
+    let body =
+        |id: &str| json!({"event_type": "message.sent", "event_id": id, "text": "again ".repeat(50)}).to_string();
+    let logged = async || {
+        let (_, log) = process.api("GET", &format!("{path}/attempts"), None).await;
+        log["data"]
+            .as_array()
+            .unwrap()
+            .iter()
+            .map(|row| row["event_id"].as_str().unwrap().to_owned())
+            .collect::<Vec<_>>()
+    };
+    let deliver = async |ids: [&str; 2]| {
+        for id in ids {
+            publisher.event("message.sent", "w0", id, body(id).as_bytes()).await;
+        }
+        until("the events are logged", TIMEOUT, async || logged().await.first().is_some_and(|id| id == ids[1])).await;
+    };
+    deliver(["a", "b"]).await;
+    assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
+    until("the process notices the format", TIMEOUT, async || gauges(&process).await == (4.0, 0.0)).await;
+    deliver(["c", "d"]).await;
+
+    let is_text = async |list: String| {
+        let elements = redis.cli(&["LRANGE", &key(0, &list), "0", "-1"]).await;
+        let elements: Vec<Vec<u8>> = redis::from_redis_value(elements).unwrap();
+        elements.iter().map(|element| element[0].is_ascii_graphic()).collect::<Vec<_>>()
+    };
+    // Metadata and body of each event.
+    assert_eq!(is_text(format!("queue:w0/{endpoint}.1.0")).await, [true, true, true, true, true, false, true, false]);
+    assert_eq!(is_text(format!("log_summaries:w0/{endpoint}")).await, [true, false, false]);
+    assert_eq!(logged().await, ["d", "c", "b", "a"]);
+    for id in ["a", "d"] {
+        assert_eq!(process.api("POST", &format!("{path}/events/{id}/resend"), None).await.0, 200);
+    }
+    let bodies: Vec<_> = receiver.wait_for(6, TIMEOUT).await.iter().map(|request| request.text().to_owned()).collect();
+    assert_eq!(bodies, ["a", "b", "c", "d", "a", "d"].map(body));
 }
 
 fn store_options(redis: &Redis) -> recadero::store::redis::Options {

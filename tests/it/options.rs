@@ -86,6 +86,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("dropped-max-events", &["-1"]),
     ("dropped-retention", &["0s"]),
     ("log-attempts", &["0"]),
+    ("redis-max-memory", &["4096", "80%"]),
     ("log-events", &["-1", "1000001"]),
     ("log-max-age", &["0s"]),
     ("log-payloads", &["100001"]),

@@ -195,6 +195,20 @@ cases:
     set: {'recadero_store_memory_bytes{S,instance="a",kind="used"}': 400+2x120}
     at: 1h50m
     fires: [RecaderoStoreFullSoon]
+  - name: only history grows, which gives way
+    set:
+      'recadero_store_memory_bytes{S,instance="a",kind="used"}': 400+2x120
+      'recadero_store_memory_full_in_seconds{S,instance="a"}': 2592000x120
+    at: 1h50m
+    fires: []
+  - name: history is cut
+    set: {'recadero_store_evicted_total{S,instance="a",kind="payloads"}': 0x20 50x60}
+    at: 25m
+    fires: [RecaderoHistoryCut]
+  - name: history was cut some time ago
+    set: {'recadero_store_evicted_total{S,instance="a",kind="payloads"}': 0x20 50x60}
+    at: 40m
+    fires: []
   - name: the store grows, but is far from full
     set: {'recadero_store_memory_bytes{S,instance="a",kind="used"}': 10+3x120}
     at: 1h50m

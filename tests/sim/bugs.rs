@@ -375,6 +375,26 @@ const PATCHES: &[Patch] = &[
         correct: "erase_all(lane.current.iter_mut().map(|current| &mut current.event), contact)",
         wrong: "return (0, 0)",
     },
+    Patch {
+        bug: Bug::EvictsBeforeHistory,
+        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        correct: "Self { deliveries: history_to_free(node.usage), failures, events }",
+        wrong: "let events = if excess > 0 && footprint.evictable > 0 { excess } else { 0 };
+                let deliveries = if footprint.evictable > 0 { 0 } else { history_to_free(node.usage) };
+                Self { deliveries, failures, events }",
+    },
+    Patch {
+        bug: Bug::HistoryKept,
+        file: "crates/delivery/src/memory.rs",
+        correct: "HistoryKind::Deliveries, «relief.deliveries»",
+        wrong: "0",
+    },
+    Patch {
+        bug: Bug::EvictsHealthy,
+        file: "crates/memory/src/store/state/footprint.rs",
+        correct: "self.disabled.is_some() || self.health.probe.is_some() || is_suspect",
+        wrong: "true",
+    },
 ];
 
 impl Patch {

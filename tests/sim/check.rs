@@ -4,11 +4,13 @@
 //! - [`model`] follows the trace entry by entry, and reports a violation where it happens.
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
 //!   possible, and [`quota`] counts failures.
+//! - [`memory`] follows the memory of the store.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
 
 mod at_end;
 mod attempts;
 mod health;
+mod memory;
 mod model;
 mod quota;
 mod state;
@@ -32,6 +34,8 @@ pub struct Settings {
     pub gentle_enable: bool,
     /// The maximum size of an endpoint's waiting and dropped events.
     pub backlog_bytes: u64,
+    /// The memory limit of the store.
+    pub memory_max: Option<u64>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -87,6 +91,9 @@ pub enum Invariant {
     Recovery,
     /// Section 2, *Outcomes*, and section 4, *Notices*: there is one notice for each disabling, enabling and drop.
     Notices,
+    /// Section 4, *Memory*: history gives way first. Events are evicted only from inactive endpoints, and only if the
+    /// store would be under pressure without history. In the end, history leaves room for the intake.
+    Memory,
 }
 
 /// A place in a trace where an invariant does not hold.

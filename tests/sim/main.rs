@@ -72,6 +72,7 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         recovery_s: scenario.recovery_s.clone(),
         gentle_enable: scenario.gentle_enable,
         backlog_bytes: scenario.backlog_bytes,
+        memory_max: scenario.memory_max,
     };
     let violations = check::check(settings, &trace);
     (trace, violations)

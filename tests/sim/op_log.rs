@@ -7,11 +7,13 @@ use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero::decide::memory_pressure::EvictionCandidate;
+use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Token};
-use recadero::store::maintenance::MaintenanceStep;
+use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
 use recadero::store::seek::Seek;
@@ -29,6 +31,8 @@ pub enum Op {
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
     Maintain(Partition),
+    Evict(EvictionCandidate, u64),
+    CutHistory(EvictionCandidate, HistoryKind),
     Notices(Partition, usize),
     Settle(Partition, String, Channel, NoticeResult),
     PutWorkspace(WorkspaceId, Workspace),
@@ -98,6 +102,8 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::Commit(commits) => format_reply(&store.commit(commits).await),
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),
+        Op::Evict(candidate, bytes) => format_evicted(&store.evict(candidate, *bytes).await),
+        Op::CutHistory(candidate, kind) => format_cut(&store.cut_history(candidate, *kind).await),
         Op::Notices(partition, limit) => format_notices(&store.lease_notices(*partition, *limit).await),
         Op::Settle(partition, id, channel, sent) => format_reply(&store.settle(*partition, id, *channel, *sent).await),
         Op::PutWorkspace(workspace, record) => format_reply(&store.put_workspace(workspace, record).await),
@@ -182,8 +188,20 @@ pub fn format_maintenance_step(reply: &Result<MaintenanceStep>) -> String {
         step.eviction_candidates.sort();
         // `maintain` does not add up the ages.
         (step.oldest_ms, step.oldest_enabled_ms) = (0, 0);
+        // Each store has its own sizes.
+        (step.memory, step.ids_bytes) = Default::default();
     }
     format_reply(&reply)
+}
+
+pub fn format_evicted(reply: &Result<Evicted>) -> String {
+    let mut reply = reply.clone();
+    reply.iter_mut().for_each(|evicted| evicted.ready.sort());
+    format_reply(&reply)
+}
+
+pub fn format_cut(reply: &Result<HistoryCut>) -> String {
+    format_reply(&reply.clone().map(|cut| (cut.rows, cut.payloads)))
 }
 
 pub fn format_due(reply: &Result<Vec<Vec<Due>>>) -> String {

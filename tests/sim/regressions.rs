@@ -24,6 +24,7 @@ fn empty_scenario() -> Scenario {
         backlog_events: 100_000,
         backlog_bytes: 64 << 20,
         backlog_age_s: 72 * 3_600,
+        memory_max: None,
         endpoints: vec![(0, 1)],
         actions: Vec::new(),
         leave_disabled: false,

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use recadero::clock::{Clock, TimeSource};
+use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::AppendStore;
 use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
@@ -50,7 +51,8 @@ async fn replay(redis: &Redis, seed: u64, ops: &[LoggedOp]) -> Result<(), String
         prefix: format!("seed-{seed}"),
         partitions: scenario.partitions,
         durability: Durability::Memory,
-        policy: simulation::policy(&scenario),
+        // The limit is for the sizes of the memory store. What it has caused there is in the log.
+        policy: Policy { memory_max: None, ..simulation::policy(&scenario) },
         encryption: Encryption::default(),
         access: Access::default(),
     };

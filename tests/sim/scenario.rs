@@ -42,6 +42,8 @@ pub struct Scenario {
     pub backlog_events: u64,
     pub backlog_bytes: u64,
     pub backlog_age_s: u64,
+    /// The memory limit of the store.
+    pub memory_max: Option<u64>,
     /// The endpoints that exist from the start: workspace and number of lanes.
     pub endpoints: Vec<(usize, u16)>,
     /// Actions with their times in milliseconds, in order.
@@ -266,6 +268,7 @@ impl Scenario {
             backlog_events: if random.chance(6) { random.range(2, 6) as u64 } else { 100_000 },
             backlog_bytes: 64 << 20,
             backlog_age_s: if random.chance(8) { random.range(30, 150) as u64 } else { 72 * 3_600 },
+            memory_max: None,
             endpoints,
             actions,
             leave_disabled: random.chance(6),
@@ -276,6 +279,7 @@ impl Scenario {
             // An event has up to 64 bytes.
             scenario.backlog_bytes = bytes.range(64, 400) as u64;
         }
+        Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
         Generator(StdRng::seed_from_u64(seed | 1 << 60)).add_erasures(&mut scenario);
         scenario
     }
@@ -288,7 +292,8 @@ impl Scenario {
 
     /// Whether the backlog limits are low enough to be reached.
     pub fn has_backlog_limits(&self) -> bool {
-        self.backlog_events < 1_000 || self.backlog_bytes < 1_000 || self.backlog_age_s < 3_600
+        let has_low_limit = self.backlog_events < 1_000 || self.backlog_bytes < 1_000 || self.backlog_age_s < 3_600;
+        has_low_limit || self.memory_max.is_some()
     }
 
     /// Formats the scenario for reading, one action per line.
@@ -402,6 +407,26 @@ impl Generator {
             actions.push((at_ms, Action::CreateEndpoint { workspace, lanes, unverified: true }));
             actions.push((at_ms + self.duration_ms(), self.publish(workspaces)));
         }
+    }
+
+    /// A store that has room for the history of a few deliveries. Many events arrive, and in most scenarios an endpoint is
+    /// disabled before they do.
+    fn add_memory_limit(&mut self, scenario: &mut Scenario) {
+        if !self.chance(16) {
+            return;
+        }
+        scenario.memory_max = Some(2_000 * scenario.endpoints.len() as u64 + self.range(4_000, 8_000) as u64);
+        let (endpoint, start_ms) = (self.below(scenario.endpoints.len()), self.time_ms());
+        if !self.chance(4) {
+            scenario.actions.push((start_ms, Action::Disable { endpoint }));
+        }
+        for _ in 0..self.range(3, 8) {
+            let (workspace, _) =
+                if self.chance(2) { scenario.endpoints[endpoint] } else { self.pick(&scenario.endpoints) };
+            let contacts = (0..self.range(4, 12)).map(|_| Some(self.below(3) as u64)).collect();
+            scenario.actions.push((start_ms + self.below(20_000) as u64, Action::Publish { workspace, contacts }));
+        }
+        scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
     }
 
     /// Erasures, most of them soon after events of the contact were published. The trace does not show which erased events

@@ -71,6 +71,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         retry_after_max: RETRY_AFTER_MAX,
         recovery: scenario.recovery_s.iter().copied().map(Duration::from_secs).collect(),
         gentle_enable: scenario.gentle_enable,
+        memory_max: scenario.memory_max,
         ..Policy::default()
     }
 }
@@ -129,6 +130,7 @@ impl Simulation {
         // Lets the last faults take their full effect before they are ended.
         sleep_until(start + scenario.length() + Duration::from_secs(2)).await;
         self.settle(scenario).await;
+        self.store.trace_memory().await;
         self.trace_final_state().await;
     }
 

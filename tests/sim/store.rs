@@ -14,6 +14,8 @@ use recadero::decide::attempt::Outcome;
 use recadero::decide::audit::AuditEntry;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero::decide::memory_pressure::EvictionCandidate;
+use recadero::decide::memory_pressure::history::HistoryKind;
+use recadero::decide::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero::decide::notice::Channel;
 use recadero::decide::route::Routing;
 use recadero::store::append::{Append, Appended, Appender, MemoryUsage, ReservedPermits};
@@ -22,7 +24,7 @@ use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::history::{EventState, History, PastEvent};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, NextStep, Token};
-use recadero::store::maintenance::{Evicted, MaintenanceStep, PartitionStats};
+use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
 use recadero::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
@@ -59,6 +61,8 @@ pub struct SimStore {
     /// Whether the scenario has backlog limits that can be reached.
     has_backlog_limits: bool,
     leases: Arc<Mutex<BTreeMap<LeaseKey, u64>>>,
+    /// The last measurement of the memory in the trace, if the store has a limit.
+    measured: Option<Arc<Mutex<(u64, u64, u64)>>>,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -78,6 +82,7 @@ impl SimStore {
             is_cluster: scenario.is_cluster,
             has_backlog_limits: scenario.has_backlog_limits(),
             leases: Arc::default(),
+            measured: scenario.memory_max.map(|_| Arc::default()),
         }
     }
 
@@ -133,7 +138,10 @@ impl SimStore {
         if reply.as_ref().is_ok_and(|appended| !appended.dropped.is_empty()) {
             self.trace_dropped_by_limit(&dropped_before).await;
         }
-        self.op_log.record(|| (Op::Append(events, permits), op_log::format_appended(&reply)));
+        // A full store has done nothing.
+        if reply.is_ok() {
+            self.op_log.record(|| (Op::Append(events, permits), op_log::format_appended(&reply)));
+        }
         reply
     }
 
@@ -188,6 +196,35 @@ impl SimStore {
             self.trace_dropped_by_limit(&dropped_before).await;
             self.op_log.record(|| (Op::Maintain(partition), op_log::format_maintenance_step(&reply)));
         }
+        reply
+    }
+
+    /// Writes the memory of the store to the trace, if it has a limit and has changed.
+    pub async fn trace_memory(&self) {
+        let Some(measured) = &self.measured else { return };
+        let used = self.memory.memory_usage().await.unwrap().used;
+        let Footprint { spare_deliveries, spare_failures, .. } = self.memory.footprint();
+        let now = (used, spare_deliveries, spare_failures);
+        if std::mem::replace(&mut *measured.lock().unwrap(), now) != now {
+            self.trace.record(TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures });
+        }
+    }
+
+    async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+        self.trace_memory().await;
+        let dropped_before = self.dropped().await;
+        let reply = self.memory.evict(candidate, bytes).await;
+        if reply.as_ref().is_ok_and(|evicted| evicted.freed_bytes > 0) {
+            self.trace.record(TraceEvent::EventsEvicted { endpoint: candidate.endpoint.to_string() });
+            self.trace_dropped_by_limit(&dropped_before).await;
+            self.op_log.record(|| (Op::Evict(candidate.clone(), bytes), op_log::format_evicted(&reply)));
+        }
+        reply
+    }
+
+    async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
+        let reply = self.memory.cut_history(candidate, kind).await;
+        self.op_log.record(|| (Op::CutHistory(candidate.clone(), kind), op_log::format_cut(&reply)));
         reply
     }
 
@@ -273,6 +310,7 @@ impl AppendStore for Connection {
     }
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
+        self.store.trace_memory().await;
         self.process.call(self.memory().memory_usage()).await
     }
 }
@@ -319,7 +357,19 @@ impl MaintenanceStore for Connection {
     }
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
-        self.process.call(self.memory().evict(candidate, bytes)).await
+        self.process.call(self.store.evict(candidate, bytes)).await
+    }
+
+    async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
+        self.process.call(self.store.cut_history(candidate, kind)).await
+    }
+
+    async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
+        self.process.call(self.memory().put_memory_report(partition, report)).await
+    }
+
+    async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
+        self.process.call(self.memory().memory_reports()).await
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {

@@ -119,6 +119,17 @@ pub enum TraceEvent {
         event: String,
         reason: String,
     },
+    /// The memory of the store has changed since a process last read it.
+    MemoryMeasured {
+        used: u64,
+        /// The history above the floor.
+        spare_deliveries: u64,
+        spare_failures: u64,
+    },
+    /// Dropped or waiting events were deleted to free memory.
+    EventsEvicted {
+        endpoint: String,
+    },
     /// The endpoint was deleted, alone or with its workspace.
     EndpointDeleted {
         endpoint: String,

@@ -9,6 +9,7 @@ use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::history::LogReach;
 use recadero_core::store::records::Attempt;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -94,6 +95,43 @@ impl From<Attempt> for AttemptView {
     }
 }
 
+/// A page of a list.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Page_Attempt)]
+pub struct AttemptPage {
+    /// The items of the page.
+    pub data: Vec<AttemptView>,
+    /// The `cursor` of the next page. Null on the last page.
+    pub next_cursor: Option<String>,
+    /// How far back the log reaches, whatever the filters and the page.
+    pub reach: ReachView,
+}
+
+/// How far back the log of an endpoint reaches.
+#[derive(Serialize, ToSchema)]
+#[schema(as = LogReach)]
+pub struct ReachView {
+    /// No attempt is missing from this time on. Null if the log is empty.
+    #[schema(format = DateTime)]
+    pub complete_since: Option<String>,
+    /// When the oldest attempt in the log ended. Failed attempts are kept longer than others. Null if the log is empty.
+    #[schema(format = DateTime)]
+    pub oldest_at: Option<String>,
+    /// When rows or payloads were last deleted early, because the service was short of memory. Null if they never were.
+    #[schema(format = DateTime)]
+    pub cut_at: Option<String>,
+}
+
+impl From<LogReach> for ReachView {
+    fn from(reach: LogReach) -> Self {
+        Self {
+            complete_since: reach.complete_since_ms.map(rfc3339),
+            oldest_at: reach.oldest_ms.map(rfc3339),
+            cut_at: reach.cut_ms.map(rfc3339),
+        }
+    }
+}
+
 /// List attempts
 ///
 /// Lists the attempts of an endpoint, newest first. Filters can be combined. New attempts do not shift the pages that
@@ -121,20 +159,18 @@ impl From<Attempt> for AttemptView {
         ("contact_id" = Option<String>, Query, nullable = false,
             description = "Only return attempts for events of this contact."),
     ),
-    responses((status = 200, body = Page<AttemptView>)),
+    responses((status = 200, body = AttemptPage)),
 )]
-pub async fn list(
-    State(api): State<Arc<Api>>,
-    at: EndpointPath,
-    params: Params,
-) -> Result<Json<Page<AttemptView>>, Problem> {
+pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params) -> Result<Json<AttemptPage>, Problem> {
     params.allow_only(&[&["limit", "cursor"], &FILTER_PARAMS[..]].concat())?;
     let limit = params.limit()?;
     let before = params.cursor(|text| text.parse().ok())?;
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
     let filter = Filter::from_params(&params, &endpoint.config)?;
     let rows = api.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
-    Ok(Json(Page::of(rows, limit, |row| row.number.to_string(), AttemptView::from)))
+    let Page { data, next_cursor } = Page::of(rows, limit, |row| row.number.to_string(), AttemptView::from);
+    let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?.into();
+    Ok(Json(AttemptPage { data, next_cursor, reach }))
 }
 
 impl Api {

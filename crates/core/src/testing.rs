@@ -115,6 +115,12 @@ pub enum Bug {
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.
     ErasureLeavesWaiting,
+    /// Events are evicted although cutting history would free enough memory.
+    EvictsBeforeHistory,
+    /// History is never cut.
+    HistoryKept,
+    /// The events of healthy endpoints are evicted too.
+    EvictsHealthy,
 }
 
 #[cfg(feature = "testing")]

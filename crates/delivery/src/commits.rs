@@ -31,6 +31,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
 use crate::components::Components;
+use crate::memory::Histories;
 use crate::turns::Turns;
 
 /// The maximum number of commits in one call. It bounds the time for which one script blocks the store.
@@ -61,6 +62,7 @@ pub struct CommitQueue {
     /// One queue for each call group of the store.
     groups: Arc<[GroupQueue]>,
     components: Components,
+    histories: Arc<Histories>,
 }
 
 #[derive(Default)]
@@ -93,12 +95,19 @@ struct PendingCommit {
 impl CommitQueue {
     /// Creates the queues for a store with this number of partitions.
     pub fn new(partitions: u16, components: Components) -> Self {
-        Self { groups: (0..partitions.max(1)).map(|_| GroupQueue::default()).collect(), components }
+        let groups = (0..partitions.max(1)).map(|_| GroupQueue::default()).collect();
+        Self { groups, components, histories: Arc::default() }
+    }
+
+    /// The histories that the commits add to.
+    pub fn histories(&self) -> Arc<Histories> {
+        self.histories.clone()
     }
 
     /// Commits an outcome and returns what follows. Waits for as long as the store is unavailable. `ended_at` is when
     /// the attempt ended, in monotonic time.
     pub async fn commit(&self, partition: Partition, commit: Commit, ended_at: Duration) -> CommitResult {
+        self.histories.add_commit(partition, &commit);
         let (reply, result) = oneshot::channel();
         let is_urgent = commit.has_more || !matches!(commit.outcome, Outcome::Delivered);
         let group = self.group(partition);

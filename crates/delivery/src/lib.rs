@@ -26,6 +26,7 @@ mod commits;
 mod components;
 mod maintenance;
 pub mod members;
+mod memory;
 mod options;
 mod per_pool;
 mod permits;
@@ -41,6 +42,7 @@ use std::sync::Arc;
 use commits::CommitQueue;
 pub use components::Components;
 use members::Members;
+use memory::{Histories, Memory};
 pub use options::Options;
 use recadero_core::webhook::PreparedEndpoints;
 use scheduler::Scheduler;
@@ -54,15 +56,17 @@ pub struct Deliverer {
     members: Arc<Members>,
     scheduler: Scheduler,
     waker: Waker,
+    histories: Arc<Histories>,
 }
 
 impl Deliverer {
     /// Creates a deliverer. It does nothing until [`Deliverer::run`].
     pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
         let commits = CommitQueue::new(options.partitions, components.clone());
+        let histories = commits.histories();
         let endpoints = PreparedEndpoints::new(components.sender.clone());
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
-        Self { options, components, members, scheduler, waker }
+        Self { options, components, members, scheduler, waker, histories }
     }
 
     /// A handle through which this process reports lanes that became ready.
@@ -78,6 +82,7 @@ impl Deliverer {
             self.components.clone(),
             self.members.clone(),
             self.waker.clone(),
+            Memory::new(self.components.clone(), self.waker.clone(), self.histories),
             ended.clone(),
         ));
         let member = self.options.member.clone();

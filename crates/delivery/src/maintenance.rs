@@ -5,9 +5,8 @@
 //!   continues where it stopped. A few endpoints are visited in every round, a hundred thousand within some minutes.
 //!   That is soon enough, because the limits that it enforces are measured in hours.
 //! - **Replays.** Each round moves some events of every running replay ([`replays`]).
-//! - **Eviction.** Maintenance also finds the inactive endpoints. Under memory pressure the largest of their backlogs
-//!   are evicted ([`decide::memory_pressure`](recadero_core::decide::memory_pressure)), and rounds are longer and more
-//!   frequent, to find all candidates.
+//! - **Memory.** Maintenance also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
+//!   between the rounds. While more has to be freed than is known, rounds are longer and more frequent.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,17 +14,15 @@ use std::time::Duration;
 
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::{EvictionCandidate, EvictionCandidates, MemoryPressure, bytes_to_free};
-use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::Result;
 use recadero_core::store::append::MemoryUsage;
-use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::maintenance::PartitionStats;
 use tokio_util::sync::CancellationToken;
 
 use crate::components::Components;
 use crate::members::Members;
+use crate::memory::{Memory, Urgency};
 use crate::replays;
 use crate::scheduler::Waker;
 
@@ -35,12 +32,14 @@ const ROUND_PAUSE: Duration = Duration::from_secs(2);
 /// How long a round may spend on maintenance. Its last step may exceed this.
 const ROUND_TIME_MAX: Duration = Duration::from_millis(20);
 
-/// The same limits under memory pressure, when freed memory is soon used again.
-const ROUND_PAUSE_UNDER_PRESSURE: Duration = Duration::from_millis(500);
+/// The same limit while memory is short, when freed memory is soon used again.
 const ROUND_TIME_MAX_UNDER_PRESSURE: Duration = Duration::from_millis(100);
 
-/// The maximum number of evictions in a round. Each drops a limited number of events.
-const EVICTIONS_PER_ROUND_MAX: usize = 64;
+/// The pause between two looks at the memory of a store that has a limit.
+const LOOK_PAUSE: Duration = Duration::from_millis(250);
+
+/// The same while history grows faster than it is found.
+const RACING_PAUSE: Duration = Duration::from_millis(10);
 
 /// Runs maintenance until `stop`.
 pub async fn run(
@@ -48,20 +47,27 @@ pub async fn run(
     components: Components,
     members: Arc<Members>,
     waker: Waker,
+    memory: Memory,
     stop: CancellationToken,
 ) {
+    let clock = components.clock.clone();
     let mut maintenance = Maintenance {
+        memory,
+        urgency: Urgency::default(),
         components,
         waker,
         position: (Partition(0), None),
         oldest: BTreeMap::new(),
         paced_endpoints: BTreeMap::new(),
-        candidates: EvictionCandidates::default(),
-        pressure: MemoryPressure::default(),
         suppressed_notices: None,
     };
+    let mut full_round_at = clock.monotonic();
     loop {
-        let pause = if maintenance.pressure.is_active() { ROUND_PAUSE_UNDER_PRESSURE } else { ROUND_PAUSE };
+        let pause = match maintenance.urgency {
+            Urgency::Unlimited => ROUND_PAUSE,
+            Urgency::Watching | Urgency::Searching => LOOK_PAUSE,
+            Urgency::Racing => RACING_PAUSE,
+        };
         tokio::select! {
             biased;
             () = stop.cancelled() => return,
@@ -70,9 +76,14 @@ pub async fn run(
         let mine = (0..partitions).map(Partition).filter(|partition| members.is_mine(*partition)).collect::<Vec<_>>();
         maintenance.oldest.retain(|partition, _| mine.contains(partition));
         maintenance.paced_endpoints.retain(|partition, _| mine.contains(partition));
+        maintenance.memory.keep_only(&mine);
+        let is_full = pause == ROUND_PAUSE || clock.monotonic().saturating_sub(full_round_at) >= ROUND_PAUSE;
         // The heartbeat reports a store that is unavailable. The gauges keep their values then, because those of an
         // incomplete round would be wrong.
-        let _ = maintenance.round(&mine, partitions, &stop).await;
+        let _ = maintenance.round(&mine, is_full, &stop).await;
+        if is_full {
+            full_round_at = clock.monotonic();
+        }
     }
 }
 
@@ -85,8 +96,8 @@ struct Maintenance {
     oldest: BTreeMap<Partition, (OldestEvents, OldestEvents)>,
     /// The number of paced endpoints in each partition, as of its last complete pass, and of the pass in progress.
     paced_endpoints: BTreeMap<Partition, (u64, u64)>,
-    candidates: EvictionCandidates,
-    pressure: MemoryPressure,
+    memory: Memory,
+    urgency: Urgency,
     /// The number of notices suppressed because the outbox was full, as of the last round.
     suppressed_notices: Option<u64>,
 }
@@ -108,50 +119,31 @@ impl OldestEvents {
 }
 
 impl Maintenance {
-    async fn round(&mut self, mine: &[Partition], partitions: u16, stop: &CancellationToken) -> Result<()> {
-        self.maintain(mine, stop).await?;
-        replays::advance(&self.components, &self.waker, mine).await?;
-        let memory = self.components.store.memory_usage().await?;
-        if self.pressure.update(memory.fullest) {
-            let (used, max) = memory.fullest;
-            tracing::warn!(used, max, "Redis memory above 80 %: evicting the backlog of inactive endpoints");
+    /// Maintains endpoints and frees memory. Only a full round also advances replays and updates the gauges.
+    async fn round(&mut self, mine: &[Partition], is_full: bool, stop: &CancellationToken) -> Result<()> {
+        // After an error, the next round does not hurry.
+        let urgency = self.urgency;
+        self.urgency = urgency.min(Urgency::Watching);
+        if is_full || urgency >= Urgency::Searching {
+            self.maintain(mine, urgency, stop).await?;
         }
-        // Each deliverer frees a share of the excess, in proportion to its partitions.
-        let share = u64::try_from(mine.len()).unwrap_or(u64::MAX);
-        let bytes = bytes_to_free(memory.fullest).saturating_mul(share) / u64::from(partitions.max(1));
-        self.evict(bytes, stop).await?;
-        self.report(mine, memory).await
-    }
-
-    /// Drops the oldest events of the largest candidates until `bytes` are free.
-    async fn evict(&mut self, mut bytes: u64, stop: &CancellationToken) -> Result<()> {
-        let mut dropped = Vec::new();
-        for _ in 0..EVICTIONS_PER_ROUND_MAX {
-            let largest = self.candidates.largest().filter(|_| bytes > 0 && !stop.is_cancelled());
-            let Some(candidate) = largest.cloned() else { break };
-            let evicted = self.components.store.evict(&candidate, bytes).await?;
-            bytes = bytes.saturating_sub(evicted.freed_bytes);
-            if evicted.dropped > 0 {
-                let (workspace, endpoint) = (candidate.workspace.clone(), candidate.endpoint.clone());
-                let (reason, count) = (DropReason::BacklogBytes, evicted.dropped);
-                DroppedEvents { reason, workspace, endpoint, count }.add_to(&mut dropped);
-            }
-            if !evicted.ready.is_empty() {
-                self.waker.notify_ready(evicted.ready);
-            }
-            let left = if evicted.freed_bytes == 0 { 0 } else { candidate.bytes.saturating_sub(evicted.freed_bytes) };
-            self.candidates.update(EvictionCandidate { bytes: left, ..candidate });
+        if is_full {
+            replays::advance(&self.components, &self.waker, mine).await?;
         }
-        for dropped in &dropped {
-            self.components.telemetry.emit(&dropped.into());
+        let usage = self.components.store.memory_usage().await?;
+        self.urgency = self.memory.relieve(usage).await?;
+        if is_full {
+            self.report(mine, usage).await?;
+            self.memory.report().await?;
         }
         Ok(())
     }
 
-    async fn maintain(&mut self, mine: &[Partition], stop: &CancellationToken) -> Result<()> {
+    async fn maintain(&mut self, mine: &[Partition], urgency: Urgency, stop: &CancellationToken) -> Result<()> {
         let clock = self.components.clock.clone();
         let started_at = clock.monotonic();
-        let time_max = if self.pressure.is_active() { ROUND_TIME_MAX_UNDER_PRESSURE } else { ROUND_TIME_MAX };
+        let is_short = urgency == Urgency::Racing || self.memory.is_under_pressure();
+        let time_max = if is_short { ROUND_TIME_MAX_UNDER_PRESSURE } else { ROUND_TIME_MAX };
         for _ in mine {
             let (last, cursor) = self.position;
             // The partition of the last step, or the next one that this process owns, or the first one again.
@@ -175,7 +167,7 @@ impl Maintenance {
 
     /// Carries out one step of a partition's maintenance and returns where the next one continues.
     async fn step(&mut self, partition: Partition, cursor: Option<u64>) -> Result<Option<u64>> {
-        let step = self.components.store.maintain(partition, cursor).await?;
+        let mut step = self.components.store.maintain(partition, cursor).await?;
         for dropped in &step.dropped {
             self.components.telemetry.emit(&dropped.into());
         }
@@ -183,9 +175,8 @@ impl Maintenance {
             tracing::warn!(%workspace, %endpoint, "client certificate expires soon");
         }
         if !step.ready.is_empty() {
-            self.waker.notify_ready(step.ready);
+            self.waker.notify_ready(std::mem::take(&mut step.ready));
         }
-        step.eviction_candidates.into_iter().for_each(|candidate| self.candidates.update(candidate));
         let now = self.components.clock.monotonic();
         let arrived_at = |age_ms: u64| (age_ms > 0).then(|| now.saturating_sub(Duration::from_millis(age_ms)));
         let oldest =
@@ -198,6 +189,7 @@ impl Maintenance {
             *complete = std::mem::take(in_progress);
             *paced = std::mem::take(paced_in_progress);
         }
+        self.memory.record(partition, cursor.is_none(), &step).await?;
         Ok(step.next)
     }
 

@@ -29,6 +29,7 @@ mod state;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use recadero_core::clock::Clock;
+use recadero_core::decide::memory_pressure::report::Footprint;
 use recadero_core::decide::policy::Policy;
 
 use self::state::State;
@@ -44,6 +45,12 @@ impl MemoryStore {
     /// Creates an empty store. Its time is the Unix time of `clock`.
     pub fn new(policy: Policy, partitions: u16, clock: Clock) -> Self {
         Self { state: Arc::new(Mutex::new(State::new(policy, partitions))), clock }
+    }
+
+    /// What the memory of all endpoints is used for. Unlike maintenance, this changes nothing.
+    pub fn footprint(&self) -> Footprint {
+        let state = self.lock();
+        state.workspaces.values().flat_map(|it| it.endpoints.values()).map(|endpoint| endpoint.footprint()).sum()
     }
 
     /// Starts an operation. It has the store to itself until the guard is dropped.

@@ -23,11 +23,11 @@ use tokio::sync::Mutex;
 
 use crate::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
 use crate::durability::SYNC_BEGUN_AFTER;
-use crate::encryption::Owner;
 use crate::frame::{Frame, number as to_number};
 use crate::keys::Keys;
 use crate::lease::token_bytes;
 use crate::maintenance::{Trimmed, split_path};
+use crate::memory::{self, LimitCheck};
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
 use crate::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
@@ -57,7 +57,7 @@ impl AppendStore for RedisStore {
     async fn memory_usage(&self) -> Result<MemoryUsage> {
         let ask = self.connections.with_connection(async |connection| server_checks::memory_info(connection).await);
         let nodes = self.timed(StoreOperation::MemoryUsage, ask).await?.unwrap_or_default();
-        let nodes: Vec<(u64, u64)> = nodes.iter().map(server_checks::ServerInfo::memory_usage).collect();
+        let nodes: Vec<(u64, u64)> = nodes.iter().map(|info| memory::usage(info, self.policy.memory_max)).collect();
         Ok(MemoryUsage {
             used: nodes.iter().map(|(used, _)| used).sum(),
             max: nodes.iter().map(|(_, max)| max).sum(),
@@ -74,6 +74,7 @@ struct RedisAppender {
     unconfirmed: Mutex<BTreeMap<Partition, Vec<IdDigest>>>,
     /// When the server's settings were checked, in monotonic time.
     checked_at: Mutex<Duration>,
+    limit_check: Mutex<LimitCheck>,
 }
 
 impl RedisAppender {
@@ -82,7 +83,17 @@ impl RedisAppender {
         connection.send(&redis::cmd("PING")).await.map_err(store_error)?;
         check_server(&mut connection, &store.keys).await?;
         let checked_at = Mutex::new(store.clock.monotonic());
-        Ok(Self { store, connection: Mutex::new(Some(connection)), unconfirmed: Mutex::default(), checked_at })
+        let (unconfirmed, limit_check) = Default::default();
+        Ok(Self { store, connection: Mutex::new(Some(connection)), unconfirmed, checked_at, limit_check })
+    }
+
+    /// Refuses events if a server has reached a limit that it does not enforce itself.
+    async fn check_limit(&self, events: &[Append]) -> Result<()> {
+        let Some(limit) = self.store.policy.memory_max else { return Ok(()) };
+        let (bytes, now) = (events.iter().map(|event| event.body.len() as u64).sum(), self.store.clock.monotonic());
+        let mut connection = self.connection().await?;
+        let checked = self.limit_check.lock().await.check(&mut connection, limit, bytes, now).await;
+        self.close_on_error(checked).await
     }
 
     /// Checks the server's settings from time to time, because somebody may have changed them.
@@ -215,9 +226,7 @@ impl RedisAppender {
             call.arg(id_digest(&event.workspace, &event.id).to_vec());
         }
         for event in events.iter().filter(|event| !event.lanes.is_empty()) {
-            let owner = Owner::Event(&event.workspace, &event.id);
-            let encrypted = self.store.encryption.encrypt_payload(owner, &event.body);
-            call.arg(event::encode(event)).arg(encrypted.map_or_else(|| event.body.clone(), Bytes::from));
+            call.arg(event::encode(event)).arg(self.store.stored_body(event));
         }
         (call, frame)
     }
@@ -268,6 +277,7 @@ impl Appender for RedisAppender {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
         let append = async {
             self.check_server().await?;
+            self.check_limit(events).await?;
             let mut appended = Appended::default();
             for group in groups(events) {
                 let count = permits.count.saturating_sub(appended.pre_leases.len());

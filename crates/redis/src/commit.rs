@@ -88,7 +88,7 @@ impl RedisStore {
             delivery.encode(&mut records);
         }
         keys.extend(shared_keys);
-        let arguments = vec![self.now(), self.policy_argument.clone(), records.into()];
+        let arguments = vec![self.now(), self.policy_argument(), records.into()];
         ScriptCall { script: &scripts::COMMIT_DELIVERIES, keys, arguments }
     }
 

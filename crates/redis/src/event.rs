@@ -47,6 +47,8 @@ pub(super) fn parse_contact(text: &str) -> std::result::Result<Option<ContactHas
 #[derive(PartialEq, Eq, Debug)]
 pub(super) struct StoredEvent {
     pub seq: u64,
+    /// The size of its body as it was published.
+    pub bytes: u64,
     /// The id of its body, if other lanes share it. The body of `event` is empty then.
     pub shared_body: Option<String>,
     pub event: QueuedEvent,
@@ -77,7 +79,8 @@ impl StoredEvent {
             resend: metadata.resent == 1,
             body: Bytes::from(body),
         };
-        Some(Self { seq: metadata.seq, shared_body: metadata.body_id.map(|id| id.to_string()), event })
+        let shared_body = metadata.body_id.map(|id| id.to_string());
+        Some(Self { seq: metadata.seq, bytes: metadata.bytes, shared_body, event })
     }
 }
 
@@ -98,7 +101,7 @@ mod tests {
             body: Bytes::from_static(b"{\n\n}"),
         };
         let stored = StoredEvent::decode(metadata.as_bytes(), b"{\n\n}".to_vec()).expect("it is complete");
-        assert_eq!(stored, StoredEvent { seq: 7, shared_body: None, event });
+        assert_eq!(stored, StoredEvent { seq: 7, bytes: 4, shared_body: None, event });
     }
 
     #[test]

@@ -76,11 +76,10 @@ impl RedisStore {
         }
         self.add_shared_bodies(requests, &mut lanes).await?;
         let heads = requests.iter().zip(lanes).map(|(request, events)| {
-            let decrypted = |stored: StoredEvent| {
-                let event = self.encryption.decrypt_event(&request.lane.workspace, stored.event).ok()?;
-                Some((stored.seq, Arc::new(event)))
+            let published = |stored: StoredEvent| {
+                Some((stored.seq, Arc::new(self.published_event(&request.lane.workspace, stored).ok()?)))
             };
-            ReadAhead::new(events.into_iter().map_while(decrypted).collect()).get(request.seq)
+            ReadAhead::new(events.into_iter().map_while(published).collect()).get(request.seq)
         });
         Ok(heads.collect())
     }
@@ -105,17 +104,17 @@ impl RedisStore {
         }
         for (request, events) in requests.iter().zip(lanes) {
             let workspace = &request.lane.workspace;
-            for stored in std::mem::take(events) {
-                let mut event = stored.event;
-                if let Some(id) = stored.shared_body {
+            for mut stored in std::mem::take(events) {
+                let (seq, bytes) = (stored.seq, stored.bytes);
+                if let Some(id) = stored.shared_body.take() {
                     let Some(Some(body)) = shared.get_mut(&(self.partition(workspace), id)) else { continue };
-                    event.body = body.clone();
-                    let Ok(decrypted) = self.encryption.decrypt_event(workspace, event) else { break };
-                    event = decrypted;
-                    // The other lanes get the decrypted body.
+                    stored.event.body = body.clone();
+                    let Ok(event) = self.published_event(workspace, stored) else { break };
+                    // The other lanes need not decrypt and decompress it again.
                     *body = event.body.clone();
+                    stored = StoredEvent { seq, bytes, shared_body: None, event };
                 }
-                events.push(StoredEvent { seq: stored.seq, shared_body: None, event });
+                events.push(stored);
             }
         }
         Ok(())

@@ -1,10 +1,11 @@
 //! Checks Redis for `recadero doctor`: version, role, persistence, eviction policy, permissions, memory, latency and the
 //! clock. The checks leave nothing behind.
 
+mod memory_findings;
+
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::memory_pressure::usage_permille;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::store::Result;
 use redis::{Cmd, ServerErrorKind};
@@ -17,17 +18,14 @@ use crate::encryption::check_stored_keys;
 use crate::format::StoredFormat;
 use crate::keys::Keys;
 use crate::open::{Options, UNUSED_DELIVERER};
-use crate::replication;
 use crate::reply::{array, number, string};
 use crate::schema::SCHEMA_VERSION;
+use crate::{memory, replication};
 
 const SUBJECT: &str = "redis";
 
 /// The oldest supported major version of Redis. Valkey also reports the version of Redis that it is compatible with.
 const MAJOR_VERSION_MIN: u64 = 7;
-
-/// Above this, backlogs of inactive endpoints are evicted, in thousandths of the limit.
-const MEMORY_PERMILLE_MAX: u64 = 800;
 
 /// The number of requests for measuring the latency, and the highest good median.
 const PINGS: usize = 11;
@@ -84,8 +82,14 @@ impl Inspector {
 
     async fn check_all(&mut self, options: &Options, clock: &Clock) -> Result<()> {
         if let Some(infos) = server_checks::server_info(&mut self.connection).await? {
-            infos.iter().for_each(|info| self.check_info(info));
+            for info in &infos {
+                self.check_info(info);
+                self.findings.push(memory_findings::of_usage(memory::usage(info, options.policy.memory_max)));
+            }
         }
+        // Other checks report why the reports cannot be read.
+        let nodes = memory::read_nodes(&mut self.connection, &self.keys, (options.partitions, false), None).await;
+        self.findings.extend(memory_findings::of_reports(&nodes.unwrap_or_default()));
         if let Err(error) = server_checks::check_eviction_policy(&mut self.connection).await {
             self.add(Severity::Problem, error.to_string());
         }
@@ -161,7 +165,7 @@ impl Inspector {
         }
     }
 
-    /// Version, role, persistence and memory of one server.
+    /// Version, role and persistence of one server.
     fn check_info(&mut self, info: &ServerInfo) {
         let version = info.field("redis_version").unwrap_or_default().to_owned();
         let major = version.split('.').next().and_then(|major| major.parse::<u64>().ok());
@@ -185,22 +189,6 @@ impl Inspector {
             );
         }
         self.check_persistence(info);
-        let (used, max) = info.memory_usage();
-        match usage_permille(used, max) {
-            _ if max == 0 => self.add(
-                Severity::Warning,
-                "maxmemory is not set: nothing warns before the machine runs out of memory; set it to about 70 % of the memory",
-            ),
-            permille if permille > MEMORY_PERMILLE_MAX => self.add(
-                Severity::Problem,
-                format!(
-                    "memory is {} % full: backlogs of inactive endpoints are evicted; raise maxmemory, or lower \
-                     RECADERO_BACKLOG_MAX_BYTES",
-                    permille / 10
-                ),
-            ),
-            permille => self.add(Severity::Ok, format!("memory is {} % full", permille / 10)),
-        }
     }
 
     fn check_persistence(&mut self, info: &ServerInfo) {

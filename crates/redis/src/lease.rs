@@ -118,7 +118,7 @@ impl RedisStore {
         let [lease, metadata, body, shared_body, config] = array_of(reply)?;
         let lease = LeaseReply::decode(&mut &bytes(lease)?[..]).ok_or_else(|| corrupt("a lease"))?;
         let stored = StoredEvent::decode_with_shared_body(&bytes(metadata)?, bytes(body)?, bytes(shared_body)?)?;
-        let event = self.encryption.decrypt_event(&request.lane.workspace, stored.event)?;
+        let event = self.published_event(&request.lane.workspace, stored)?;
         let config = match (&request.config, bytes(config)?) {
             (Some(cached), config) if config.is_empty() => cached.clone(),
             (_, config) => self.read_config(&request.lane, &config)?,

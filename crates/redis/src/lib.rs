@@ -17,7 +17,9 @@ mod admin;
 mod all_partitions;
 mod append;
 mod audit;
+mod body;
 mod commit;
+mod compression;
 mod connection;
 mod durability;
 mod encryption;
@@ -36,9 +38,11 @@ mod lease;
 mod log_row;
 mod maintenance;
 mod membership;
+mod memory;
 pub mod migrate;
 mod open;
 mod outbox;
+mod packed_summary;
 mod queries;
 mod query_replies;
 mod record;
@@ -64,6 +68,7 @@ use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::store::format::FORMAT_COMPACT;
 use recadero_core::store::{AppendStore, Result};
 use redis::{Cmd, Value};
 use tokio_util::sync::DropGuard;
@@ -92,8 +97,8 @@ pub struct RedisStore {
     keys: Keys,
     connections: ConnectionPool,
     policy: Arc<Policy>,
-    /// The policy as scripts read it.
-    policy_argument: Bytes,
+    /// The policy as scripts read it, before and from [`FORMAT_COMPACT`] on.
+    policy_arguments: [Bytes; 2],
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
@@ -124,6 +129,11 @@ impl RedisStore {
         self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into())
     }
 
+    /// The second argument of scripts that need the policy.
+    fn policy_argument(&self) -> Bytes {
+        self.policy_arguments[usize::from(self.registration.format() >= FORMAT_COMPACT)].clone()
+    }
+
     fn frame<'a>(&self) -> Frame<'a> {
         Frame::new(self.partitions)
     }
@@ -131,7 +141,7 @@ impl RedisStore {
     /// A call of a script that includes `frame`. The script's own arguments have to be added.
     fn call(&self, script: &'static Script, frame: &Frame<'_>) -> ScriptCall {
         let (keys, frame) = frame.encode(script, &self.keys);
-        ScriptCall { script, keys, arguments: vec![self.now(), self.policy_argument.clone(), frame] }
+        ScriptCall { script, keys, arguments: vec![self.now(), self.policy_argument(), frame] }
     }
 
     /// Splits items into runs that one call can take. See [`AppendStore::call_group`].

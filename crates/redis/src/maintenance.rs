@@ -9,17 +9,21 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::decide::memory_pressure::history::HistoryKind;
+use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
 use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use redis::{Pipeline, Value};
 
 use crate::admin::flag;
 use crate::connection::{Connection, ScriptCall, server_checks};
 use crate::generations::{Generations, parse_list, retry_on_change};
+use crate::json::to_json;
+use crate::memory::{self, read_footprint};
 use crate::reply::{array, array_of, corrupt, number, optional_string, string};
 use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use crate::schema::texts::DeletedEndpointText;
@@ -52,6 +56,8 @@ pub(super) struct Trimmed {
     pub emptied: Vec<LaneId>,
     pub ready: Vec<LaneId>,
     pub freed_bytes: u64,
+    /// The number of events that were deleted from the dropped list.
+    pub deleted: u64,
 }
 
 #[async_trait]
@@ -60,7 +66,7 @@ impl MaintenanceStore for RedisStore {
         let maintain = async {
             let mut step = MaintenanceStep::default();
             if from.is_none() {
-                self.complete_operations(partition, &mut step).await?;
+                self.begin_round(partition, &mut step).await?;
             }
             let start = from.unwrap_or(0);
             let mut command = redis::cmd("ZRANGE");
@@ -85,8 +91,7 @@ impl MaintenanceStore for RedisStore {
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
         let evict = async {
-            let bytes = bytes.min(self.excess_bytes(self.partition(workspace)).await?);
-            if bytes == 0 {
+            if bytes == 0 || !self.may_evict(self.partition(workspace)).await? {
                 return Ok(Evicted::default());
             }
             let bytes = bytes.to_string();
@@ -104,9 +109,44 @@ impl MaintenanceStore for RedisStore {
             .await?;
             let dropped = trimmed.dropped.iter().find(|(reason, _)| *reason == DropReason::BacklogBytes);
             let dropped = dropped.map_or(0, |(_, count)| *count);
-            Ok(Evicted { freed_bytes: trimmed.freed_bytes, dropped, ready: trimmed.ready })
+            Ok(Evicted { freed_bytes: trimmed.freed_bytes, dropped, ready: trimmed.ready, deleted: trimmed.deleted })
         };
         self.timed(StoreOperation::Evict, evict).await
+    }
+
+    async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
+        let EvictionCandidate { workspace, endpoint, .. } = candidate;
+        let cut = retry_on_change(|| async {
+            let generations = self.generations(workspace, endpoint).await?;
+            let mut call = self.all_lanes_call(&scripts::CUT_HISTORY, workspace, endpoint, &generations);
+            call.arg(generations.version).arg(flag(kind == HistoryKind::Failures));
+            let reply = array(self.connections.run(&call).await?)?;
+            match reply.len() {
+                0 => Ok(Some(HistoryCut::default())),
+                1 => Ok(None),
+                _ => {
+                    let [rows, payloads, before, left] = array_of(Value::Array(reply))?;
+                    let (before, left) = (read_footprint(before)?, read_footprint(left)?);
+                    let freed_bytes = before.history.saturating_sub(left.history);
+                    Ok(Some(HistoryCut { rows: number(rows)?, payloads: number(payloads)?, freed_bytes, left }))
+                }
+            }
+        });
+        self.timed(StoreOperation::CutHistory, cut).await
+    }
+
+    async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
+        let (keys, arguments) = (vec![self.keys.partition(partition)], vec![to_json(report).into()]);
+        let call = ScriptCall { script: &scripts::PUT_MEMORY_REPORT, keys, arguments };
+        self.timed(StoreOperation::PutMemoryReport, self.connections.run(&call)).await.map(drop)
+    }
+
+    async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
+        let partitions = (self.partitions, self.spans_partitions);
+        let read = async |connection: &mut Connection| {
+            memory::read_nodes(connection, &self.keys, partitions, self.policy.memory_max).await
+        };
+        self.timed(StoreOperation::MemoryReports, self.connections.with_connection(read)).await
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
@@ -149,29 +189,29 @@ impl RedisStore {
         call
     }
 
-    /// How many bytes have to be freed on the node of a partition. On a single server, the caller knows.
-    async fn excess_bytes(&self, partition: Partition) -> Result<u64> {
-        if self.connections.is_one_server() {
-            return Ok(u64::MAX);
-        }
+    /// Whether the node of a partition is under memory pressure. On a single server without a limit, the caller decides.
+    async fn may_evict(&self, partition: Partition) -> Result<bool> {
         let key = self.keys.partition(partition);
         let ask = async |connection: &mut Connection| server_checks::memory_info_at(connection, &key).await;
         let info = self.connections.with_connection(ask).await?;
-        Ok(info.map_or(0, |info| bytes_to_free(info.memory_usage())))
+        let usage = info.map_or((0, 0), |info| memory::usage(&info, self.policy.memory_max));
+        Ok(bytes_to_free(usage) > 0 || usage.1 == 0 && self.connections.is_one_server())
     }
 
-    /// Completes releases and purges that were interrupted.
-    async fn complete_operations(&self, partition: Partition, step: &mut MaintenanceStep) -> Result<()> {
-        let mut command = redis::cmd("SRANDMEMBER");
-        command.arg(self.keys.of_partition(partition, "releasing")).arg(REPAIRS_PER_STEP);
-        for path in self.strings(&command).await? {
-            let (workspace, endpoint) = split_path(&path)?;
+    /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
+    async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep) -> Result<()> {
+        let others = ["releasing", "purging"].map(|name| self.keys.of_partition(partition, name));
+        let keys = [self.keys.partition(partition)].into_iter().chain(others).chain(self.keys.seen(partition));
+        let arguments = vec![self.now(), self.policy_argument(), REPAIRS_PER_STEP.to_string().into()];
+        let call = ScriptCall { script: &scripts::BEGIN_MAINTENANCE, keys: keys.collect(), arguments };
+        let [ids_bytes, releasing, purging] = array_of(self.connections.run(&call).await?)?;
+        step.ids_bytes = number(ids_bytes)?;
+        for path in array(releasing)? {
+            let (workspace, endpoint) = split_path(&string(path)?)?;
             step.ready.extend(self.apply_workspace(&workspace, &endpoint, true).await?);
         }
-        let mut command = redis::cmd("HRANDFIELD");
-        command.arg(self.keys.of_partition(partition, "purging")).arg(REPAIRS_PER_STEP);
-        for path in self.strings(&command).await? {
-            let (workspace, endpoint) = split_path(&path)?;
+        for path in array(purging)? {
+            let (workspace, endpoint) = split_path(&string(path)?)?;
             self.purge(&workspace, &endpoint).await?;
         }
         Ok(())
@@ -255,7 +295,13 @@ impl RedisStore {
             let now_ms = number(now_ms)?;
             last = MaintenanceStep::default();
             for ((endpoint, _), result) in endpoints.iter().zip(array(results)?) {
-                let [dropped, oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned] = array_of(result)?;
+                let [dropped, oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint] =
+                    array_of(result)?;
+                let footprint = read_footprint(footprint)?;
+                if footprint.total() > 0 {
+                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
+                    last.memory.push(EndpointMemory { workspace, endpoint, footprint });
+                }
                 let count = number(dropped)?;
                 if count > 0 {
                     let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
@@ -286,6 +332,7 @@ impl RedisStore {
         step.oldest_enabled_ms = step.oldest_enabled_ms.max(last.oldest_enabled_ms);
         step.paced_endpoints += last.paced_endpoints;
         step.eviction_candidates.extend(last.eviction_candidates);
+        step.memory.extend(last.memory);
         Ok(())
     }
 
@@ -339,7 +386,7 @@ impl RedisStore {
 
 /// Adds the result of a step of `trim` or `evict`. Returns `done`, `more` or `changed`.
 fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Result<String> {
-    let [result, for_events, for_bytes, freed_bytes, emptied, ready] = array_of(reply)?;
+    let [result, for_events, for_bytes, freed_bytes, emptied, ready, deleted] = array_of(reply)?;
     for (reason, count) in [(DropReason::BacklogEvents, for_events), (DropReason::BacklogBytes, for_bytes)] {
         let count = number(count)?;
         if count > 0 {
@@ -347,6 +394,7 @@ fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Resu
         }
     }
     trimmed.freed_bytes += number(freed_bytes)?;
+    trimmed.deleted += number(deleted)?;
     trimmed.emptied.extend(store.lanes(emptied)?);
     trimmed.ready.extend(store.lanes(ready)?);
     string(result)

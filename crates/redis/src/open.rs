@@ -8,12 +8,13 @@ use recadero_core::clock::Clock;
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::format::FORMAT_COMPACT;
 use recadero_core::store::{Result, StoreError};
 
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
-use crate::format::{Registration, StoredFormat};
+use crate::format::{FORMAT_OLDEST_SERVED, Registration, StoredFormat};
 use crate::keys::Keys;
 use crate::replication::Replication;
 use crate::reply::{array, array_of, string};
@@ -108,7 +109,8 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_argument: schema::policy_argument(&options.policy),
+            policy_arguments: [FORMAT_OLDEST_SERVED, FORMAT_COMPACT]
+                .map(|format| schema::policy_argument(&options.policy, format)),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,

@@ -8,7 +8,7 @@ use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::route::Routing;
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::store::history::History;
+use recadero_core::store::history::{History, LogReach};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -121,6 +121,13 @@ impl QueryStore for RedisStore {
         self.known_page("attempts", limit, read).await
     }
 
+    async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
+        let call = self.endpoint_call(&scripts::LOG_REACH, workspace, endpoint);
+        let times = array_of(self.timed(StoreOperation::LogReach, self.connections.run(&call)).await?)?;
+        let [oldest, complete_since, cut] = times.map(|time| number(time).map(|ms| Some(ms).filter(|ms| *ms > 0)));
+        Ok(LogReach { oldest_ms: oldest?, complete_since_ms: complete_since?, cut_ms: cut? })
+    }
+
     async fn history(
         &self,
         workspace: &WorkspaceId,
@@ -138,7 +145,7 @@ impl QueryStore for RedisStore {
                 0 => Ok(Some(History::default())),
                 1 => Ok(None),
                 _ => {
-                    let [_, last_seq, lists @ ..] = array_of::<6>(Value::Array(reply))?;
+                    let [_, last_seq, lists @ ..] = array_of::<7>(Value::Array(reply))?;
                     let events = read_past_events(&self.log_rows(workspace, endpoint), lists)?;
                     let events = self.known_rows("events", events.into_iter());
                     Ok(Some(History::part(events, after, limit, number(last_seq)?)))
@@ -187,8 +194,8 @@ impl QueryStore for RedisStore {
             add_position(&mut call, seek, position);
             call.arg(limit.to_string());
             let rows = array(self.timed(StoreOperation::Dropped, self.connections.run(&call)).await?)?;
-            let decrypt = |event| self.encryption.decrypt_event(workspace, event);
-            rows.into_iter().map(|row| read_dropped_event(row, decrypt)).collect()
+            let published = |stored| self.published_event(workspace, stored);
+            rows.into_iter().map(|row| read_dropped_event(row, published)).collect()
         };
         let mut page = self.known_page("dropped", limit, read).await?;
         if seek.is_backward() {
@@ -227,7 +234,7 @@ impl QueryStore for RedisStore {
             let [metadata, body, shared_body] = array_of(payload)?;
             let (metadata, body, shared_body) = (bytes(metadata)?, bytes(body)?, bytes(shared_body)?);
             let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-            self.encryption.decrypt_event(workspace, stored.event)
+            self.published_event(workspace, stored)
         };
         payloads.into_iter().map(event).collect()
     }
@@ -251,7 +258,7 @@ impl QueryStore for RedisStore {
                     "found" => {
                         let (metadata, body, shared_body) = (bytes(next())?, bytes(next())?, bytes(next())?);
                         let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-                        let event = self.encryption.decrypt_event(workspace, stored.event)?;
+                        let event = self.published_event(workspace, stored)?;
                         return Ok(Some(LocatedEvent { event, place: read_queue_place(next())? }));
                     }
                     "more" => continue_at = number(next())?,

@@ -23,8 +23,8 @@ use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
-use crate::stored_config;
 use crate::unknown_rows::Row;
+use crate::{packed_summary, stored_config};
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: bool) -> Result<Endpoint> {
@@ -83,23 +83,35 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
 
 /// Reads a page of the attempts log, newest first.
 pub(super) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Row<Attempt>>> {
-    let [newest, recent, failures, summaries] = array_of(reply)?;
+    let [newest, recent, failures, summaries, event_types] = array_of(reply)?;
+    let event_types = packed_summary::event_types(&string(event_types)?);
     let (newest, recent) = (number(newest)?, array(recent)?);
     let mut attempts = Vec::with_capacity(limit);
     for (age, row) in (0..).zip(recent.into_iter().rev()) {
         attempts.push((newest - age, rows.decode(newest - age, &string(row)?)?));
     }
     let old = array(failures)?.into_iter().chain(array(summaries)?);
-    let mut old = old.map(|row| rows.decode_numbered(&string(row)?)).collect::<Result<Vec<_>>>()?;
+    let mut old = old.map(|row| read_old_row(rows, row, &event_types)).collect::<Result<Vec<_>>>()?;
     old.sort_by_key(|(number, _)| Reverse(*number));
     attempts.extend(old);
     attempts.truncate(limit);
     Ok(attempts)
 }
 
+/// Reads an older failure or a summary.
+fn read_old_row(rows: &LogRows<'_>, row: Value, event_types: &[EventType]) -> Result<Row<Attempt>> {
+    let row = bytes(row)?;
+    if !packed_summary::is_packed(&row) {
+        return rows.decode_numbered(std::str::from_utf8(&row).map_err(|_| corrupt("an attempt"))?);
+    }
+    let attempt = packed_summary::decode(&row, event_types).ok_or_else(|| corrupt("an attempt"))?;
+    Ok((attempt.number, Some(attempt)))
+}
+
 /// Reads the events in the reply of `history`. Those with an unknown outcome or reason are `None`.
-pub(super) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 4]) -> Result<Vec<Option<PastEvent>>> {
-    let [waiting, recent, summaries, drops] = lists;
+pub(super) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 5]) -> Result<Vec<Option<PastEvent>>> {
+    let [waiting, recent, summaries, drops, event_types] = lists;
+    let event_types = packed_summary::event_types(&string(event_types)?);
     let mut events = Vec::new();
     for metadata in array(waiting)? {
         let StoredEvent { seq, event, .. } = StoredEvent::decode(&bytes(metadata)?, Vec::new())?;
@@ -107,7 +119,7 @@ pub(super) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 4]) -> Result<
         events.push(Some(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms }));
     }
     let recent = array(recent)?.into_iter().map(|row| rows.decode(0, &string(row)?));
-    let summaries = array(summaries)?.into_iter().map(|row| Ok(rows.decode_numbered(&string(row)?)?.1));
+    let summaries = array(summaries)?.into_iter().map(|row| Ok(read_old_row(rows, row, &event_types)?.1));
     for attempt in recent.chain(summaries) {
         match attempt? {
             Some(attempt) => events.extend(PastEvent::of_attempt(&attempt).map(Some)),
@@ -200,12 +212,12 @@ pub(super) fn split_dropped(entry: &str) -> Result<(u64, Option<DropReason>, &st
 
 pub(super) fn read_dropped_event(
     reply: Value,
-    decrypt: impl Fn(QueuedEvent) -> Result<QueuedEvent>,
+    published: impl Fn(StoredEvent) -> Result<QueuedEvent>,
 ) -> Result<Row<DroppedEvent>> {
     let [entry, body, shared_body] = array_of(reply)?;
     let entry = string(entry)?;
     let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
     let stored = StoredEvent::decode_with_shared_body(metadata.as_bytes(), bytes(body)?, bytes(shared_body)?)?;
-    let (seq, event) = (stored.seq, decrypt(stored.event)?);
+    let (seq, event) = (stored.seq, published(stored)?);
     Ok((seq, reason.map(|reason| DroppedEvent { seq, dropped_ms, reason, event })))
 }

@@ -124,6 +124,23 @@ macro_rules! number_fields {
 // Lua's numbers are exact up to 2^53.
 number_fields!(u8 = "B", u16 = "I2", u32 = "I4", u64 = "I8");
 
+/// A number that is stored in five or six bytes.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub(super) struct Narrow<const BYTES: usize>(pub u64);
+
+impl<const BYTES: usize> Field for Narrow<BYTES> {
+    const FORMAT: &'static str = ["I5", "I6"][BYTES - 5];
+    const SIZE_MIN: usize = BYTES;
+
+    fn encode(&self, output: &mut Vec<u8>) {
+        output.extend_from_slice(&self.0.to_be_bytes()[size_of::<u64>() - BYTES..]);
+    }
+
+    fn decode(input: &mut &[u8]) -> Option<Self> {
+        Some(Self(input.split_off(..BYTES)?.iter().fold(0, |number, byte| number << 8 | u64::from(*byte))))
+    }
+}
+
 impl<T: Field + Copy + Default, const N: usize> Field for [T; N] {
     const FORMAT: &'static str = BYTES_FORMAT;
     const SIZE_MIN: usize = N * T::SIZE_MIN;

@@ -30,17 +30,17 @@ pub(super) mod texts;
 use bytes::Bytes;
 use recadero_core::clock::millis;
 use recadero_core::decide::policy::{Policy, QuotaScope};
-use recadero_core::store::format::FORMAT_NEWEST;
+use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_NEWEST};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
 pub(super) use self::calls::{
     AppendArguments, AppendedEvent, ClaimArguments, CommitArguments, DeliveryArguments, LeaseReply, PreLeaseReply,
 };
-use crate::record::{Record, lua_enum, nested_records, record};
+use crate::record::{Narrow, Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
-/// The newest format of all this. Format 4 allows what the release of format 3 cannot read; its records are the same.
+/// The newest format of all this. Format 4 adds to format 3: compressed bodies, and the record `summary`.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
@@ -51,7 +51,7 @@ pub(super) const SEEN_SETS: u32 = SEEN_BUCKETS + 1;
 
 /// The keys of a partition: name, type, content. `key` is the partition's own hash.
 pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
-    ("key", "hash", "counters, and the state of the sets of seen ids"),
+    ("key", "hash", "counters, the state of the sets of seen ids, and the report on its memory"),
     ("due_healthy", "sorted set", "healthy lanes that are due, by time in ms"),
     ("due_suspect", "sorted set", "suspect lanes that are due, by time in ms"),
     ("bodies", "hash", "bodies of events that went to several lanes, by id"),
@@ -91,11 +91,11 @@ pub(super) const ENDPOINT_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "its record, the records of its lanes by `<generation>.<index>`, health, lane generations, statistics",
+        "its record, its lanes' by `<generation>.<index>`, health, lane generations, statistics, the state of its log",
     ),
     ("log", "list", "the attempts log; see lua/include/attempts_log.lua"),
     ("log_failures", "list", "its older failed attempts; see lua/include/old_rows.lua"),
-    ("log_summaries", "list", "summaries of its other older rows"),
+    ("log_summaries", "list", "summaries of its other older rows; see lua/include/packed_summary.lua"),
     ("drops", "list", "the last dropped events; see lua/include/dropped.lua"),
     ("failures", "sorted set", "the window of the error quota, if each endpoint has its own"),
     ("dropped", "hash", "dropped events that can be resent; see lua/include/dropped.lua"),
@@ -134,6 +134,8 @@ record! {
         outbox_entries: u64,
         /// 1 if events are sent slowly at first after an endpoint was enabled.
         gentle_enable: u8,
+        /// 1 if the format of the store allows the record `summary`.
+        packs_summaries: u8,
         /// The waits before a disabled endpoint is probed, in ms, separated by spaces.
         recovery_waits_ms: String,
         /// The plan of a workspace whose plan was never set.
@@ -200,6 +202,25 @@ record! {
     pub(super) struct DroppedListRecord as "dropped_list" {
         events: u64,
         bytes: u64,
+    }
+}
+
+record! {
+    /// An old row about a delivery. The id of its event follows. See `RowText` for the fields.
+    pub(super) struct SummaryRecord as "summary" {
+        /// The sum of the constants `SUMMARY_…` that apply.
+        flags: u8,
+        number: Narrow<5>,
+        seq: Narrow<5>,
+        ended_ms: Narrow<6>,
+        status: u16,
+        attempt: u8,
+        duration_ms: u16,
+        /// Its position in the field `log_types` of the endpoint's hash, from 0.
+        event_type: u8,
+        /// The halves of the contact's hash, or zeros. Lua's numbers have no room for the whole.
+        contact_high: u32,
+        contact_low: u32,
     }
 }
 
@@ -296,13 +317,14 @@ type Definition = (&'static str, fn() -> String);
 
 /// The Lua code for a record or enum, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let definitions: [Definition; 18] = [
+    let definitions: [Definition; 19] = [
         (PolicyRecord::NAME, PolicyRecord::lua),
         (EndpointRecord::NAME, EndpointRecord::stored_lua),
         (LaneRecord::NAME, LaneRecord::stored_lua),
         (HealthRecord::NAME, HealthRecord::stored_lua),
         (DroppedListRecord::NAME, DroppedListRecord::stored_lua),
         (AttemptRecord::NAME, AttemptRecord::lua),
+        (SummaryRecord::NAME, SummaryRecord::lua),
         (HourRecord::NAME, HourRecord::lua),
         (AppendArguments::NAME, AppendArguments::lua),
         (AppendedEvent::NAME, AppendedEvent::lua),
@@ -320,8 +342,8 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
     binary.or_else(|| texts::FORMATS.iter().find(|format| format.name == name).map(TextFormat::lua))
 }
 
-/// The record `policy`.
-pub(super) fn policy_argument(policy: &Policy) -> Bytes {
+/// The record `policy` for a store of this format.
+pub(super) fn policy_argument(policy: &Policy, format: u64) -> Bytes {
     let limits = &policy.limits;
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
@@ -341,6 +363,7 @@ pub(super) fn policy_argument(policy: &Policy) -> Bytes {
         dedupe_period_ms: millis(limits.dedupe_window / SEEN_BUCKETS).max(1),
         outbox_entries: OUTBOX_ENTRIES_MAX as u64,
         gentle_enable: policy.gentle_enable.into(),
+        packs_summaries: (format >= FORMAT_COMPACT).into(),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),
         default_plan: policy.plans.default.clone(),
         entitled_plans: policy.plans.entitled.iter().fold("\n".to_owned(), |plans, plan| plans + plan + "\n"),

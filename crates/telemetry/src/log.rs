@@ -94,6 +94,8 @@ pub struct LogSink {
     priorities: LineLimiter<EventType>,
     unknown_rows: LineLimiter<&'static str>,
     no_workspaces: LineLimiter<()>,
+    history_cuts: LineLimiter<()>,
+    evicted_drops: LineLimiter<EndpointId>,
 }
 
 /// The causes that were logged since a server was last available.
@@ -273,6 +275,14 @@ impl Sink for LogSink {
                      RECADERO_REDIS_PREFIX"
                 );
             }
+            TelemetryEvent::HistoryCut { rows, payloads } => {
+                let Some(count) = self.history_cuts.record((), rows + payloads) else { return };
+                warn!(count, "Redis memory above 70 %: deleting old rows of logs and kept payloads");
+            }
+            TelemetryEvent::DroppedEvicted { workspace, endpoint, count } => {
+                let Some(count) = self.evicted_drops.record((*endpoint).clone(), *count) else { return };
+                warn!(%workspace, %endpoint, count, "dropped events deleted to free memory; they cannot be resent");
+            }
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }
             | TelemetryEvent::SchemaUnchecked { .. }
@@ -284,7 +294,8 @@ impl Sink for LogSink {
             | TelemetryEvent::Backlog { .. }
             | TelemetryEvent::Endpoints { .. }
             | TelemetryEvent::PacedEndpoints { .. }
-            | TelemetryEvent::Memory { .. } => {}
+            | TelemetryEvent::Memory { .. }
+            | TelemetryEvent::MemoryByKind { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {
                 let duration_us = micros(*duration);
                 trace!(%operation, duration_us, took_us = duration_us, "store operation finished");

@@ -8,6 +8,7 @@
 mod buckets;
 mod by_event_type;
 mod factory;
+mod memory;
 mod process;
 mod servers;
 mod stored_data;
@@ -28,6 +29,7 @@ use recadero_core::observe::telemetry::{InflightPool, IntakeStop, NoticeOutcome,
 use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
 use self::by_event_type::ByEventType;
 use self::factory::{Factory, options};
+use self::memory::MemoryMetrics;
 use self::process::ProcessMetrics;
 use self::servers::ServerMetrics;
 use self::stored_data::StoredDataMetrics;
@@ -41,7 +43,6 @@ const REDIS: &str = "redis";
 const SMTP: &str = "smtp";
 
 const DISABLE_REASONS: [DisableReason; 3] = [DisableReason::Quota, DisableReason::Manual, DisableReason::Gone];
-const MEMORY_KINDS: [&str; 2] = ["used", "max"];
 const QUEUED: [&str; 2] = ["false", "true"];
 const STATUSES: [EndpointStatus; 3] = [EndpointStatus::Enabled, EndpointStatus::Disabled, EndpointStatus::Paused];
 
@@ -71,7 +72,7 @@ pub struct Metrics {
     notices: IntCounterVec,
     /// In the order of [`StoreOperation::ALL`].
     store_operations: Vec<Histogram>,
-    store_memory: IntGaugeVec,
+    memory: MemoryMetrics,
     store_connected: IntGauge,
     broker_connected: IntGauge,
     server_connected: IntGaugeVec,
@@ -173,11 +174,7 @@ impl Metrics {
                 .iter()
                 .map(|operation| store_operations.with_label_values(&[operation.as_str()]))
                 .collect(),
-            store_memory: make.gauges(
-                "store_memory_bytes",
-                "Memory of the store: used, and the limit (max), which is 0 if there is none",
-                "kind",
-            ),
+            memory: MemoryMetrics::new(&make),
             store_connected: make.gauge("store_connected", "1 while the store is connected"),
             broker_connected: make.gauge("broker_connected", "1 while RabbitMQ is connected"),
             server_connected: make.gauges(
@@ -257,9 +254,6 @@ impl Metrics {
         }
         for reason in IntakeStop::ALL {
             self.intake_stopped.with_label_values(&[reason.as_str()]);
-        }
-        for kind in MEMORY_KINDS {
-            self.store_memory.with_label_values(&[kind]);
         }
     }
 
@@ -352,10 +346,10 @@ impl Sink for Metrics {
                 self.endpoints.with_label_values(&[status.as_str()]).set(clamp(*count));
             }
             TelemetryEvent::PacedEndpoints { count } => self.endpoints_paced.set(clamp(*count)),
-            TelemetryEvent::Memory { used, max } => {
-                self.store_memory.with_label_values(&["used"]).set(clamp(*used));
-                self.store_memory.with_label_values(&["max"]).set(clamp(*max));
-            }
+            TelemetryEvent::Memory { .. }
+            | TelemetryEvent::MemoryByKind { .. }
+            | TelemetryEvent::HistoryCut { .. }
+            | TelemetryEvent::DroppedEvicted { .. } => self.memory.record(event),
             TelemetryEvent::StoreOperation { operation, duration } => {
                 self.store_operations[*operation as usize].observe(duration.as_secs_f64());
             }

@@ -1,4 +1,4 @@
-# The defaults of the values that the second release added, for `helm upgrade --reuse-values` from the first one. The tests
+# The defaults of the values that later releases added, for `helm upgrade --reuse-values` from an earlier one. The tests
 # compare them with values.yaml.
 
 image: {registry: '', digest: ''}
@@ -7,7 +7,7 @@ config: {amqp-url: '', amqp-ca-file: '', amqp-client-cert-file: '', amqp-client-
   redis-client-cert-file: '', redis-client-key-file: '', redis-sentinel-tls: '', encrypt-payloads: false, retry-after-max: 15m,
   gone: disable, recovery: '', gentle-enable: true, verify-urls: false, event-types-file: '', trusted-proxies: '', console-embed-origins: '',
   console-name: Recadero, console-logo-url: '', console-accent: '', console-theme: auto, console-spanish: es-ES, console-back-url: '',
-  log-events: 5000, name-servers: '', egress-proxy: '', smtp-url: ''}
+  log-events: 5000, name-servers: '', egress-proxy: '', smtp-url: '', redis-max-memory: ''}
 eventTypes: []
 existingSecrets:
   amqp: {name: '', key: '', usernameKey: '', passwordKey: ''}

@@ -185,13 +185,15 @@ groups:
             wait in RabbitMQ, in order.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorefull
       - alert: RecaderoStoreFullSoon
-        # More than half full, and full within four hours at the growth rate of the last hour.
+        # More than half full, and full within four hours at the growth rate of the last hour. History that grows does not count.
         expr: |
           max by (namespace, job) (predict_linear(recadero_store_memory_bytes{job="recadero",kind="used"}[1h], 4 * 3600))
           > max by (namespace, job) (recadero_store_memory_bytes{job="recadero",kind="max"} > 0)
           and
           max by (namespace, job) (recadero_store_memory_bytes{job="recadero",kind="used"})
           > 0.5 * max by (namespace, job) (recadero_store_memory_bytes{job="recadero",kind="max"})
+          unless
+          min by (namespace, job) (recadero_store_memory_full_in_seconds{job="recadero"}) > 24 * 3600
         for: 15m
         labels: {severity: warning}
         annotations:
@@ -200,6 +202,15 @@ groups:
             The forecast is {{ $value | humanize1024 }}B, more than maxmemory ({{ $labels.job }}). Intake stops when
             Redis is full.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorefullsoon
+      - alert: RecaderoHistoryCut
+        expr: sum by (namespace, job) (increase(recadero_store_evicted_total{job="recadero",kind=~"rows|payloads"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Logs are shortened to free memory in Redis.
+          description: >-
+            About {{ $value | printf "%.0f" }} rows and payloads of finished events were deleted early in 15 minutes.
+            No undelivered event is affected.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderohistorycut
       - alert: RecaderoEventsRejected
         expr: sum by (namespace, job, reason) (increase(recadero_events_rejected_total{job="recadero"}[15m])) > 0
         labels: {severity: warning}

@@ -108,6 +108,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("dropped-max-events", &["0"], &["-1"]),
     ("dropped-retention", &["72h"], &["0s"]),
     ("log-attempts", &["500"], &["0"]),
+    ("redis-max-memory", &["1MiB", "4GiB"], &["0", "4096", "-1", "80%"]),
     ("log-events", &["0", "5000"], &["-1", "1000001"]),
     ("log-max-age", &["168h"], &["0s"]),
     ("log-payloads", &["0"], &["100001"]),

@@ -215,8 +215,8 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     let (status, body) = process.api("POST", &format!("{dead}/disable"), None).await;
     assert!((200..300).contains(&status), "{status} {body}");
 
-    // About 48 MB in total, half of it for the disabled endpoint.
-    let plan = TrafficPlan { filler: 40 << 10, ..TrafficPlan::new(2, 1_200) };
+    // About 48 MB in Redis, half of it for the disabled endpoint.
+    let plan = TrafficPlan { filler: 48 << 10, ..TrafficPlan::new(2, 1_200) };
     let mut ledger = Traffic::start(rabbit.url(), plan).finish().await;
     ledger.0.retain(|entry| entry.tenant == 1);
     ledger.wait_for_arrival(&receiver, TIMEOUT).await;
@@ -241,8 +241,8 @@ async fn a_full_redis_pauses_the_intake_and_deliveries_make_room() {
         .with("RECADERO_AMQP_PREFETCH", "64");
     let mut process = installation.serve().await;
     create_endpoints(&process, &receiver, &LANES).await;
-    // About 32 MB.
-    let plan = TrafficPlan { filler: 40 << 10, ..TrafficPlan::new(LANES.len(), 800) };
+    // About 32 MB in Redis.
+    let plan = TrafficPlan { filler: 48 << 10, ..TrafficPlan::new(LANES.len(), 800) };
     let ledger = Traffic::start(rabbit.url(), plan).finish().await;
 
     let full = async || {

@@ -83,7 +83,7 @@ impl Traffic {
 async fn publish(url: String, plan: TrafficPlan, stop: CancellationToken) -> Ledger {
     let mut ledger = Ledger::default();
     let mut publisher = None;
-    let (filler, began) = ("x".repeat(plan.filler), Instant::now());
+    let (filler, began) = (incompressible(plan.filler), Instant::now());
     for first in (0..plan.events).step_by(plan.batch) {
         if stop.is_cancelled() {
             break;
@@ -126,4 +126,10 @@ async fn publish_batch(
         events.push(("message.received", workspace.as_str(), entry.id.as_str(), body.as_bytes()));
     }
     publisher.try_events(events).await.unwrap_or(false)
+}
+
+/// Text for a JSON string, of which compression leaves four fifths.
+pub fn incompressible(length: usize) -> String {
+    let characters = std::iter::repeat_with(|| rand::random_range('#'..='~'));
+    characters.filter(|character| *character != '\\').take(length).collect()
 }

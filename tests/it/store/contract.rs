@@ -9,6 +9,7 @@ mod health;
 mod lane_generations;
 mod leases;
 mod limits;
+mod memory;
 mod outbox;
 mod outcomes;
 mod pace;

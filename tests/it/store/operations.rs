@@ -7,6 +7,7 @@ use recadero::clock::Clock;
 use recadero::decide::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero::decide::ids::ContactHash;
 use recadero::decide::memory_pressure::EvictionCandidate;
+use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::Channel;
 use recadero::decide::policy::Policy;
 use recadero::decide::retry::AfterFailure;
@@ -104,6 +105,10 @@ async fn every_store_operation_is_reported() {
     fixture.run_maintenance().await;
     let candidate = EvictionCandidate { bytes: u64::MAX, workspace: workspace.clone(), endpoint: endpoint.clone() };
     store.evict(&candidate, 1).await.expect("evict");
+    store.cut_history(&candidate, HistoryKind::Deliveries).await.expect("cut_history");
+    store.log_reach(&workspace, &endpoint).await.expect("log_reach");
+    store.put_memory_report(partition_of("w"), &Default::default()).await.expect("put_memory_report");
+    store.memory_reports().await.expect("memory_reports");
     fixture.enable("ep_a").await;
     fixture.set_plan("w", "none").await;
     fixture.claim(&lane("ep_a")).await;

@@ -110,7 +110,7 @@ async fn unknown_json_fields_outlast_a_change_and_the_rotation_of_keys() {
     for (name, record) in STORED {
         change_field(&server, name, record, WITH_FIELD).await;
     }
-    let encryption = Encryption::new(vec![encryption_key("a")], false);
+    let encryption = Encryption::new(vec![encryption_key("new"), encryption_key("a")], false);
     let store = open(&server, |options| options.encryption = encryption).await.unwrap();
     assert_eq!(store.rotate_keys().await.unwrap().values, 1);
     let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;

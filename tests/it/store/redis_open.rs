@@ -228,10 +228,10 @@ async fn missing_permissions_are_reported_when_the_store_opens() {
     server.query(&["ACL", "SETUSER", "default", "-config"]).await.expect("ACL");
     assert!(expect_refused(open(&server, |_| ()).await).contains("maxmemory-policy"));
     server.query(&["ACL", "SETUSER", "default", "+info"]).await.expect("ACL");
-    server.query(&["ACL", "SETUSER", "default", "-hget"]).await.expect("ACL");
+    server.query(&["ACL", "SETUSER", "default", "-hmget"]).await.expect("ACL");
     // This error is temporary, because an operator can grant the permission.
     let forbidden = open(&server, |_| ()).await.err();
-    assert!(matches!(&forbidden, Some(StoreError::Unavailable(why)) if why.contains("hget")), "{forbidden:?}");
+    assert!(matches!(&forbidden, Some(StoreError::Unavailable(why)) if why.contains("hmget")), "{forbidden:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

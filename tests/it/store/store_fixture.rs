@@ -384,6 +384,8 @@ pub async fn maintenance_round(store: &dyn Store, partition: Partition) -> Maint
         round.ready.extend(step.ready);
         round.expiring_certificates.extend(step.expiring_certificates);
         round.eviction_candidates.extend(step.eviction_candidates);
+        round.memory.extend(step.memory);
+        round.ids_bytes += step.ids_bytes;
         round.oldest_ms = round.oldest_ms.max(step.oldest_ms);
         round.oldest_enabled_ms = round.oldest_enabled_ms.max(step.oldest_enabled_ms);
         round.next = step.next;

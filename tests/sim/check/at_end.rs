@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use super::Invariant;
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, Endpoint};
+use super::{Invariant, Settings};
 use crate::trace::TraceEvent;
 
 pub fn check(model: &mut Model) {
@@ -12,7 +12,7 @@ pub fn check(model: &mut Model) {
     for id in endpoint_ids {
         let mut problems = Vec::new();
         check_order(model, &id, &mut problems);
-        check_accounting(&model.endpoints[&id], model.settings.backlog_bytes, &mut problems);
+        check_accounting(&model.endpoints[&id], &model.settings, &mut problems);
         check_routing(model, &id, &mut problems);
         check_notices(model, &id, &mut problems);
         for (invariant, text) in problems {
@@ -20,6 +20,7 @@ pub fn check(model: &mut Model) {
         }
     }
     check_repeats(model);
+    model.check_memory_at_end();
 }
 
 /// The size of the largest event that a scenario publishes.
@@ -27,6 +28,9 @@ const EVENT_BYTES_MAX: u64 = 64;
 
 /// No scenario publishes events of this size in total.
 const REACHABLE_BYTES: u64 = 1 << 20;
+
+/// The number of rows that a log keeps when memory is short.
+const ROWS_FLOOR: usize = 5;
 
 type Problems = Vec<(Invariant, String)>;
 
@@ -63,8 +67,9 @@ fn precedes(model: &Model, earlier: (&DeliveryKey, &Delivery), later: (&Delivery
 }
 
 /// The final state shows every event in exactly one place.
-fn check_accounting(endpoint: &Endpoint, bytes_max: u64, problems: &mut Problems) {
-    if endpoint.log_rows != endpoint.recorded && !endpoint.deleted {
+fn check_accounting(endpoint: &Endpoint, settings: &Settings, problems: &mut Problems) {
+    let may_be_cut = settings.memory_max.is_some() && is_cut_from(&endpoint.log_rows, &endpoint.recorded);
+    if endpoint.log_rows != endpoint.recorded && !may_be_cut && !endpoint.deleted {
         let text = format!("the log shows {:?}, recorded were {:?}", endpoint.log_rows, endpoint.recorded);
         problems.push((Invariant::AttemptLog, text));
     }
@@ -91,11 +96,18 @@ fn check_accounting(endpoint: &Endpoint, bytes_max: u64, problems: &mut Problems
     if !(min..=max).contains(backlog) {
         problems.push((Invariant::Accounting, format!("{backlog} events are waiting, expected {min} to {max}")));
     }
-    check_dropped_list(endpoint, bytes_max, problems);
+    check_dropped_list(endpoint, settings, problems);
+}
+
+/// Whether a log has some of the recorded rows, in order, and at least the last ones.
+fn is_cut_from<T: PartialEq>(log: &[T], recorded: &[T]) -> bool {
+    let mut rest = recorded.iter();
+    log.iter().all(|row| rest.any(|other| other == row))
+        && log.ends_with(&recorded[recorded.len().saturating_sub(ROWS_FLOOR)..])
 }
 
 /// The dropped list has all dropped events, unless they need too much memory.
-fn check_dropped_list(endpoint: &Endpoint, bytes_max: u64, problems: &mut Problems) {
+fn check_dropped_list(endpoint: &Endpoint, settings: &Settings, problems: &mut Problems) {
     let dropped_states = [DeliveryState::RetriesExhausted, DeliveryState::Discarded, DeliveryState::DroppedByLimit];
     let mut expected: Vec<_> = dropped_states
         .into_iter()
@@ -108,12 +120,12 @@ fn check_dropped_list(endpoint: &Endpoint, bytes_max: u64, problems: &mut Proble
     expected.sort();
     listed.sort();
     // Events that were being attempted when the limit was enforced may have been dropped since.
-    let bytes_max = bytes_max + u64::from(endpoint.lanes_max) * EVENT_BYTES_MAX;
+    let bytes_max = settings.backlog_bytes + u64::from(endpoint.lanes_max) * EVENT_BYTES_MAX;
     if endpoint.dropped_bytes > bytes_max {
         let text = format!("the dropped list has {} bytes, expected at most {bytes_max}", endpoint.dropped_bytes);
         problems.push((Invariant::Accounting, text));
     }
-    if bytes_max < REACHABLE_BYTES {
+    if bytes_max < REACHABLE_BYTES || endpoint.was_evicted {
         expected.retain(|event| listed.contains(event));
     }
     if expected != listed {

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::memory::MemoryModel;
 use super::quota::QuotaModel;
 use super::state::{Delivery, DeliveryState, EndedAttempt, Endpoint, Event, Lease, Pause, Poison, ProcessFaults};
 use super::{Invariant, Settings, TIMEOUT_MS, Violation};
@@ -27,6 +28,7 @@ pub struct Model {
     /// When the store was unavailable.
     pub outages: Vec<Pause>,
     pub quota: QuotaModel,
+    pub memory: MemoryModel,
     /// Notices by id, and how often each was sent.
     pub notices: BTreeMap<String, (TraceEvent, u32)>,
     /// Whether there was a fault after which notices and rejected messages may be sent twice.
@@ -53,6 +55,7 @@ impl Model {
             processes: BTreeMap::new(),
             outages: Vec::new(),
             quota: QuotaModel::new(settings.quota),
+            memory: MemoryModel::default(),
             settings,
             notices: BTreeMap::new(),
             may_repeat: false,
@@ -234,6 +237,11 @@ impl Model {
                 self.notices.entry(id.clone()).or_insert((entry.event.clone(), 0)).1 += 1;
             }
 
+            TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures } => {
+                self.apply_memory(*used, *spare_deliveries, *spare_failures);
+            }
+            TraceEvent::EventsEvicted { endpoint } => self.apply_eviction(endpoint),
+
             TraceEvent::LogRow { endpoint, event, attempt, outcome } => {
                 self.endpoint(endpoint).log_rows.push((event.clone(), *attempt, outcome));
             }
@@ -249,7 +257,7 @@ impl Model {
                 self.check_quota_use(workspace, *used, by_endpoint)
             }
             TraceEvent::QueueDepth { messages } => {
-                if *messages > 0 {
+                if *messages > 0 && !self.is_store_full() {
                     self.violation(Invariant::Intake, format!("{messages} messages are left in the queue"));
                 }
             }

@@ -62,6 +62,8 @@ pub struct Endpoint {
     pub log_rows: Vec<(String, u32, &'static str)>,
     pub dropped_list: Vec<(String, String)>,
     pub dropped_bytes: u64,
+    /// Whether events were deleted to free memory.
+    pub was_evicted: bool,
     pub backlog_and_status: Option<(u64, String)>,
 }
 
@@ -205,6 +207,7 @@ impl Endpoint {
             log_rows: Vec::new(),
             dropped_list: Vec::new(),
             dropped_bytes: 0,
+            was_evicted: false,
             backlog_and_status: None,
         }
     }

@@ -15,7 +15,7 @@ use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
-use recadero_core::clock::rfc3339;
+use recadero_core::clock::{millis, rfc3339};
 use recadero_core::decide::attempt::FailureReason;
 use recadero_core::decide::ids::{ContactHash, EventId};
 use recadero_core::failures::FailureCause;
@@ -31,7 +31,7 @@ use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::PageLinks;
 use crate::widgets::panel::Panel;
 use crate::widgets::sort::{Heading, Sort};
-use crate::widgets::timestamp::duration;
+use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::url_query::url_query;
 use crate::widgets::{event_names, list_page, result, time_field};
 
@@ -148,6 +148,9 @@ struct Attempts {
     event_path: Option<String>,
     /// How much of the past the log has.
     kept: String,
+    complete_since: Option<Timestamp>,
+    /// When history was cut, if the log would otherwise still have it.
+    cut_at: Option<Timestamp>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
     newest: String,
     count_new: String,
@@ -205,11 +208,15 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
         _ => None,
     };
     let limits = &api.policy.limits;
+    let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?;
+    let expired_ms = api.clock.unix_ms().saturating_sub(millis(limits.log_age));
     Ok(show(&Attempts {
         texts,
         event_types: event_names::options(texts, &api.event_types),
         reasons: reasons(texts, api.policy.timeout),
         kept: (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
+        complete_since: reach.complete_since_ms.map(Timestamp),
+        cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms).map(Timestamp),
         newest: query.to_url_query("", ""),
         count_new,
         refresh: query.to_url_query("live", "1"),

@@ -11,7 +11,6 @@ use std::collections::HashMap;
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
-use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::Attempt;
@@ -106,17 +105,16 @@ impl EventLog {
                 attempt
             }));
             if is_last {
-                return Ok(Self::new(attempts, filter, api.policy.limits.log_events));
+                return Ok(Self::new(attempts, filter));
             }
         }
     }
 
-    /// Groups attempts, newest first. `summaries_max` is how many summaries the log has at most.
-    pub fn new(attempts: Vec<Attempt>, filter: &Filter<'_>, summaries_max: u64) -> Self {
+    /// Groups attempts, newest first.
+    pub fn new(attempts: Vec<Attempt>, filter: &Filter<'_>) -> Self {
         let newest = attempts.first().map_or(0, |attempt| attempt.number);
-        let is_full = attempts.iter().filter(|attempt| attempt.row.is_summary()).count() as u64 >= summaries_max;
-        let mut ends = attempts.iter().filter(|attempt| !matches!(attempt.row.outcome, Outcome::Failed(_)));
-        let complete_from = ends.next_back().filter(|_| is_full).map_or(0, |oldest| oldest.number);
+        let first_gap = attempts.windows(2).find(|pair| pair[0].number != pair[1].number + 1);
+        let complete_from = first_gap.map_or(0, |pair| pair[0].number);
         let mut events: Vec<Event> = Vec::new();
         let mut indices: HashMap<EventId, usize> = HashMap::new();
         for attempt in attempts {
@@ -170,7 +168,7 @@ impl EventLog {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::attempt::{ConnectTimes, FailureReason};
+    use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
     use recadero_core::decide::ids::EventType;
     use recadero_core::decide::signing::SignedBy;
     use recadero_core::store::records::AttemptRow;
@@ -202,15 +200,15 @@ mod tests {
         Attempt { number: number.parse().unwrap(), seq: 1, at_ms: 1, next_attempt_ms: is_failed.then_some(2), row }
     }
 
-    fn log(filter: &Filter<'_>, summaries_max: u64, attempts: &[&str]) -> EventLog {
-        EventLog::new(attempts.iter().map(|text| attempt(text)).collect(), filter, summaries_max)
+    fn log(filter: &Filter<'_>, attempts: &[&str]) -> EventLog {
+        EventLog::new(attempts.iter().map(|text| attempt(text)).collect(), filter)
     }
 
     #[test]
     fn an_event_is_listed_once_with_all_its_attempts_if_one_matches() {
         let attempts = ["5 e1 delivered", "4 e2 delivered", "3 e1 failed", "2 e3 failed", "1 e1 failed"];
         let numbers = |filter: &Filter<'_>| -> Vec<(Vec<u64>, Option<u64>)> {
-            let events = log(filter, 10, &attempts).events.into_iter();
+            let events = log(filter, &attempts).events.into_iter();
             events.map(|it| (it.attempts.iter().map(|attempt| attempt.number).collect(), it.matching)).collect()
         };
         let all = [(vec![5, 3, 1], Some(5)), (vec![4], Some(4)), (vec![2], Some(2))];
@@ -222,7 +220,7 @@ mod tests {
     #[test]
     fn a_failure_older_than_all_deliveries_may_have_been_followed_by_one() {
         let attempts = ["9 e3 delivered", "8 e2 summary", "7 e1 summary", "2 e0 failed"];
-        assert_eq!(log(&Filter::default(), 2, &attempts).complete_from, 7);
-        assert_eq!(log(&Filter::default(), 3, &attempts).complete_from, 0, "the log has all deliveries");
+        assert_eq!(log(&Filter::default(), &attempts).complete_from, 7);
+        assert_eq!(log(&Filter::default(), &attempts[..3]).complete_from, 0, "the log has all deliveries");
     }
 }

@@ -49,6 +49,9 @@ pub struct Log {
     pub open_event: Text,
     /// How many attempts are complete, and as many older failures, how many others have a summary, and for how long.
     pub kept: fn(u64, u64, &str) -> String,
+    /// Both are followed by a time.
+    pub complete_since: Text,
+    pub cut_at: Text,
     pub time: Text,
     pub attempt: Text,
     /// The number of an attempt, and how many there can be.

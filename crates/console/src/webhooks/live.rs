@@ -88,7 +88,7 @@ impl Live {
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         let state = State::find(api, workspace, endpoint).await?;
         let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
-        let log = EventLog::new(attempts, &Filter::default(), u64::MAX);
+        let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let queued = endpoint.backlog_events;
         Ok(Self {

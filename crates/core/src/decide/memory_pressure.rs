@@ -1,14 +1,28 @@
-//! Memory pressure: when to evict backlogs, and which ones.
+//! What gives way when the store is short of memory.
 //!
-//! Backlog limits apply to single endpoints, so many dead endpoints can still fill Redis and stop the intake for
-//! everyone. Under memory pressure, the largest backlogs of inactive endpoints are trimmed first.
+//! Limits apply to single endpoints, so many endpoints can still fill Redis and stop the intake for everyone. Each node
+//! therefore gives up, in this order:
+//!
+//! 1. above 70 % of its limit, the [history] of deliveries
+//! 2. above 80 %, which is *memory pressure*, the history of failures
+//! 3. if that is not enough, the dropped and waiting events of inactive endpoints
+//!
+//! Maintenance measures each endpoint and adds up a [report] for each partition. From the reports of a node, [`relief`]
+//! decides how much of each has to go, so all deliverers come to the same result.
 //!
 //! Rejected: a memory limit per workspace. See `docs/design.md#memory-pressure`.
+
+pub mod forecast;
+pub mod history;
+pub mod relief;
+pub mod report;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::ids::{EndpointId, WorkspaceId};
 
+/// Memory usage above which the history of deliveries is cut, in percent of the limit.
+const HISTORY_PERCENT: u64 = 70;
 /// Memory usage above which there is memory pressure, in percent of the limit.
 const PRESSURE_PERCENT: u64 = 80;
 /// Memory usage at which the pressure ends, in percent of the limit. It is lower than [`PRESSURE_PERCENT`], to avoid
@@ -17,11 +31,12 @@ const RELAXED_PERCENT: u64 = 75;
 /// Maximum number of candidates in memory. The largest are kept.
 const CANDIDATES_MAX: usize = 1_024;
 
-/// An inactive endpoint: it is disabled, or the last attempt failed in every lane that has events.
+/// An endpoint that can free memory. For events, it must be inactive: it is disabled, or the last attempt failed in every
+/// lane that has events.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct EvictionCandidate {
-    /// Total size of the bodies of waiting and dropped events.
+    /// Total size of the bodies of waiting and dropped events, or the memory of history that can be cut.
     pub bytes: u64,
     pub workspace: WorkspaceId,
     pub endpoint: EndpointId,
@@ -54,6 +69,11 @@ pub fn bytes_to_free((used, max): (u64, u64)) -> u64 {
     excess(used, max, PRESSURE_PERCENT)
 }
 
+/// How many bytes of history a node must free, from the bytes used and the limit.
+pub fn history_to_free((used, max): (u64, u64)) -> u64 {
+    excess(used, max, HISTORY_PERCENT)
+}
+
 /// The share of its memory limit that a node uses, in thousandths; 0 without a limit.
 pub fn usage_permille(used: u64, max: u64) -> u64 {
     used.saturating_mul(1_000).checked_div(max).unwrap_or(0)
@@ -63,7 +83,7 @@ fn excess(used: u64, max: u64, percent: u64) -> u64 {
     if max == 0 { 0 } else { used.saturating_sub(max / 100 * percent) }
 }
 
-/// The largest known inactive endpoints.
+/// The known endpoints that can free the most bytes.
 #[derive(Default, Debug)]
 pub struct EvictionCandidates {
     by_size: BTreeSet<EvictionCandidate>,
@@ -86,6 +106,12 @@ impl EvictionCandidates {
         {
             self.bytes.remove(&(smallest.workspace, smallest.endpoint));
         }
+    }
+
+    /// Adds the bytes of a candidate to those that it has.
+    pub fn add(&mut self, candidate: EvictionCandidate) {
+        let known = self.bytes.get(&(candidate.workspace.clone(), candidate.endpoint.clone())).copied().unwrap_or(0);
+        self.update(EvictionCandidate { bytes: known + candidate.bytes, ..candidate });
     }
 
     /// The largest candidate.

@@ -31,6 +31,8 @@ pub struct Policy {
     pub plans: Plans,
     /// Limits on stored data.
     pub limits: Limits,
+    /// The memory limit of each node of the store that does not show one of its own, in bytes.
+    pub memory_max: Option<u64>,
 }
 
 /// What a response with the status 410 (Gone) means (`RECADERO_GONE`).
@@ -128,6 +130,7 @@ impl Default for Policy {
             verify_urls: false,
             plans: Plans { entitled: vec!["advanced".to_owned(), "enterprise".to_owned()], default: "none".to_owned() },
             limits: Limits::default(),
+            memory_max: None,
         }
     }
 }

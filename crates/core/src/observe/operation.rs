@@ -39,6 +39,8 @@ operations! {
     Claim = "claim",
     "Record the outcomes of attempts."
     Commit = "commit",
+    "Cut the history of an endpoint to free memory."
+    CutHistory = "cut_history",
     "Delete an endpoint."
     DeleteEndpoint = "delete_endpoint",
     "Delete a workspace."
@@ -87,8 +89,12 @@ operations! {
     Leave = "leave",
     "Find the payload of an event, and its place in the queue."
     LocateEvent = "locate_event",
+    "Read how far back an attempts log reaches."
+    LogReach = "log_reach",
     "Run a step of maintenance: limits, retention and repair."
     Maintain = "maintain",
+    "Read what the memory of each server is used for."
+    MemoryReports = "memory_reports",
     "Read how much memory the servers use."
     MemoryUsage = "memory_usage",
     "Read the URLs that get the notices of a workspace."
@@ -105,6 +111,8 @@ operations! {
     PutEndpoint = "put_endpoint",
     "Store a text that expires."
     PutIfAbsent = "put_if_absent",
+    "Record what the memory of a partition is used for."
+    PutMemoryReport = "put_memory_report",
     "Set a URL that gets the notices of a workspace."
     PutNoticeUrl = "put_notice_url",
     "Store the record of a replay."

@@ -12,6 +12,7 @@ use crate::decide::attempt::{Outcome, Shortage};
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::event::Event;
 use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use crate::decide::memory_pressure::report::Footprint;
 use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::decide::subscription::SkipReason;
 use crate::store::format::MigrationStep;
@@ -335,6 +336,16 @@ pub enum TelemetryEvent<'a> {
         /// The limit; 0 if there is none.
         max: u64,
     },
+    /// What the memory of the whole store is used for, as of the last maintenance of each partition.
+    MemoryByKind {
+        footprint: Footprint,
+        /// How long it takes until a node is full of what cannot be cut, at the present rate.
+        full_in: Duration,
+    },
+    /// History was deleted to free memory.
+    HistoryCut { rows: u64, payloads: u64 },
+    /// Events were deleted from the dropped list of an inactive endpoint to free memory.
+    DroppedEvicted { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
     /// The store responded to an operation.
     StoreOperation { operation: StoreOperation, duration: Duration },
 }

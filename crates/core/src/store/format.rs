@@ -6,6 +6,9 @@
 /// The format that an empty store starts in.
 pub const FORMAT_NEWEST: u64 = 4;
 
+/// The first format with compressed bodies and packed summaries.
+pub const FORMAT_COMPACT: u64 = 4;
+
 /// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MigrationStep {

@@ -92,3 +92,15 @@ impl History {
         Self { events, next: next.filter(|next| *next < last_seq) }
     }
 }
+
+/// How far back the attempts log of an endpoint reaches. Times are in Unix milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct LogReach {
+    /// When the oldest attempt in the log ended.
+    pub oldest_ms: Option<u64>,
+    /// When an attempt ended after which none is missing: the oldest summary, the oldest of the older failures or the
+    /// oldest recent row, whichever is the first for which this holds.
+    pub complete_since_ms: Option<u64>,
+    /// When history was last cut to free memory.
+    pub cut_ms: Option<u64>,
+}

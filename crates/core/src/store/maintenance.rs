@@ -7,6 +7,8 @@ use super::dropped_events::DroppedEvents;
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use crate::decide::memory_pressure::EvictionCandidate;
+use crate::decide::memory_pressure::history::HistoryKind;
+use crate::decide::memory_pressure::report::{EndpointMemory, Footprint, MemoryReport, NodeMemory};
 
 /// Enforces limits and retention, and reports the state of partitions.
 #[async_trait]
@@ -21,6 +23,7 @@ pub trait MaintenanceStore: Send + Sync {
     /// - The owners of client certificates are warned before these expire
     ///   ([`warn_at_ms`](crate::decide::client_certificate::ClientCertificate::warn_at_ms)).
     /// - Held lanes that may send again become ready, because the plans that include webhooks may have changed.
+    /// - Event ids beyond the dedupe window are forgotten.
     /// - Releases and purges that were interrupted are completed.
     /// - The lanes of a lane generation that has ended are deleted, once their last commits can no longer be repeated
     ///   and newer lanes keep enough payloads.
@@ -31,9 +34,31 @@ pub trait MaintenanceStore: Send + Sync {
     /// - The oldest events of the dropped list go first, then the oldest waiting events. Current events are never
     ///   evicted.
     /// - Evicted waiting events are reported as dropped with the reason `backlog_bytes`, and are not kept for resending.
-    /// - Nothing is evicted if the endpoint is no longer a candidate. If the store has several nodes, the endpoint's
-    ///   node must be short of memory, and no more is evicted than that node needs.
+    /// - Nothing is evicted if the endpoint is no longer a candidate. If the store has several nodes or a memory limit,
+    ///   the endpoint's node must be under memory pressure.
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted>;
+
+    /// Deletes the older half of one kind of an endpoint's history, down to the
+    /// [floor](crate::decide::memory_pressure::history).
+    ///
+    /// - With deliveries, each lane also loses the older half of its kept payloads, rounded up. Failed attempts among the
+    ///   recent rows that go become older failures, even beyond the limit for those.
+    /// - If a row or a payload is deleted, [`LogReach::cut_ms`](super::history::LogReach::cut_ms) is set.
+    ///
+    /// A store that has no limit on its memory needs neither this method nor the next two.
+    async fn cut_history(&self, _candidate: &EvictionCandidate, _kind: HistoryKind) -> Result<HistoryCut> {
+        Ok(HistoryCut::default())
+    }
+
+    /// Replaces the report of a partition. It works in a full store.
+    async fn put_memory_report(&self, _partition: Partition, _report: &MemoryReport) -> Result<()> {
+        Ok(())
+    }
+
+    /// Returns each node with its memory usage and the reports of its partitions.
+    async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
+        Ok(Vec::new())
+    }
 
     /// Returns the sums of the partitions' values for the gauges. The cost does not depend on how much they hold.
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats>;
@@ -59,6 +84,23 @@ pub struct MaintenanceStep {
     /// The endpoints of this step whose events can be evicted. They store event bodies, and are disabled, failing,
     /// or suspect in every lane that has events.
     pub eviction_candidates: Vec<EvictionCandidate>,
+    /// The endpoints of this step that have events or history, by workspace. A step has all endpoints of its workspaces.
+    pub memory: Vec<EndpointMemory>,
+    /// The memory of the partition's event ids in the first step of a round, and 0 in the others.
+    pub ids_bytes: u64,
+}
+
+/// The result of a cut of history.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct HistoryCut {
+    /// The number of deleted rows of the attempts log and records of drops.
+    pub rows: u64,
+    /// The number of deleted payloads.
+    pub payloads: u64,
+    /// The memory that was freed.
+    pub freed_bytes: u64,
+    /// The memory of the endpoint afterwards.
+    pub left: Footprint,
 }
 
 /// The result of an eviction.
@@ -70,6 +112,8 @@ pub struct Evicted {
     pub dropped: u64,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
+    /// The number of events that were deleted from the dropped list.
+    pub deleted: u64,
 }
 
 /// The values of partitions that the gauges show.

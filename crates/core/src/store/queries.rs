@@ -5,7 +5,7 @@ use std::ops::Range;
 use async_trait::async_trait;
 
 use super::Result;
-use super::history::History;
+use super::history::{History, LogReach};
 use super::overview::Overview;
 use super::queue_place::LocatedEvent;
 use super::queued_event::QueuedEvent;
@@ -68,6 +68,11 @@ pub trait QueryStore: Send + Sync {
         before: Option<u64>,
         limit: usize,
     ) -> Result<Vec<Attempt>>;
+
+    /// Returns how far back the attempts log reaches. The default says that nothing is known.
+    async fn log_reach(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<LogReach> {
+        Ok(LogReach::default())
+    }
 
     /// Returns at most `limit` lanes of an endpoint whose first event has failed in its current retry cycle and is
     /// being retried. The lanes with the most events come first, those with the same number in the order of their ids.

@@ -6,11 +6,11 @@ use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::decide::notice::DropReason;
-use recadero_core::store::Result;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use recadero_core::store::lease::{Lease, Pool, Token};
+use recadero_core::store::{Result, StoreError};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Operation, WorkspaceState};
@@ -26,10 +26,8 @@ impl AppendStore for MemoryStore {
     }
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
-        let state = self.lock();
-        let endpoints = state.workspaces.values().flat_map(|workspace| workspace.endpoints.values());
-        let used = endpoints.map(EndpointState::stored_bytes).sum();
-        Ok(MemoryUsage { used, max: 0, fullest: (used, 0) })
+        let (used, max) = self.lock().memory_usage();
+        Ok(MemoryUsage { used, max, fullest: (used, max) })
     }
 }
 
@@ -37,6 +35,9 @@ impl AppendStore for MemoryStore {
 impl Appender for MemoryStore {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
         let mut state = self.lock();
+        if state.policy.memory_max.is_some_and(|max| state.memory_usage().0 >= max) {
+            return Err(StoreError::Full("it has reached its memory limit".to_owned()));
+        }
         let (workspaces, mut operation) = state.change();
         let mut appended = Appended::default();
         let mut endpoints = BTreeSet::new();

@@ -6,17 +6,18 @@ use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::EvictionCandidate;
+use recadero_core::decide::memory_pressure::history::HistoryKind;
+use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
 use recadero_core::decide::notice::{DropReason, NoticeKind, WarningReason};
 use recadero_core::decide::policy::Policy;
 use recadero_core::store::Result;
-use recadero_core::store::lease::Pool;
-use recadero_core::store::maintenance::{Evicted, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Retention;
 
 use super::MemoryStore;
-use super::state::{EndpointState, Lane, Operation, lease_ms};
+use super::state::{EndpointState, ID_BYTES, Lane, Operation, lease_ms};
 
 #[async_trait]
 impl MaintenanceStore for MemoryStore {
@@ -28,6 +29,7 @@ impl MaintenanceStore for MemoryStore {
         let mut step = MaintenanceStep::default();
         for (_, workspace) in workspaces.iter_mut().filter(|(id, _)| Partition::of(id, partitions) == partition) {
             workspace.seen_ids.expire(operation.now_ms, window_ms);
+            step.ids_bytes += workspace.seen_ids.count() * ID_BYTES;
             let retention = workspace.record.as_ref().map(|record| record.retention).unwrap_or_default();
             for endpoint in workspace.endpoints.values_mut() {
                 maintain_endpoint(endpoint, retention, &mut operation);
@@ -41,6 +43,11 @@ impl MaintenanceStore for MemoryStore {
                 }
                 step.paced_endpoints += u64::from(endpoint.is_paced(operation.now_ms));
                 step.eviction_candidates.extend(eviction_candidate(endpoint));
+                let footprint = endpoint.footprint();
+                if footprint.total() > 0 {
+                    let (workspace, endpoint) = (endpoint.workspace.clone(), endpoint.id.clone());
+                    step.memory.push(EndpointMemory { workspace, endpoint, footprint });
+                }
             }
         }
         workspaces.retain(|_, workspace| !workspace.is_unused());
@@ -51,20 +58,42 @@ impl MaintenanceStore for MemoryStore {
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
         let mut state = self.lock();
+        if state.policy.memory_max.is_some() && bytes_to_free(state.memory_usage()) == 0 {
+            return Ok(Evicted::default());
+        }
         let Some((endpoint, mut operation)) = state.change_endpoint(&candidate.workspace, &candidate.endpoint) else {
             return Ok(Evicted::default());
         };
         if eviction_candidate(endpoint).is_none() {
             return Ok(Evicted::default());
         }
-        let stored_bytes = endpoint.stored_bytes();
+        let (stored_bytes, dropped_events) = (endpoint.stored_bytes(), endpoint.dropped_list.count());
         let mut can_delete = true;
         while can_delete && stored_bytes - endpoint.stored_bytes() < bytes {
             can_delete = endpoint.delete_oldest(&mut operation);
         }
         endpoint.end_empty_generations(&mut operation);
         let freed_bytes = stored_bytes - endpoint.stored_bytes();
-        Ok(Evicted { freed_bytes, dropped: operation.dropped_count(), ready: operation.ready })
+        let deleted = dropped_events - endpoint.dropped_list.count();
+        Ok(Evicted { freed_bytes, dropped: operation.dropped_count(), ready: operation.ready, deleted })
+    }
+
+    async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
+        let mut state = self.lock();
+        let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
+        Ok(endpoint.map(|(endpoint, operation)| endpoint.cut_history(kind, operation.now_ms)).unwrap_or_default())
+    }
+
+    async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
+        self.lock().memory_reports.insert(partition, report.clone());
+        Ok(())
+    }
+
+    async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
+        let state = self.lock();
+        let report = |partition| (partition, state.memory_reports.get(&partition).cloned().unwrap_or_default());
+        let partitions = (0..state.partitions).map(Partition).map(report).collect();
+        Ok(vec![NodeMemory { usage: state.memory_usage(), partitions }])
     }
 
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
@@ -127,13 +156,10 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
     endpoint.lanes.retain(|id, _| !deleted.contains(&id.generation));
 }
 
-/// Returns an endpoint that has bodies to evict, and is disabled, failing, or suspect in every lane that has events.
+/// Returns an endpoint that is inactive and has bodies to evict.
 fn eviction_candidate(endpoint: &EndpointState) -> Option<EvictionCandidate> {
-    let mut pools = endpoint.oldest_lanes().filter(|lane| !lane.is_idle()).map(|lane| lane.pool).peekable();
-    let is_suspect = pools.peek().is_some() && pools.all(|pool| pool == Pool::Suspect);
     let bytes = endpoint.stored_bytes();
-    let is_failing = endpoint.health.probe.is_some() || is_suspect;
-    let is_candidate = bytes > 0 && (endpoint.disabled.is_some() || is_failing);
+    let is_candidate = bytes > 0 && endpoint.is_inactive();
     is_candidate.then(|| EvictionCandidate {
         bytes,
         workspace: endpoint.workspace.clone(),

@@ -8,7 +8,7 @@ use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::decide::route::Routing;
-use recadero_core::store::history::{EventState, History, PastEvent};
+use recadero_core::store::history::{EventState, History, LogReach, PastEvent};
 use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
@@ -133,6 +133,10 @@ impl QueryStore for MemoryStore {
         let rows = endpoint.attempts_log.rows().into_iter();
         let rows = rows.filter(|row| before.is_none_or(|before| row.number < before));
         Ok(rows.take(limit.min(PAGE_ROWS_MAX)).cloned().collect())
+    }
+
+    async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
+        Ok(self.lock().endpoint(workspace, endpoint).map(|endpoint| endpoint.attempts_log.reach()).unwrap_or_default())
     }
 
     async fn history(

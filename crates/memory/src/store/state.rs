@@ -5,6 +5,7 @@ mod audit_log;
 mod dropped_list;
 mod endpoint;
 mod error_quota;
+mod footprint;
 mod health;
 mod lane;
 mod lane_generations;
@@ -18,6 +19,7 @@ use std::collections::BTreeMap;
 use recadero_core::clock::millis;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::decide::memory_pressure::report::MemoryReport;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
@@ -29,6 +31,7 @@ use tokio::sync::mpsc;
 pub use self::audit_log::AuditLog;
 pub use self::endpoint::{EndpointState, is_wanted};
 pub use self::error_quota::ErrorQuota;
+pub use self::footprint::ID_BYTES;
 pub use self::health::Admission;
 pub use self::lane::{CurrentEvent, Lane, LastCommit, number};
 pub use self::outbox::Outbox;
@@ -49,6 +52,7 @@ pub struct State {
     /// The deliverers that have subscribed to notifications about ready lanes.
     pub subscribers: BTreeMap<String, mpsc::Sender<Vec<LaneId>>>,
     pub ephemeral_texts: BTreeMap<EphemeralKey, EphemeralText>,
+    pub memory_reports: BTreeMap<Partition, MemoryReport>,
 }
 
 /// A short text that expires.
@@ -82,6 +86,7 @@ impl State {
             heartbeats_ms: BTreeMap::new(),
             subscribers: BTreeMap::new(),
             ephemeral_texts: BTreeMap::new(),
+            memory_reports: BTreeMap::new(),
         }
     }
 
@@ -136,6 +141,15 @@ impl State {
         let mut due: Vec<_> = lanes.filter_map(|lane| Some((lane.due_ms()?, &lane.id))).collect();
         due.sort();
         due
+    }
+
+    /// The bytes that are used, and the limit or 0.
+    pub fn memory_usage(&self) -> (u64, u64) {
+        let workspaces = self.workspaces.values();
+        let ids: u64 = workspaces.clone().map(|workspace| workspace.seen_ids.count() * ID_BYTES).sum();
+        let endpoints = workspaces.flat_map(|workspace| workspace.endpoints.values());
+        let used = ids + endpoints.map(|endpoint| endpoint.footprint().total()).sum::<u64>();
+        (used, self.policy.memory_max.unwrap_or(0))
     }
 
     /// Adds up the values of partitions for the gauges.

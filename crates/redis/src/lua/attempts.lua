@@ -2,8 +2,8 @@
 --
 -- ARGV[4]  only rows with a lower number; empty for all
 -- ARGV[5]  the maximum number of rows
--- Returns {number of the last of the recent rows, recent rows, old failures, old summaries}, each oldest first. Together, the
---         old ones are at least as many as the page needs. Their numbers come first.
+-- Returns {number of the last of the recent rows, recent rows, old failures, old summaries, the field `log_types`}.
+--         Rows are oldest first. Together, the old ones are at least as many as the page needs. They have their numbers.
 --
 --@flags allow-oom
 --@keys partition key
@@ -11,16 +11,12 @@
 --@keys endpoint key log log_failures log_summaries
 --@include frame old_rows
 local endpoint, before, limit = endpoints[1], tonumber(ARGV[4]) or math.huge, tonumber(ARGV[5])
-if not exists(endpoint) then return {0, {}, {}, {}} end
+if not exists(endpoint) then return {0, {}, {}, {}, ''} end
 move_old_rows(endpoint)
 
 -- Returns the last `count` rows of a list with a number below `before`.
 local function rows_before(list, count)
-  local low, high = 0, call('LLEN', list)
-  while low < high do
-    local middle = math.floor((low + high) / 2)
-    if read_numbered_row(call('LINDEX', list, middle)).number < before then low = middle + 1 else high = middle end
-  end
+  local low = count_rows_before(list, before)
   if low == 0 or count == 0 then return {} end
   return call('LRANGE', list, math.max(0, low - count), low - 1)
 end
@@ -30,4 +26,5 @@ local newest = math.max(0, math.min(before - 1, removed + call('LLEN', endpoint.
 local oldest = math.max(newest - limit + 1, removed + 1)
 local recent = newest >= oldest and call('LRANGE', endpoint.log, oldest - removed - 1, newest - removed - 1) or {}
 local rest = limit - #recent
-return {newest, recent, rows_before(endpoint.log_failures, rest), rows_before(endpoint.log_summaries, rest)}
+local failures, summaries = rows_before(endpoint.log_failures, rest), rows_before(endpoint.log_summaries, rest)
+return {newest, recent, failures, summaries, log_types(endpoint)}

@@ -20,12 +20,12 @@ local waiting, payloads, dropped, rows = 0, 0, 0, 0
 -- a long list takes longer than reading it.
 local rest, BYTES_PER_STEP, REPLACEMENT_COST = 1000, 1048576, 10
 
--- Returns how many elements of a list have a number up to `after`. `stride` is the number of list elements for each.
-local function count_until(list, count, stride, after)
+-- Returns how many events of a list have a number up to `after`.
+local function count_until(list, count, after)
   local low, high = 0, count
   while low < high do
     local middle = math.floor((low + high) / 2)
-    if seq_of(call('LINDEX', list, stride * middle)) <= after then low = middle + 1 else high = middle end
+    if seq_of(call('LINDEX', list, 2 * middle)) <= after then low = middle + 1 else high = middle end
   end
   return low
 end
@@ -69,7 +69,7 @@ end
 -- Erases the events of a list of a lane. Returns the number of the last one that was examined if the step has to end.
 local function erase_from_list(lane, list, after)
   local count = math.floor(call('LLEN', list) / 2)
-  local first = count_until(list, count, 2, after)
+  local first = count_until(list, count, after)
   local bytes = math.max(1, lane.waiting_bytes / math.max(1, lane.waiting_events))
   local limit = math.max(1, math.min(rest, math.floor(BYTES_PER_STEP / bytes)))
   local elements = first < count and call('LRANGE', list, 2 * first, 2 * (first + limit) - 1) or {}
@@ -107,8 +107,14 @@ end
 local function erase_rows(list, first)
   local elements = rest > 0 and call('LRANGE', list, first, first + rest - 1) or {}
   for i = 1, #elements do
-    if contact_of(elements[i]) == logged_contact then
-      call('LSET', list, first + i - 1, without_contact(elements[i]))
+    local row, erased = elements[i], nil
+    if is_packed(row) then
+      erased = packed_without(row, logged_contact)
+    elseif contact_of(row) == logged_contact then
+      erased = without_contact(row)
+    end
+    if erased then
+      call('LSET', list, first + i - 1, erased)
       rows = rows + 1
     end
   end
@@ -128,8 +134,8 @@ local function erase_recent_rows(after)
 end
 
 local function erase_old_rows(list, after)
-  local last = erase_rows(list, count_until(list, call('LLEN', list), 1, after))
-  return last and seq_of(call('LINDEX', list, last - 1))
+  local last = erase_rows(list, count_rows_before(list, after + 1))
+  return last and row_number(call('LINDEX', list, last - 1))
 end
 
 -- Events can move from one place to another between two steps. Those that were dropped since the first search are found in

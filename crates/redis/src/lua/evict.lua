@@ -12,7 +12,7 @@
 --@keys lane queue kept
 --@include limits
 local endpoint = endpoints[1]
-if not exists(endpoint) or not is_inactive(endpoint) then return {'done', 0, 0, 0, {}, {}} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0, 0, 0, {}, {}} end
+if not exists(endpoint) or not is_inactive(endpoint) then return {'done', 0, 0, 0, {}, {}, 0} end
+if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0, 0, 0, {}, {}, 0} end
 local events = sum_backlog(endpoint.lanes)
 return reduce_backlog(endpoint, tonumber(ARGV[5]), events, stored_bytes(endpoint) - tonumber(ARGV[6]))

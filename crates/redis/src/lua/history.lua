@@ -4,8 +4,8 @@
 -- ARGV[5]  only events with a higher number
 -- ARGV[6]  how many numbers
 -- Returns {} (the endpoint does not exist), {`changed`} (read the lane generations and call again), or {`exists`, number of
---         the last event, metadata of waiting events, recent rows of the attempts log, old ones, drops}. If no event with one of
---         these numbers is known, the first known ones behind them are returned.
+--         the last event, metadata of waiting events, recent rows of the attempts log, old ones, drops, the field `log_types`}. If
+--         no event with one of these numbers is known, the first known ones behind them are returned.
 --
 --@flags allow-oom
 --@keys partition key
@@ -13,7 +13,7 @@
 --@keys endpoint key log log_failures log_summaries drops
 --@keys lane queue
 --@include queue old_rows
---@constants ROW_SEQ NUMBERED_ROW_SEQ DROP_SEQ
+--@constants ROW_SEQ DROP_SEQ
 local endpoint, after, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
 if not exists(endpoint) then return {} end
 if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
@@ -41,14 +41,14 @@ local function find_waiting()
   return waiting
 end
 
--- Searches a list from its end until all events are found. `pattern` finds the number of the event in an element.
-local function search(list, pattern)
+-- Searches a list from its end until all events are found. `seq_in` returns the number of the event in an element.
+local function search(list, seq_in)
   local selected, first_behind, first_seq = {}, nil, math.huge
   local last = call('LLEN', list) - 1
   while last >= 0 and found < wanted do
     local elements = call('LRANGE', list, math.max(0, last - 499), last)
     for i = #elements, 1, -1 do
-      local seq = tonumber(string.match(elements[i], pattern))
+      local seq = seq_in(elements[i])
       if seq <= after or is_failure(elements[i]) then
         -- Not the end of a wanted event.
       elseif seq <= after + limit then
@@ -65,7 +65,7 @@ end
 
 move_old_rows(endpoint)
 local waiting = find_waiting()
-local recent = search(endpoint.log, ROW_SEQ)
-local summaries = search(endpoint.log_summaries, NUMBERED_ROW_SEQ)
-local drops = search(endpoint.drops, DROP_SEQ)
-return {'exists', endpoint.last_seq, waiting, recent, summaries, drops}
+local recent = search(endpoint.log, function(row) return tonumber(string.match(row, ROW_SEQ)) end)
+local summaries = search(endpoint.log_summaries, row_seq)
+local drops = search(endpoint.drops, function(drop) return tonumber(string.match(drop, DROP_SEQ)) end)
+return {'exists', endpoint.last_seq, waiting, recent, summaries, drops, log_types(endpoint)}

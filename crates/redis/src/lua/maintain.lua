@@ -5,17 +5,17 @@
 -- ARGV[5…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
 -- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
 --         Each endpoint is {events dropped, when its oldest event was received in Unix ms or 0, 1 if it may send, bytes that
---         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires}.
---         An endpoint whose lane generations have changed is left to the next pass.
+--         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires,
+--         its footprint}. An endpoint whose lane generations have changed is left to the next pass.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows statistics endpoint_counts
+--@include dropped backlog release old_rows footprint statistics endpoint_counts
 --@records retention ended_generation certificate
---@constants ROW_ENDED_MS NUMBERED_ROW_ENDED_MS DROP_DROPPED_MS
+--@constants ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
 
 local function delete_expired_dropped(endpoint)
@@ -43,13 +43,13 @@ local function delete_payloads(lane)
   end
 end
 
--- Deletes the elements at the beginning of a list that have expired. `pattern` finds their time. An element that has not
+-- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
 -- expired keeps those behind it. Returns how many were deleted.
-local function delete_expired(list, pattern, log_age_ms)
+local function delete_expired(list, time_of, log_age_ms)
   local count = 0
   while count < rest do
     local element = call('LINDEX', list, count)
-    if not element or tonumber(string.match(element, pattern)) + log_age_ms > now then break end
+    if not element or time_of(element) + log_age_ms > now then break end
     count = count + 1
   end
   if count > 0 then call('LTRIM', list, count, -1) end
@@ -57,16 +57,19 @@ local function delete_expired(list, pattern, log_age_ms)
   return count
 end
 
+local function recent_row_ms(row) return tonumber(string.match(row, ROW_ENDED_MS)) end
+local function drop_ms(drop) return tonumber(string.match(drop, DROP_DROPPED_MS)) end
+
 local function delete_expired_rows(endpoint)
   move_old_rows(endpoint)
   local log_age_ms = endpoint.workspace.log_age_ms
-  local count = delete_expired(endpoint.log, ROW_ENDED_MS, log_age_ms)
+  local count = delete_expired(endpoint.log, recent_row_ms, log_age_ms)
   if count > 0 then call('HINCRBY', endpoint.key, 'log_removed', count) end
-  delete_expired(endpoint.log_failures, NUMBERED_ROW_ENDED_MS, log_age_ms)
-  delete_expired(endpoint.log_summaries, NUMBERED_ROW_ENDED_MS, log_age_ms)
-  delete_expired(endpoint.drops, DROP_DROPPED_MS, log_age_ms)
+  delete_expired(endpoint.log_failures, row_ended_ms, log_age_ms)
+  delete_expired(endpoint.log_summaries, row_ended_ms, log_age_ms)
+  delete_expired(endpoint.drops, drop_ms, log_age_ms)
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
-  if last_attempt and tonumber(string.match(last_attempt, NUMBERED_ROW_ENDED_MS)) + log_age_ms <= now then
+  if last_attempt and row_ended_ms(last_attempt) + log_age_ms <= now then
     call('HDEL', endpoint.key, 'last_attempt')
   end
 end
@@ -111,7 +114,7 @@ local function delete_ended_lanes(endpoint)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
           if read_hour(lane.hour).hour > 0 then save_hour(lane) end
           call('HDEL', endpoint.key, lane.id)
-          lane.changed = false
+          lane.kept_events, lane.changed = 0, false
         end
       end
     else
@@ -154,7 +157,7 @@ local function warn_of_expiry(endpoint)
 end
 
 local function maintain(endpoint, version)
-  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0} end
+  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0}} end
   local function is_expired(event) return event.at_ms + policy.backlog_age_ms <= now end
   local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
   local dropped = 0
@@ -178,7 +181,8 @@ local function maintain(endpoint, version)
   rank(endpoint, events)
   local evictable = is_inactive(endpoint) and bytes + dropped_list(endpoint).bytes or 0
   local paced = is_paced(endpoint, events) and 1 or 0
-  return {dropped, oldest_event_ms(endpoint), may_send(endpoint) and 1 or 0, evictable, paced, warn_of_expiry(endpoint)}
+  local sends, is_warned = may_send(endpoint) and 1 or 0, warn_of_expiry(endpoint)
+  return {dropped, oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint)}
 end
 
 local results = {}

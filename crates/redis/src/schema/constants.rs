@@ -2,6 +2,7 @@
 
 use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
+use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::decide::notice::Channel;
 use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
@@ -27,6 +28,8 @@ pub const QUEUE_KIND: &str = "queue";
 /// Fields of a partition's hash, for the gauges.
 pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
 pub const SUPPRESSED_NOTICES_FIELD: &str = "suppressed_notices";
+/// The field of a partition's hash with the report on its memory, as JSON.
+pub const MEMORY_REPORT_FIELD: &str = "memory";
 /// The fields that count the backlog of inactive endpoints begin with this. The status follows: `disabled` or `paused`.
 pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
 /// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
@@ -56,6 +59,12 @@ pub const FAILED_COUNTER: usize = DURATION_BUCKETS_MS.len() + 1;
 pub const DROPPED_COUNTER: usize = FAILED_COUNTER + 1;
 pub const COUNTERS: usize = DROPPED_COUNTER + 1;
 
+/// The `flags` of the record `summary`. The first is always set, and tells it from a row that is text.
+pub const SUMMARY_PACKED: u8 = 128;
+pub const SUMMARY_RESENT: u8 = 1;
+/// The id of the event is a UUID in lower case, and is stored as its 16 bytes.
+pub const SUMMARY_UUID: u8 = 2;
+
 /// The letters in the reply of `append`. See `AppendOutcome`.
 pub const APPEND_STORED: u8 = b's';
 pub const APPEND_PARTIAL: u8 = b'p';
@@ -82,6 +91,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("OUTBOX_ENTRIES_SUPPRESS", OUTBOX_ENTRIES_SUPPRESS.to_string()),
         ("PAUSE_MS", PAUSE_MS.to_string()),
         ("RECOVERY_MS_MAX", millis(RECOVERY_TIME_MAX).to_string()),
+        ("ROWS_FLOOR", ROWS_FLOOR.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
         ("STEADY_MS", STEADY_MS.to_string()),
         ("STEADY_MS_MAX", STEADY_MS_MAX.to_string()),
@@ -118,6 +128,9 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("FAILED_COUNTER", FAILED_COUNTER.to_string()),
         ("DROPPED_COUNTER", DROPPED_COUNTER.to_string()),
         ("SEEN_SETS", SEEN_SETS.to_string()),
+        ("SUMMARY_PACKED", SUMMARY_PACKED.to_string()),
+        ("SUMMARY_RESENT", SUMMARY_RESENT.to_string()),
+        ("SUMMARY_UUID", SUMMARY_UUID.to_string()),
         ("ABSENT", lua_string(ABSENT)),
     ]
 }
@@ -137,6 +150,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("QUEUE_PREFIX", lua_string(&format!("{QUEUE_KIND}:"))),
         ("WAITING_EVENTS_FIELD", lua_string(WAITING_EVENTS_FIELD)),
         ("SUPPRESSED_NOTICES_FIELD", lua_string(SUPPRESSED_NOTICES_FIELD)),
+        ("MEMORY_REPORT_FIELD", lua_string(MEMORY_REPORT_FIELD)),
         ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
         ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
         ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
@@ -168,6 +182,8 @@ fn patterns() -> Vec<(&'static str, String)> {
         ("FAILURE_ENDPOINT", format!("^{}", FailureText::FORMAT.capture("endpoint"))),
         ("ROW_SEQ", format!("^{}", row.capture("seq"))),
         ("ROW_ENDED_MS", format!("^{}", row.capture("ended_ms"))),
+        // Captures all fields, and the character behind them.
+        ("ROW_FIELDS", format!("^{}(.?)", row.capture_all())),
         ("SKIPPED_ROW", format!("^{}skipped", row.before("outcome"))),
         ("FAILED_ROW", format!("^{}failed", row.before("outcome"))),
         ("NUMBERED_ROW_SEQ", format!("^{number}{}", row.capture("seq"))),

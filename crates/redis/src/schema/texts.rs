@@ -4,7 +4,7 @@
 //! formats from `constants` where they can. These places depend on the order of fields, and have to change with it:
 //!
 //! - `push_event`, `append_event`, `log_attempt` and `newest_attempt` complete metadata and rows by concatenation.
-//! - `lua/include/generations.lua` lists the fields of generations in order.
+//! - `lua/include/generations.lua` lists the fields of generations in order, and `packed_summary.lua` those of rows.
 
 use crate::text_record::{TextFormat, text_record};
 
@@ -80,7 +80,8 @@ text_record! {
 }
 
 text_record! {
-    /// A row outside the list `log`: an element of `log_failures` or `log_summaries`, or the field `last_attempt`.
+    /// A row outside the list `log`: an element of `log_failures`, one of `log_summaries` that is not packed, or the
+    /// field `last_attempt`.
     struct NumberedRowText<'a> as "numbered_row" separated by ' ' {
         number: u64,
         row: &'a str,

@@ -5,13 +5,15 @@ use std::time::Duration;
 
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero::decide::memory_pressure::EvictionCandidate;
+use recadero::decide::memory_pressure::history::HistoryKind;
+use recadero::decide::memory_pressure::report::Footprint;
 use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::decide::route::Routing;
 use recadero::store::Store;
 use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
 use recadero::store::erasure::ErasedData;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool, Token};
-use recadero::store::maintenance::MaintenanceStep;
+use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
@@ -39,6 +41,7 @@ pub enum Op {
     GiveBack(LaneId, Token),
     Maintain(Partition),
     Evict(EvictionCandidate, u64),
+    CutHistory(EvictionCandidate, HistoryKind),
     Heartbeat(String),
     Leave(String),
     Notices(Partition),
@@ -74,6 +77,7 @@ pub struct Observed {
     pub endpoint: Option<(WorkspaceId, EndpointId, Option<Config>)>,
     pub notices: Vec<(String, Channel)>,
     pub eviction_candidates: Vec<EvictionCandidate>,
+    pub with_history: Vec<EvictionCandidate>,
 }
 
 pub struct Subject {
@@ -150,6 +154,13 @@ impl Subject {
                 round.ready.dedup();
                 round.eviction_candidates.sort();
                 observed.eviction_candidates = round.eviction_candidates.clone();
+                round.memory.sort_by_key(|it| (it.workspace.clone(), it.endpoint.clone()));
+                for measured in &mut round.memory {
+                    measured.footprint = kinds_in(measured.footprint);
+                    let (workspace, endpoint) = (measured.workspace.clone(), measured.endpoint.clone());
+                    observed.with_history.push(EvictionCandidate { bytes: 0, workspace, endpoint });
+                }
+                round.ids_bytes = round.ids_bytes.min(1);
                 let overview = store.overview(ALL).await.map(|mut overview| {
                     overview.disabled.sort();
                     overview.suspect.sort();
@@ -165,6 +176,10 @@ impl Subject {
                     evicted
                 });
                 text(result)
+            }
+            Op::CutHistory(candidate, kind) => {
+                let cut = store.cut_history(candidate, *kind).await;
+                text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
             }
             Op::Heartbeat(member) => text(store.heartbeat(Some(member)).await),
             Op::Leave(member) => text(store.leave(member).await),
@@ -261,6 +276,7 @@ impl Subject {
             parts.push(text(endpoints));
             for endpoint in ids {
                 parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
+                parts.push(text(store.log_reach(workspace, &endpoint).await));
                 parts.push(text(store.stats(workspace, &endpoint).await));
                 parts.push(text(store.dropped(workspace, &endpoint, Seek::First, ALL).await));
                 let history = store.history(workspace, &endpoint, 0, ALL).await;
@@ -279,6 +295,14 @@ impl Subject {
         }
         parts
     }
+}
+
+/// Each store has its own sizes. They have to agree on which are 0.
+fn kinds_in(footprint: Footprint) -> Footprint {
+    let Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable } = footprint;
+    let [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable] =
+        [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable].map(|bytes| bytes.min(1));
+    Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable }
 }
 
 fn text(result: impl Debug) -> String {

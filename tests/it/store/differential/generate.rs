@@ -13,6 +13,7 @@ use recadero::decide::conditions::Conditions;
 use recadero::decide::event::Event;
 use recadero::decide::health::RECOVERY_TIME_MAX;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
+use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::Channel;
 use recadero::decide::pace::Rate;
 use recadero::decide::policy::Policy;
@@ -128,6 +129,13 @@ impl Generator {
         if let Some(candidate) = observed.eviction_candidates.choose(&mut self.random) {
             let most = self.random.random_range(0..2) * candidate.bytes;
             self.planned.push(Op::Evict(candidate.clone(), self.random.random_range(0..200) + most));
+        }
+        // This draws no random numbers, which would change the operations of all seeds.
+        if !observed.with_history.is_empty() && self.last_number.is_multiple_of(3) {
+            let turn = usize::try_from(self.last_number / 3).unwrap();
+            let kind = if turn % 3 == 0 { HistoryKind::Failures } else { HistoryKind::Deliveries };
+            let endpoint = &observed.with_history[turn % observed.with_history.len()];
+            self.planned.push(Op::CutHistory(endpoint.clone(), kind));
         }
         match observed.endpoint {
             Some((_, id, Some(config))) => {

@@ -6,6 +6,8 @@
 
 use std::path::Path;
 use std::process::{Command, Output};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::thread::ScopedJoinHandle;
 
 use super::MUTATION_SEEDS;
 
@@ -110,13 +112,20 @@ const BUGS: &[(&str, &str)] = &[
         "return event.at_ms + policy.backlog_age_ms <= now end",
         "return event.at_ms + policy.backlog_age_ms < now - 60000 end",
     ),
-    ("pattern)) + log_age_ms > now", "pattern)) + log_age_ms > now - 60000"),
+    ("time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     ("if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
     ("if age >= policy.log_payloads then return nil end", ""),
     ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
     ("call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
+    // history and memory
+    ("local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
+    ("push_all(endpoint.log_failures, failures)", ""),
+    ("lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
+    ("is_inactive(endpoint) and behind_heads + dropped or 0", "behind_heads + dropped"),
+    ("return number + count == removed + 1", "return true"),
+    ("summary.contact_high, summary.contact_low = 0, 0", ""),
 ];
 
 /// The number of times that the scripts contain a text.
@@ -148,18 +157,27 @@ fn every_bug_in_a_script_can_be_inserted() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found() {
     // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
-    for seed in MUTATION_SEEDS {
-        let output = compare(None, seed);
+    let failures = in_parallel(&MUTATION_SEEDS, |seed| {
+        let output = compare(None, *seed);
         let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        assert!(output.status.success(), "the comparison fails without a bug, with seed {seed}:\n{report}");
-    }
-    let mut missed = Vec::new();
-    for (number, bug) in BUGS.iter().enumerate() {
+        (!output.status.success()).then(|| format!("with seed {seed}:\n{report}"))
+    });
+    assert!(failures.is_empty(), "the comparison fails without a bug, {}", failures[0]);
+    let missed = in_parallel(BUGS, |bug| {
         let found = MUTATION_SEEDS.into_iter().find(|seed| !compare(Some(*bug), *seed).status.success());
-        println!("{:2} of {}: {found:?} {}", number + 1, BUGS.len(), bug.0);
-        if found.is_none() {
-            missed.push(bug.0);
-        }
-    }
+        println!("{found:?} {}", bug.0);
+        found.is_none().then_some(bug.0)
+    });
     assert_eq!(missed, [] as [&str; 0], "the comparison misses these bugs");
+}
+
+/// Visits the items on all processors, and returns the results that there are. A comparison uses one at a time.
+fn in_parallel<T: Sync, R: Send>(items: &[T], visit: impl Fn(&T) -> Option<R> + Sync) -> Vec<R> {
+    let next = AtomicUsize::new(0);
+    let work = || std::iter::from_fn(|| items.get(next.fetch_add(1, Ordering::Relaxed))).filter_map(&visit).collect();
+    std::thread::scope(|scope| {
+        let threads = std::thread::available_parallelism().map_or(1, usize::from) + 1;
+        let threads: Vec<ScopedJoinHandle<'_, Vec<R>>> = (0..threads).map(|_| scope.spawn(work)).collect();
+        threads.into_iter().flat_map(|thread| thread.join().expect("a comparison does not panic")).collect()
+    })
 }

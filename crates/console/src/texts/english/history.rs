@@ -81,6 +81,8 @@ pub const LOG: Log = Log {
             "The log keeps the last {attempts} attempts, and up to {attempts} older failures and {older} summaries, for {age}."
         )
     },
+    complete_since: "It has every attempt since",
+    cut_at: "Older entries were deleted early to make room for events, most recently on",
     time: "Time",
     attempt: "Attempt",
     attempt_of: |number, max| format!("{number} of {max}"),

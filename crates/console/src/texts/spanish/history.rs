@@ -85,6 +85,8 @@ pub const LOG: Log = Log {
              {older} resúmenes."
         )
     },
+    complete_since: "Contiene todos los intentos desde el",
+    cut_at: "Se eliminaron entradas antiguas antes de tiempo para dejar espacio a los eventos; la última vez, el",
     time: "Hora",
     attempt: "Intento",
     attempt_of: |number, max| format!("{number} de {max}"),

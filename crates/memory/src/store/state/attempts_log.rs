@@ -4,7 +4,9 @@ use std::collections::VecDeque;
 
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::ContactHash;
+use recadero_core::decide::memory_pressure::history::{failures_after_cut, rows_after_cut};
 use recadero_core::decide::policy::Limits;
+use recadero_core::store::history::LogReach;
 use recadero_core::store::records::{Attempt, AttemptRow};
 
 /// The attempts log of an endpoint.
@@ -20,6 +22,8 @@ pub struct AttemptsLog {
     last_number: u64,
     /// The last attempt, while only rows about skipped events follow it. The endpoint still shows it when its row is gone.
     attempt_before_skips: Option<Attempt>,
+    /// When the endpoint's history was last cut to free memory.
+    pub cut_ms: Option<u64>,
 }
 
 impl AttemptsLog {
@@ -35,12 +39,51 @@ impl AttemptsLog {
         while self.recent.len() as u64 > limits.log_attempts {
             let Some(oldest) = self.recent.pop_front() else { break };
             match oldest.row.outcome {
-                Outcome::Failed(_) => push_bounded(&mut self.older_failures, oldest, limits.log_attempts),
+                Outcome::Failed(_) => self.older_failures.push_back(oldest),
                 Outcome::Delivered | Outcome::Skipped(_) => {
                     let row = AttemptRow::summary(&oldest.row);
                     push_bounded(&mut self.summaries, Attempt { row, ..oldest }, limits.log_events);
                 }
             }
+            keep_newest(&mut self.older_failures, limits.log_attempts);
+        }
+    }
+
+    /// The numbers of recent rows, older failures and summaries.
+    pub fn counts(&self) -> [u64; 3] {
+        [&self.recent, &self.older_failures, &self.summaries].map(|rows| rows.len() as u64)
+    }
+
+    /// Deletes the older half of the rows that are not failures. Returns how many these are.
+    pub fn cut_deliveries(&mut self) -> u64 {
+        let [recent, failures, summaries] = self.counts();
+        let (kept_recent, kept_summaries) = rows_after_cut(recent, summaries);
+        keep_newest(&mut self.summaries, kept_summaries);
+        while self.recent.len() as u64 > kept_recent {
+            let oldest = self.recent.pop_front();
+            self.older_failures.extend(oldest.filter(|oldest| matches!(oldest.row.outcome, Outcome::Failed(_))));
+        }
+        recent + failures + summaries - self.counts().iter().sum::<u64>()
+    }
+
+    /// Deletes the older half of the older failures. Returns how many these are.
+    pub fn cut_failures(&mut self) -> u64 {
+        let kept = failures_after_cut(self.older_failures.len() as u64);
+        keep_newest(&mut self.older_failures, kept)
+    }
+
+    pub fn reach(&self) -> LogReach {
+        let lists = [&self.recent, &self.older_failures, &self.summaries];
+        let mut firsts: Vec<&Attempt> = lists.iter().filter_map(|rows| rows.front()).collect();
+        firsts.sort_by_key(|first| first.number);
+        let is_complete = |first: &&&Attempt| {
+            let later = lists.iter().copied().flatten().filter(|row| row.number > first.number);
+            first.number + later.count() as u64 == self.last_number
+        };
+        LogReach {
+            oldest_ms: firsts.first().map(|first| first.at_ms),
+            complete_since_ms: firsts.iter().find(is_complete).map(|first| first.at_ms),
+            cut_ms: self.cut_ms,
         }
     }
 
@@ -85,7 +128,11 @@ impl AttemptsLog {
 /// Adds an element, and deletes the oldest ones beyond `count_max`.
 pub fn push_bounded<T>(elements: &mut VecDeque<T>, element: T, count_max: u64) {
     elements.push_back(element);
-    while elements.len() as u64 > count_max {
-        elements.pop_front();
-    }
+    keep_newest(elements, count_max);
+}
+
+/// Deletes the oldest elements beyond `count_max`. Returns how many these are.
+pub fn keep_newest<T>(elements: &mut VecDeque<T>, count_max: u64) -> u64 {
+    let excess = elements.len().saturating_sub(usize::try_from(count_max).unwrap_or(usize::MAX));
+    elements.drain(..excess).count() as u64
 }

@@ -38,6 +38,10 @@ impl DroppedList {
         }
     }
 
+    pub fn count(&self) -> u64 {
+        self.by_seq.len() as u64
+    }
+
     pub fn get(&self, id: &EventId) -> Option<&Arc<QueuedEvent>> {
         let seq = self.seqs.get(id)?;
         self.by_seq.get(seq).map(|dropped| &dropped.event)

@@ -30,6 +30,11 @@ impl SeenIds {
         self.buckets.retain(|bucket, _| *bucket >= oldest);
     }
 
+    /// The number of ids in all buckets.
+    pub fn count(&self) -> u64 {
+        self.buckets.values().map(|ids| ids.len() as u64).sum()
+    }
+
     pub fn is_empty(&self) -> bool {
         self.buckets.is_empty()
     }

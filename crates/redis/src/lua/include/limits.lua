@@ -28,5 +28,5 @@ local function reduce_backlog(endpoint, limit, events_max, bytes_max)
   set_bounds(endpoint, endpoint.lanes)
   save_and_release()
   local result = for_events + deleted + for_bytes >= limit and 'more' or 'done'
-  return {result, for_events, for_bytes, freed_bytes, emptied_lanes, ready_lanes}
+  return {result, for_events, for_bytes, freed_bytes, emptied_lanes, ready_lanes, deleted}
 end

@@ -3,7 +3,7 @@
 -- A partition has five sets, which are used in turn, one for each quarter of the window: the current one and the previous
 -- four. The fields `seen_set` (the index of the current set, from 0) and `seen_set_ends_ms` of the partition's hash say
 -- when the next one is due.
---@include frame
+--@include time policy
 --@constants SEEN_SETS
 
 -- Returns the keys of all sets, and that of the current one. Clears those that are due for reuse.

@@ -1,0 +1,83 @@
+//! The endpoints with the most history.
+//!
+//! Maintenance measures them, but a round can take a minute, in which busy endpoints would fill the store. While memory is
+//! short, the commits of this process therefore add what they write.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+
+use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::decide::memory_pressure::history::HistoryKind;
+use recadero_core::decide::memory_pressure::report::{Footprint, NodeMemory};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, EvictionCandidates};
+use recadero_core::store::lease::Commit;
+
+/// What a row takes without the response.
+const ROW_BYTES: usize = 200;
+
+/// The number of cuts that are sent together. One by one, each would wait for the calls of a busy store.
+const CUTS_AT_ONCE: usize = 32;
+
+type Candidates = BTreeMap<(HistoryKind, Partition), EvictionCandidates>;
+
+#[derive(Default)]
+pub struct Histories {
+    candidates: Mutex<Candidates>,
+    follows_commits: AtomicBool,
+}
+
+impl Histories {
+    pub fn follow_commits(&self, follows: bool) {
+        self.follows_commits.store(follows, Ordering::Relaxed);
+    }
+
+    /// Adds about as much as a commit leaves behind.
+    pub fn add_commit(&self, partition: Partition, commit: &Commit) {
+        if self.follows_commits.load(Ordering::Relaxed) {
+            let bytes = (ROW_BYTES + commit.row.excerpt.len() + commit.body_bytes / 2) as u64;
+            let (workspace, endpoint) = (commit.lane.workspace.clone(), commit.lane.endpoint.clone());
+            let candidate = EvictionCandidate { bytes, workspace, endpoint };
+            self.lock().entry((HistoryKind::Deliveries, partition)).or_default().add(candidate);
+        }
+    }
+
+    /// Replaces what is known of an endpoint by a measurement.
+    pub fn set(&self, partition: Partition, workspace: &WorkspaceId, endpoint: &EndpointId, footprint: &Footprint) {
+        let mut candidates = self.lock();
+        for kind in [HistoryKind::Deliveries, HistoryKind::Failures] {
+            let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
+            let candidate = EvictionCandidate { bytes: footprint.spare(kind), workspace, endpoint };
+            candidates.entry((kind, partition)).or_default().update(candidate);
+        }
+    }
+
+    /// Takes the largest histories on a node, as many as it takes to free `bytes` by halving them.
+    pub fn take_largest(
+        &self,
+        node: &NodeMemory,
+        kind: HistoryKind,
+        bytes: u64,
+    ) -> Vec<(Partition, EvictionCandidate)> {
+        let mut candidates = self.lock();
+        let (mut taken, mut expected) = (Vec::<(Partition, EvictionCandidate)>::new(), 0);
+        while taken.len() < CUTS_AT_ONCE && expected < bytes {
+            let largest_of = |partition: Partition| Some((partition, candidates.get(&(kind, partition))?.largest()?));
+            let of_partitions = node.partitions.iter().filter_map(|(partition, _)| largest_of(*partition));
+            let Some((partition, largest)) = of_partitions.max_by_key(|(_, largest)| largest.bytes) else { break };
+            // Otherwise the first one is still the largest after its cut.
+            if taken.first().is_some_and(|(_, first)| 2 * largest.bytes < first.bytes) {
+                break;
+            }
+            let largest = largest.clone();
+            expected += largest.bytes.div_ceil(2);
+            candidates.entry((kind, partition)).or_default().update(EvictionCandidate { bytes: 0, ..largest.clone() });
+            taken.push((partition, largest));
+        }
+        taken
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Candidates> {
+        self.candidates.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,74 @@
+//! The memory of an endpoint, and how its history is cut. The sizes are a model: about those of the Redis store.
+
+use recadero_core::decide::memory_pressure::history::{HistoryKind, ROWS_FLOOR, failures_after_cut};
+use recadero_core::decide::memory_pressure::report::Footprint;
+use recadero_core::store::lease::Pool;
+use recadero_core::store::maintenance::HistoryCut;
+
+use super::attempts_log::keep_newest;
+use super::{EndpointState, Lane};
+
+/// What an event takes in addition to its body.
+const EVENT_BYTES: u64 = 100;
+/// What a complete row takes.
+const ROW_BYTES: u64 = 200;
+/// What a summary or the record of a drop takes.
+const SUMMARY_BYTES: u64 = 50;
+/// What an id that was seen takes.
+pub const ID_BYTES: u64 = 20;
+
+impl EndpointState {
+    /// Whether it is disabled, failing, or suspect in every lane that has events.
+    pub fn is_inactive(&self) -> bool {
+        let mut pools = self.oldest_lanes().filter(|lane| !lane.is_idle()).map(|lane| lane.pool).peekable();
+        let is_suspect = pools.peek().is_some() && pools.all(|pool| pool == Pool::Suspect);
+        self.disabled.is_some() || self.health.probe.is_some() || is_suspect
+    }
+
+    pub fn footprint(&self) -> Footprint {
+        let size = |body_bytes: usize| body_bytes as u64 + EVENT_BYTES;
+        let lanes = || self.lanes.values();
+        let heads: u64 = lanes().filter_map(|lane| Some(size(lane.current.as_ref()?.event.body.len()))).sum();
+        let payloads: u64 = lanes().flat_map(|lane| lane.kept_payloads.values()).map(|it| size(it.body.len())).sum();
+        let waiting = self.backlog_bytes + self.backlog_events * EVENT_BYTES;
+        let dropped = self.dropped_list.bytes + self.dropped_list.count() * EVENT_BYTES;
+        let ([recent, failures, summaries], drops) = (self.attempts_log.counts(), self.drops.len() as u64);
+        let spare = |count: u64| count.saturating_sub(ROWS_FLOOR);
+        Footprint {
+            waiting,
+            dropped,
+            history: payloads + (recent + failures) * ROW_BYTES + (summaries + drops) * SUMMARY_BYTES,
+            ids: 0,
+            spare_deliveries: payloads + spare(recent) * ROW_BYTES + summaries * SUMMARY_BYTES,
+            spare_failures: spare(failures) * ROW_BYTES + spare(drops) * SUMMARY_BYTES,
+            evictable: if self.is_inactive() { waiting - heads + dropped } else { 0 },
+        }
+    }
+
+    pub fn cut_history(&mut self, kind: HistoryKind, now_ms: u64) -> HistoryCut {
+        let before = self.footprint();
+        let (rows, payloads) = match kind {
+            HistoryKind::Deliveries => {
+                (self.attempts_log.cut_deliveries(), self.lanes.values_mut().map(cut_payloads).sum())
+            }
+            HistoryKind::Failures => {
+                let drops = failures_after_cut(self.drops.len() as u64);
+                (self.attempts_log.cut_failures() + keep_newest(&mut self.drops, drops), 0)
+            }
+        };
+        if rows + payloads > 0 {
+            self.attempts_log.cut_ms = Some(now_ms);
+        }
+        let left = self.footprint();
+        HistoryCut { rows, payloads, freed_bytes: before.history - left.history, left }
+    }
+}
+
+/// Deletes the older half of a lane's kept payloads. Returns how many these are.
+fn cut_payloads(lane: &mut Lane) -> u64 {
+    let count = lane.kept_payloads.len().div_ceil(2);
+    for _ in 0..count {
+        lane.kept_payloads.pop_first();
+    }
+    count as u64
+}

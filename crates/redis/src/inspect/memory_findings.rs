@@ -1,0 +1,56 @@
+//! What `recadero doctor` says about the memory of Redis.
+
+use recadero_core::decide::memory_pressure::report::{Footprint, NodeMemory, rank};
+use recadero_core::decide::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
+use recadero_core::observe::finding::{Finding, Severity};
+
+use super::finding;
+
+/// From here on, history is about to be cut or has just been, in percent of the limit.
+const HISTORY_NEAR_PERCENT: u64 = 68;
+
+/// How full a server is, from the bytes used and the limit.
+pub fn of_usage((used, max): (u64, u64)) -> Finding {
+    let percent = usage_permille(used, max) / 10;
+    let (severity, consequence) = if max == 0 {
+        return finding(
+            Severity::Warning,
+            "maxmemory is not set: nothing warns before the machine runs out of memory; set it to about 70 % of the \
+             memory, or set RECADERO_REDIS_MAX_MEMORY",
+        );
+    } else if bytes_to_free((used, max)) > 0 {
+        let text = ": history is cut, and backlogs of inactive endpoints are evicted; raise maxmemory, or lower \
+                    RECADERO_BACKLOG_MAX_BYTES";
+        (Severity::Problem, text)
+    } else if history_to_free((used, max)) > 0 || percent >= HISTORY_NEAR_PERCENT {
+        (Severity::Warning, ": above 70 %, history is cut; raise maxmemory, or lower RECADERO_LOG_EVENTS")
+    } else {
+        (Severity::Ok, "")
+    };
+    finding(severity, format!("memory is {percent} % full{consequence}"))
+}
+
+/// What the memory is used for, and by whom. Nothing if no deliverer has reported any.
+pub fn of_reports(nodes: &[NodeMemory]) -> Vec<Finding> {
+    let footprint: Footprint = nodes.iter().map(NodeMemory::footprint).sum();
+    let mut largest = Vec::new();
+    for (workspace, bytes) in nodes.iter().flat_map(|node| &node.partitions).flat_map(|(_, report)| &report.largest) {
+        rank(&mut largest, workspace, *bytes);
+    }
+    if largest.is_empty() {
+        return Vec::new();
+    }
+    let kinds = footprint.kinds().map(|(kind, bytes)| format!("{kind} {}", size(bytes)));
+    let largest: Vec<_> = largest.iter().map(|(workspace, bytes)| format!("{workspace} {}", size(*bytes))).collect();
+    vec![
+        finding(Severity::Ok, format!("memory by kind, as of the last maintenance: {}", kinds.join(", "))),
+        finding(Severity::Ok, format!("the largest workspaces: {}", largest.join(", "))),
+    ]
+}
+
+fn size(bytes: u64) -> String {
+    match bytes {
+        ..0x10_0000 => format!("{} KiB", bytes.div_ceil(1 << 10)),
+        _ => format!("{:.1} MiB", bytes as f64 / f64::from(1 << 20)),
+    }
+}

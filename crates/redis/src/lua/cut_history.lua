@@ -1,0 +1,60 @@
+-- Deletes the older half of an endpoint's history, by the rules of `decide::memory_pressure::history`.
+--
+-- ARGV[4]  the version of the lane generations by which the lanes were named
+-- ARGV[5]  `1` for failures, `0` for deliveries
+-- Returns {} (the endpoint does not exist), {`changed`} (read the lane generations and call again), or {deleted rows, deleted
+--         payloads, the footprint before, the footprint afterwards}.
+--
+--@flags allow-oom
+--@keys partition key bodies body_uses
+--@keys workspace key
+--@keys endpoint key log log_failures log_summaries drops dropped dropped_bodies dropped_by_number dropped_by_time
+--@keys lane queue kept
+--@include footprint old_rows
+local endpoint = endpoints[1]
+if not exists(endpoint) then return {} end
+if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
+
+-- Returns how many rows were deleted.
+local function cut_deliveries()
+  local spare_recent = math.max(0, call('LLEN', endpoint.log) - ROWS_FLOOR)
+  local summaries = call('LLEN', endpoint.log_summaries)
+  local kept = math.floor((spare_recent + summaries) / 2)
+  local kept_recent = math.min(kept, spare_recent)
+  keep_newest(endpoint.log_summaries, kept - kept_recent)
+  return summaries - (kept - kept_recent) + #take_oldest_rows(endpoint, spare_recent - kept_recent)
+end
+
+-- Returns how many rows were deleted.
+local function cut_failures(list)
+  local count = call('LLEN', list)
+  if count <= ROWS_FLOOR then return 0 end
+  local kept = math.max(ROWS_FLOOR, math.floor(count / 2))
+  keep_newest(list, kept)
+  return count - kept
+end
+
+-- Returns how many payloads were deleted, without those beyond the limit, which nobody could see.
+local function cut_payloads(lane)
+  local aside, in_queue = call('LLEN', lane.kept) / 2, is_complete(lane) and lane.kept_events or 0
+  local visible = math.min(aside + in_queue, policy.log_payloads)
+  local excess = aside + in_queue - math.floor(visible / 2)
+  if excess > 0 and aside > 0 then delete_oldest(endpoint, lane.kept, math.min(excess, aside)) end
+  if excess > aside then
+    delete_oldest(endpoint, lane.queue, excess - aside)
+    lane.kept_events, lane.changed = lane.kept_events - (excess - aside), true
+  end
+  return math.ceil(visible / 2)
+end
+
+move_old_rows(endpoint)
+local before, rows, payloads = footprint_of(endpoint), 0, 0
+if ARGV[5] == '1' then
+  rows = cut_failures(endpoint.log_failures) + cut_failures(endpoint.drops)
+else
+  rows = cut_deliveries()
+  for _, lane in ipairs(endpoint.lanes) do payloads = payloads + cut_payloads(lane) end
+end
+if rows + payloads > 0 then call('HSET', endpoint.key, 'history_cut_ms', now_text) end
+save()
+return {rows, payloads, before, footprint_of(endpoint)}

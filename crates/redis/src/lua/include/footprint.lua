@@ -1,0 +1,57 @@
+-- Estimates the memory of an endpoint. `Footprint` in `decide::memory_pressure` explains the figures.
+--@include backlog memory_usage
+--@constants ROWS_FLOOR METADATA_BODY_ID
+local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
+
+-- Returns the part of a shared body that falls to each event of a list, judging by one of them.
+local function shared_bytes(endpoint, metadata)
+  local partition, body_id = endpoint.workspace.partition, metadata and string.match(metadata, METADATA_BODY_ID)
+  local uses = body_id and body_id ~= NO_SHARED_BODY and tonumber(call('HGET', partition.body_uses, body_id))
+  return uses and (call('HSTRLEN', partition.bodies, body_id) + ENTRY_BYTES) / math.max(uses, 1) or 0
+end
+
+-- Returns the average bytes of the events in a list.
+local function bytes_per_event(endpoint, list, events)
+  if events == 0 then return 0 end
+  local sample = endpoint.shares_bodies == 1 and call('LINDEX', list, 2 * math.floor(events / 2))
+  return memory_of(list, events, EVENT_BYTES) / events + shared_bytes(endpoint, sample)
+end
+
+local function dropped_bytes(endpoint)
+  local events, bytes = dropped_list(endpoint).events, 0
+  if events == 0 then return 0 end
+  for _, key in ipairs({endpoint.dropped, endpoint.dropped_by_number, endpoint.dropped_by_time}) do
+    bytes = bytes + memory_of(key, events, ENTRY_BYTES)
+  end
+  local id = endpoint.shares_bodies == 1 and call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1]
+  local sample = id and metadata_of_dropped(call('HGET', endpoint.dropped, id))
+  return bytes + memory_of(endpoint.dropped_bodies, events, EVENT_BYTES) + events * shared_bytes(endpoint, sample)
+end
+
+-- Returns the bytes of a list of rows, and of those beyond `floor` rows.
+local function rows_bytes(list, usual_bytes, floor)
+  local rows = call('LLEN', list)
+  local bytes = memory_of(list, rows, usual_bytes)
+  return bytes, rows > floor and bytes * (rows - floor) / rows or 0
+end
+
+-- Returns {waiting, dropped, history, spare deliveries, spare failures, evictable}. All lanes must be loaded.
+local function footprint_of(endpoint)
+  local waiting, behind_heads, payloads = 0, 0, 0
+  for _, lane in ipairs(endpoint.lanes) do
+    local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events)
+    local heads, aside = lane.attempt == NO_ATTEMPT and 0 or 1, call('LLEN', lane.kept) / 2
+    waiting = waiting + each * lane.waiting_events
+    behind_heads = behind_heads + each * math.max(0, lane.waiting_events - heads)
+    if lane.kept_events > 0 and is_complete(lane) then payloads = payloads + each * lane.kept_events end
+    payloads = payloads + aside * bytes_per_event(endpoint, lane.kept, aside)
+  end
+  local dropped, summaries = dropped_bytes(endpoint), rows_bytes(endpoint.log_summaries, SUMMARY_BYTES, 0)
+  local recent, spare_recent = rows_bytes(endpoint.log, ROW_BYTES, ROWS_FLOOR)
+  local failures, spare_failures = rows_bytes(endpoint.log_failures, ROW_BYTES, ROWS_FLOOR)
+  local drops, spare_drops = rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
+  return {
+    waiting, dropped, payloads + summaries + recent + failures + drops, payloads + summaries + spare_recent,
+    spare_failures + spare_drops, is_inactive(endpoint) and behind_heads + dropped or 0,
+  }
+end

@@ -1,0 +1,35 @@
+-- Finds out how far back an attempts log reaches.
+--
+-- Returns {when the oldest row ended, when a row ended after which none is missing, when history was last cut}. Each is in
+--         Unix ms, or 0.
+--
+--@flags allow-oom
+--@keys partition key
+--@keys workspace key
+--@keys endpoint key log log_failures log_summaries
+--@include frame old_rows
+local endpoint = endpoints[1]
+if not exists(endpoint) then return {0, 0, 0} end
+move_old_rows(endpoint)
+local fields = call('HMGET', endpoint.key, 'log_removed', 'history_cut_ms')
+local removed, lists, firsts = tonumber(fields[1] or 0), {endpoint.log_failures, endpoint.log_summaries}, {}
+for _, list in ipairs(lists) do firsts[#firsts + 1] = call('LINDEX', list, 0) or nil end
+table.sort(firsts, function(one, other) return row_number(one) < row_number(other) end)
+local recent = call('LINDEX', endpoint.log, 0)
+if recent then firsts[#firsts + 1] = make_numbered_row(removed + 1, recent) end
+
+-- Whether the old rows have all numbers from this one on. The recent rows have no gaps.
+local function is_complete_from(number)
+  local count = 0
+  for _, list in ipairs(lists) do count = count + call('LLEN', list) - count_rows_before(list, number) end
+  return number + count == removed + 1
+end
+
+local complete_since_ms = 0
+for _, first in ipairs(firsts) do
+  if is_complete_from(row_number(first)) then
+    complete_since_ms = row_ended_ms(first)
+    break
+  end
+end
+return {firsts[1] and row_ended_ms(firsts[1]) or 0, complete_since_ms, fields[2] or 0}
