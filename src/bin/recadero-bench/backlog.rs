@@ -9,14 +9,17 @@ use std::net::SocketAddr;
 use anyhow::ensure;
 
 use super::endpoint_config::configuration;
-use super::plan::Plan;
-use recadero::decide::ids::{EndpointId, EventId, EventType, LaneId};
+use super::plan::{Event, Plan};
+use recadero::decide::ids::{ContactHash, EndpointId, EventType, LaneId};
 use recadero::store::append::{Append, AppendOutcome, Part, ReservedPermits};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, QueryStore};
 
 /// The number of disabled endpoints. Each has one lane.
 const ENDPOINTS: u64 = 100;
+
+/// The number of the first event. It is above those of all events that are published.
+const FIRST_NUMBER: u64 = 1_000_000_000;
 
 /// The number of events per append.
 const BATCH: u64 = 256;
@@ -42,16 +45,19 @@ pub async fn add_backlog(
         ensure!(store.disable(&workspace, &endpoint).await?, "cannot disable {endpoint}");
         let routing_version = store.routing(&workspace).await?.version;
         let lane = LaneId { workspace: workspace.clone(), endpoint, generation: 1, index: 0 };
-        let event = |number: u64| Append {
-            workspace: workspace.clone(),
-            id: EventId::trusted(format!("waiting-{number}")),
-            event_type: event_type.clone(),
-            contact: None,
-            traceparent: None,
-            body: plan.event(number).body,
-            routing_version,
-            lanes: vec![lane.clone()],
-            part: Part::WHOLE,
+        let event = |number: u64| {
+            let Event { id, body, .. } = plan.event(FIRST_NUMBER + number);
+            Append {
+                workspace: workspace.clone(),
+                id,
+                event_type: event_type.clone(),
+                contact: Some(ContactHash::of(&number.to_string())),
+                traceparent: None,
+                body,
+                routing_version,
+                lanes: vec![lane.clone()],
+                part: Part::WHOLE,
+            }
         };
         let numbers: Vec<_> = (number..events).step_by(usize::try_from(ENDPOINTS)?).collect();
         for numbers in numbers.chunks(usize::try_from(BATCH)?) {

@@ -4,7 +4,7 @@
 //! what operators run, and can tell the costs of the service from those of the load. Each run uses its own exchange,
 //! queue and Redis keys, and deletes them at the end, also after Ctrl-C.
 //!
-//! - `plan`: the events and the endpoints that receive them
+//! - `plan`, `content`: the events and the endpoints that receive them
 //! - `load`, `receiver`, `tally`: publish events, receive them, and verify them
 //! - `run`: a single run, either of the `service` or of the `forwarder` that it is compared with
 //! - `added_process`: a service process that starts during the run
@@ -19,6 +19,7 @@ mod added_process;
 mod backlog;
 mod comparison;
 mod console_users;
+mod content;
 mod endpoint_config;
 mod forwarder;
 mod load;
@@ -39,10 +40,12 @@ use clap::{Parser, Subcommand};
 use serde::Serialize;
 
 use self::comparison::Comparison;
+use self::content::Content;
 use self::plan::Plan;
 use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
+use recadero::store::format::FORMAT_NEWEST;
 
 /// The same allocator as in `recadero`, for a fair comparison with the forwarder.
 #[global_allocator]
@@ -117,6 +120,12 @@ pub struct Load {
     /// Size of an event
     #[arg(long, default_value_t = Self::default().payload, value_name = "BYTES")]
     payload: usize,
+    /// What events contain, which decides how well they are compressed
+    #[arg(long, value_enum, default_value_t = Self::default().content)]
+    content: Content,
+    /// Storage format; 3 has neither compressed bodies nor packed summaries
+    #[arg(long, default_value_t = Self::default().store_format, value_parser = clap::value_parser!(u64).range(3..=FORMAT_NEWEST))]
+    store_format: u64,
     /// Lanes per endpoint; with more than one, the order per contact is verified
     #[arg(long, default_value_t = Self::default().lanes, value_parser = clap::value_parser!(u16).range(1..=64))]
     lanes: u16,
@@ -162,6 +171,8 @@ impl Default for Load {
             active: None,
             events,
             payload,
+            content: Content::Letters,
+            store_format: FORMAT_NEWEST,
             lanes: 1,
             fan_out: 1,
             workspaces: 1,
@@ -196,6 +207,12 @@ impl fmt::Display for Load {
         write!(f, "{workspaces} workspaces; share of hanging endpoints {hanging}, of failing ones {failing}; ")?;
         if *conditions > 0.0 {
             write!(f, "share of endpoints with a condition {conditions}; ")?;
+        }
+        if self.content != Content::Letters {
+            write!(f, "{}; ", format!("{:?}", self.content).to_lowercase())?;
+        }
+        if self.store_format != FORMAT_NEWEST {
+            write!(f, "storage format {}; ", self.store_format)?;
         }
         if *waiting > 0 {
             write!(f, "{waiting} waiting events in other lanes; ")?;

@@ -9,6 +9,7 @@ use std::sync::LazyLock;
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 
+use super::content::{self, Content};
 use recadero::decide::conditions::{Conditions, Pattern};
 use recadero::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 
@@ -55,6 +56,7 @@ pub struct Plan {
     failing: u64,
     conditional: u64,
     payload: usize,
+    content: Content,
 }
 
 /// How an endpoint responds.
@@ -81,7 +83,7 @@ impl Plan {
     /// Creates a plan. Fails if the numbers do not fit together.
     pub fn new(options: &super::Load) -> anyhow::Result<Self> {
         let super::Load { endpoints, active, workspaces, fan_out, lanes, payload, .. } = *options;
-        let super::Load { hanging, failing, conditions, .. } = *options;
+        let super::Load { hanging, failing, conditions, content, .. } = *options;
         ensure!(
             endpoints.is_multiple_of(workspaces * fan_out),
             "--endpoints must be a multiple of --workspaces × --fan-out"
@@ -99,7 +101,8 @@ impl Plan {
         let count = |share: f64| (endpoints as f64 * share).round() as u64;
         let (hanging, failing, conditional) = (count(hanging), count(failing), count(conditions));
         ensure!(hanging + failing < endpoints, "--hanging and --failing leave no endpoint to measure");
-        let plan = Self { endpoints, active, workspaces, fan_out, lanes, hanging, failing, conditional, payload };
+        let plan =
+            Self { endpoints, active, workspaces, fan_out, lanes, hanging, failing, conditional, payload, content };
         ensure!(
             plan.groups() / workspaces <= GROUPS_MAX,
             "more than {GROUPS_MAX} groups of endpoints per workspace; increase --workspaces or --fan-out"
@@ -178,6 +181,11 @@ impl Plan {
         let group = number % self.active_groups();
         let event_type = event_type(group / self.workspaces);
         let contact = (number / self.active_groups()) % self.contacts();
+        let workspace = self.workspace(group % self.workspaces);
+        if self.content != Content::Letters {
+            let (id, body) = content::varied(self.content, number, event_type.as_str(), contact, self.payload);
+            return Event { workspace, event_type, id, body: body.into() };
+        }
         let head =
             format!(r#"{{"event_type":"{event_type}","event_id":"{number}","contact":{{"id":"c{contact}"}},"text":""#);
         let mut body = head.into_bytes();
@@ -190,7 +198,7 @@ impl Plan {
         }
         body.extend_from_slice(b"\"}");
         let id = EventId::trusted(number.to_string());
-        Event { workspace: self.workspace(group % self.workspaces), event_type, id, body: body.into() }
+        Event { workspace, event_type, id, body: body.into() }
     }
 
     /// The number of deliveries of these events to endpoints that answer.

@@ -17,6 +17,7 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use tokio::net::{TcpListener, TcpStream};
 
+use super::content::number_of;
 use super::plan::{Behaviour, Plan};
 use super::tally::Tally;
 use recadero::webhook::header_names::WEBHOOK_ID;
@@ -52,7 +53,7 @@ async fn serve(stream: TcpStream, plan: Plan, tally: Arc<Tally>) {
 
 async fn receive(request: Request<Incoming>, plan: Plan, tally: &Tally) -> Result<Response<Empty<Bytes>>, Infallible> {
     let endpoint = request.uri().path().trim_start_matches('/').parse();
-    let number = request.headers().get(WEBHOOK_ID).and_then(|id| id.to_str().ok()?.parse().ok());
+    let number = request.headers().get(WEBHOOK_ID).and_then(|id| number_of(id.to_str().ok()?));
     let (endpoint, number) = (endpoint.unwrap_or(u64::MAX), number.unwrap_or(u64::MAX));
     let status = match plan.behaviour(endpoint) {
         Behaviour::Answers => {

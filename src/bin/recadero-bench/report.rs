@@ -226,11 +226,12 @@ impl fmt::Display for Report {
         }
         writeln!(f, "Redis scripts           {:.3} calls per delivery", redis.script_calls_per_delivery)?;
         writeln!(f, "  time per call         {:.1} µs", redis.us_per_script_call)?;
-        let Memory { bytes_per_endpoint, bytes_per_waiting_event, bytes_per_id_seen } = redis.memory;
+        let Memory { bytes_per_endpoint, bytes_per_waiting_event, bytes_per_id_seen, bytes_per_history } = redis.memory;
         let memory = [
             ("Redis, per endpoint", bytes_per_endpoint),
             ("  per waiting event", bytes_per_waiting_event),
             ("  per remembered id", bytes_per_id_seen),
+            ("  per endpoint history", bytes_per_history),
         ];
         for (name, bytes) in memory.iter().filter_map(|(name, bytes)| Some((name, (*bytes)?))) {
             writeln!(f, "{name:<24}{bytes:.0} bytes")?;

@@ -28,6 +28,9 @@ const IDLE_MAX: Duration = Duration::from_secs(30);
 /// The time that the measured program has after the last delivery to record its outcome.
 const SETTLE_TIME: Duration = Duration::from_millis(200);
 
+/// The history of more endpoints is not measured, because that takes a command for each key.
+const HISTORIES_MAX: u64 = 1_000;
+
 pub struct Run {
     pub load: Load,
     pub plan: Plan,
@@ -53,6 +56,7 @@ impl Run {
             bail!(ConfigError::new("redis-url", "must name a single server; a Cluster is not supported"));
         };
         let (redis_url, amqp_url) = (redis_url.clone(), settings.amqp.url.clone());
+        Redis::connect(redis_url.reveal()).await?.set_format(&name, self.load.store_format).await?;
         let environment = Environment::open(settings).await?;
         let mut measurement = Measurement {
             run: self,
@@ -109,7 +113,7 @@ impl Measurement<'_> {
         let receivers =
             receiver::start(self.run.plan, Arc::clone(&tally)).await.context("cannot start the receivers")?;
         let mut redis = Redis::connect(redis_url).await?;
-        let memory = self.prepare(environment, receivers, &mut redis).await?;
+        let mut memory = self.prepare(environment, receivers, &mut redis).await?;
         let publisher = Publisher::connect(amqp_url, &self.name, self.run.plan).await?;
 
         let mut joined = None;
@@ -142,6 +146,11 @@ impl Measurement<'_> {
         };
         tokio::time::sleep(SETTLE_TIME).await;
         let to = self.snapshot(&tally, &mut redis).await?;
+        let Load { active, endpoints, waiting, fan_out, .. } = self.run.load;
+        let active = active.unwrap_or(endpoints);
+        if self.subject == Subject::Service && waiting == 0 && fan_out == 1 && active <= HISTORIES_MAX {
+            memory.bytes_per_history = Some(redis.lists_bytes(&self.name).await? as f64 / active as f64);
+        }
         Ok(Report::new(self.run.load, self.subject, &tally.counts(), &from, &to, memory).with_joined(joined))
     }
 
@@ -165,6 +174,7 @@ impl Measurement<'_> {
             bytes_per_endpoint: per_item(with_endpoints.saturating_sub(empty), self.run.load.endpoints),
             bytes_per_waiting_event: per_item(backlog, events),
             bytes_per_id_seen: per_item(ids.bytes, ids.members),
+            bytes_per_history: None,
         })
     }
 

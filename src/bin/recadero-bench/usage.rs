@@ -53,6 +53,8 @@ pub struct Memory {
     pub bytes_per_waiting_event: Option<f64>,
     /// For the id of an event, which detects duplicates.
     pub bytes_per_id_seen: Option<f64>,
+    /// For the log and the kept payloads of an endpoint, after the run.
+    pub bytes_per_history: Option<f64>,
 }
 
 /// The size of several sets in Redis.
@@ -117,16 +119,32 @@ impl Redis {
 
     /// Sums up all sets whose keys contain a text. The ids of events are stored in sets.
     pub async fn sets(&mut self, text: &str) -> anyhow::Result<Sets> {
+        self.sum_keys(text, "set", "SCARD").await
+    }
+
+    /// The bytes of all lists whose keys contain a text. Events and logs are stored in lists.
+    pub async fn lists_bytes(&mut self, text: &str) -> anyhow::Result<u64> {
+        Ok(self.sum_keys(text, "list", "LLEN").await?.bytes)
+    }
+
+    /// Makes the store with this prefix start in a format.
+    pub async fn set_format(&mut self, prefix: &str, format: u64) -> anyhow::Result<()> {
+        let mut command = redis::cmd("HSET");
+        Ok(command.arg(format!("{prefix}:meta")).arg("schema").arg(format).exec_async(&mut self.connection).await?)
+    }
+
+    /// Sums up the keys of a type. `count` is the command that returns the number of members.
+    async fn sum_keys(&mut self, text: &str, kind: &str, count: &str) -> anyhow::Result<Sets> {
         let (mut cursor, mut sets) = (0_u64, Sets::default());
         loop {
             let mut scan = redis::cmd("SCAN");
-            scan.arg(cursor).arg("MATCH").arg(format!("*{text}*")).arg("COUNT").arg(SCAN_COUNT).arg("TYPE").arg("set");
+            scan.arg(cursor).arg("MATCH").arg(format!("*{text}*")).arg("COUNT").arg(SCAN_COUNT).arg("TYPE").arg(kind);
             let (next, keys): (u64, Vec<String>) = scan.query_async(&mut self.connection).await?;
             for key in keys {
                 let mut usage = redis::cmd("MEMORY");
-                usage.arg("USAGE").arg(&key);
+                usage.arg("USAGE").arg(&key).arg("SAMPLES").arg(0);
                 sets.bytes += usage.query_async::<Option<u64>>(&mut self.connection).await?.unwrap_or(0);
-                sets.members += redis::cmd("SCARD").arg(&key).query_async::<u64>(&mut self.connection).await?;
+                sets.members += redis::cmd(count).arg(&key).query_async::<u64>(&mut self.connection).await?;
             }
             cursor = next;
             if cursor == 0 {
