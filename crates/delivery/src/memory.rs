@@ -6,6 +6,7 @@
 
 mod findings;
 mod histories;
+pub mod look_pause;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
