@@ -30,12 +30,19 @@ impl MembershipStore for RedisStore {
             if let Err(error) = register_key(connection, &self.keys, &self.encryption).await {
                 tracing::debug!(%error, "could not register the encryption key; the next heartbeat tries again");
             }
+            if check_served(self.format()).is_err() {
+                // The store may have been restored to a format that this release serves.
+                self.register(connection, member).await?;
+                check_served(self.format())?;
+            }
+            // Both at once, so that a silent server is noticed after one timeout.
+            let mut other = connection.clone();
+            let (registered, alive) = tokio::join!(biased; self.register(&mut other, member), call.run(connection));
             // On a Cluster, another node may have the format. The members do not depend on it.
-            if let Err(error) = self.register(connection, member).await {
+            if let Err(error) = registered {
                 tracing::debug!(%error, "could not register the process; the next heartbeat tries again");
             }
-            check_served(self.format())?;
-            call.run(connection).await
+            check_served(self.format()).and(alive)
         });
         let alive = self.timed(StoreOperation::Heartbeat, heartbeat).await?;
         array(alive)?.into_iter().map(string).collect()
