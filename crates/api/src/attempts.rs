@@ -100,6 +100,7 @@ impl From<Attempt> for AttemptView {
 #[schema(as = Page_Attempt)]
 pub struct AttemptPage {
     /// The items of the page.
+    #[schema(inline)]
     pub data: Vec<AttemptView>,
     /// The `cursor` of the next page. Null on the last page.
     pub next_cursor: Option<String>,
