@@ -125,7 +125,7 @@ def units(query):
         return {"short"}
     if "backlog_events" in query and "_bytes" in query:
         return {"bytes"}
-    if "_seconds_bucket" in query or "_seconds_sum" in query or "_age_seconds" in query or "_lag_seconds" in query:
+    if "_seconds_bucket" in query or "_seconds_sum" in query or re.search("_(age|lag|in)_seconds", query):
         return {"s"}
     if "_bytes" in query:
         return {"percentunit"} if "/" in query else {"bytes"}

@@ -91,7 +91,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::CommitNotRepeated,
         file: "crates/delivery/src/commits.rs",
-        correct: r#"tracing::debug!(%error, "commit failed; retrying")"#,
+        correct: r#"tracing::debug!(%error, partition = partition.0, "commit failed; retrying")"#,
         wrong: "return vec![LOST; commits.len()]",
     },
     Patch {

@@ -90,8 +90,8 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
     );
 }
 
-#[tokio::test]
 #[ignore = "needs the binary of the previous release: run tests/upgrade"]
+#[tokio::test]
 async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_order() {
     let old = binary("RECADERO_TEST_OLD").expect("RECADERO_TEST_OLD names the previous release");
     let new = binary("RECADERO_TEST_NEW").unwrap_or_else(|| env!("CARGO_BIN_EXE_recadero").into());

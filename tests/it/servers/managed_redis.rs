@@ -154,8 +154,10 @@ async fn a_lua_error_for_one_workspace_does_not_stop_the_intake() {
     let (service, receiver) = (Service::start(&[]).await, Receiver::ok().await);
     let broken = service.connect("broken", &receiver.url()).await;
     service.connect("acme", &format!("{}/acme", receiver.url())).await;
-    // The record of a lane is too short to unpack.
-    service.redis.cli(&["HSET", &record_key(&service, &broken).await, "1.0", "x"]).await;
+    // A time in the workspace's partition is not a number.
+    let key = record_key(&service, &broken).await;
+    let partition = format!("{}:partition", key.split_once(":endpoint:").unwrap().0);
+    service.redis.cli(&["HSET", &partition, "seen_set_ends_ms", "x"]).await;
     for workspace in ["broken", "acme"] {
         service.publisher.event("message.sent", workspace, "e", b"{}").await;
     }
