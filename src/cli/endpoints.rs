@@ -109,6 +109,7 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
     if let Some(duplicate) = file.workspaces.iter().find(|workspace| !ids.insert(&workspace.id)) {
         bail!("{}: duplicate workspace {}", options.file.display(), duplicate.id);
     }
+    file.workspaces.iter().for_each(warn_of_rounded_numbers);
     let client = options.api.client()?;
     // Plan everything before the first change, so an error in the last line does not leave the file half applied.
     let mut steps = Vec::new();
@@ -143,6 +144,22 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
     Ok(())
 }
 
+fn warn_of_rounded_numbers(workspace: &file::Workspace) {
+    for (event_type, pattern) in workspace.endpoints.iter().flatten().flat_map(|endpoint| &endpoint.conditions) {
+        if let Some(number) = file::rounded_number(pattern) {
+            let advice = "to keep every digit, write the pattern as JSON in single quotes";
+            eprintln!("warning: {}: conditions.{event_type}: a number is read as {number}; {advice}", workspace.id);
+        }
+    }
+}
+
+/// Prints the warnings in the response about a saved endpoint.
+fn print_warnings(workspace: &str, endpoint: &Value) {
+    for warning in endpoint["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
+        eprintln!("warning: {workspace}/{}: {warning}", endpoint["id"].as_str().unwrap_or_default());
+    }
+}
+
 /// What a step has done.
 enum Effect {
     Unchanged,
@@ -163,13 +180,17 @@ async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Effect> 
             let path = format!("/v1/workspaces/{workspace}/endpoints/{id}");
             let before = client.request(Method::GET, &path, None).await?.etag;
             // Only the API knows whether a header already has this value.
-            if client.request(Method::PATCH, &path, Some(body)).await?.etag == before {
+            let changed = client.request(Method::PATCH, &path, Some(body)).await?;
+            if changed.etag == before {
                 return Ok(Effect::Unchanged);
             }
+            print_warnings(workspace, &changed.body);
         }
         PlannedStep::Create { workspace, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints");
-            return Ok(Effect::Created(client.request(Method::POST, &path, Some(body)).await?.body));
+            let created = client.request(Method::POST, &path, Some(body)).await?.body;
+            print_warnings(workspace, &created);
+            return Ok(Effect::Created(created));
         }
     }
     Ok(Effect::Changed)

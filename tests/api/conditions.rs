@@ -3,6 +3,8 @@
 use std::time::Duration;
 
 use recadero::decide::attempt::{FailureReason, Outcome};
+use recadero::decide::conditions::{Conditions, Content};
+use recadero::decide::event_types::EventTypes;
 use recadero::decide::retry::AfterFailure;
 use serde_json::{Value, json};
 
@@ -12,6 +14,9 @@ use crate::service::{Service, StoreKind};
 promises! {
     conditions_are_set_changed_and_removed_by_event_type,
     an_invalid_condition_is_refused_with_the_field_and_the_cause,
+    a_number_in_a_pattern_keeps_every_digit,
+    a_condition_on_an_unknown_path_is_saved_with_a_warning,
+    every_documented_condition_matches_the_sample_of_its_type,
     a_condition_can_be_tried_on_recent_events,
     filters_for_attempts_can_be_combined,
     the_sequence_lists_the_state_of_each_event,
@@ -57,12 +62,70 @@ async fn an_invalid_condition_is_refused_with_the_field_and_the_cause(kind: Stor
             "422 invalid_body conditions.message.sent: a: \"like\" is not an operator",
         ),
         (
+            json!({"message.sent": {"a": [{"numeric": [">", 5, "<", 1]}]}}),
+            "422 invalid_body conditions.message.sent: a: numeric can never match",
+        ),
+        (
             json!({"message.sent": {"a": ["x".repeat(3_000)]}, "message.received": {"a": ["x".repeat(3_000)]}}),
             "422 invalid_body conditions: have 6020 bytes together; the maximum is 4096",
         ),
     ] {
         let problem = create(conditions).await;
         assert!(problem.starts_with(expected), "{problem}");
+    }
+}
+
+async fn a_number_in_a_pattern_keeps_every_digit(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    for (id, number) in [("wanted", "123456789012345678901"), ("rounded", "123456789012345680000")] {
+        service.append_body(&path, id, &format!(r#"{{"n":{number}}}"#)).await;
+        service.attempt(&path, Outcome::Delivered, AfterFailure::Drop).await;
+        service.pass(Duration::from_secs(1));
+    }
+    let pattern = r#"{"n":[123456789012345678901]}"#;
+    for sent in [pattern.to_owned(), json!(pattern).to_string()] {
+        let changed = service.patch(&path, &format!(r#"{{"conditions":{{"message.sent":{sent}}}}}"#)).await;
+        assert!(service.get(&path).await.text.contains(pattern), "{changed:?}");
+        let trial = format!(r#"{{"event_type":"message.sent","pattern":{sent}}}"#);
+        let tried = service.post(&format!("{path}/match"), &trial).await.body;
+        let matches = [&tried["data"][0]["matches"], &tried["data"][1]["matches"]];
+        assert_eq!((ids(&tried), matches), (vec!["rounded", "wanted"], [&json!(false), &json!(true)]));
+    }
+}
+
+async fn a_condition_on_an_unknown_path_is_saved_with_a_warning(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let body = |path: &str| {
+        json!({"url": "https://r.example/", "events": ["*"], "conditions": {"message.sent": {path: ["text"]}}})
+            .to_string()
+    };
+    let warnings = json!([
+        "conditions.message.sent: events of this type have no known value at message.type; did you mean message.message.type?"
+    ]);
+    let created = service.post(ENDPOINTS, &body("message.type")).await;
+    assert_eq!((created.status, &created.body["warnings"]), (201, &warnings));
+    let path = format!("{ENDPOINTS}/{}", created.body["id"].as_str().unwrap());
+    assert_eq!(service.patch(&path, &body("message.message.type")).await.body.get("warnings"), None);
+    assert_eq!(service.patch(&path, &body("message.type")).await.body["warnings"], warnings);
+}
+
+async fn every_documented_condition_matches_the_sample_of_its_type(kind: StoreKind) {
+    let mut examples = Vec::<Value>::new();
+    for text in [include_str!("../../docs/guides/receiving.md"), include_str!("../../docs/reference/deliveries.md")] {
+        let line = text.lines().find(|line| line.starts_with(r#"{"message.received""#)).unwrap();
+        examples.push(serde_json::from_str(line).unwrap());
+    }
+    let file: Value = serde_saphyr::from_str(include_str!("../../src/cli/endpoints/example.yaml")).unwrap();
+    examples.push(file["workspaces"][0]["endpoints"][0]["conditions"].clone());
+    let schemas = &Service::start(kind).await.get("/openapi.json").await.body["components"]["schemas"];
+    examples.push(json!({"message.received": schemas["Pattern"]["examples"][0]}));
+    examples.push(schemas["NewEndpoint"]["properties"]["conditions"]["examples"][0].clone());
+    let types = EventTypes::new([]);
+    for example in examples {
+        let conditions: Conditions = serde_json::from_str(&example.to_string()).unwrap();
+        let (event_type, pattern) = conditions.iter().next().unwrap();
+        assert!(pattern.matches(&Content::new(&types.description(event_type.as_str()).unwrap().sample)), "{example}");
     }
 }
 

@@ -16,6 +16,7 @@ promises! {
     contacts_and_events_are_found_in_the_logs_of_a_workspace,
     filters_of_attempts_are_part_of_the_url,
     common_conditions_are_fields_of_the_webhook_form,
+    the_form_keeps_long_numbers_and_warns_of_unknown_paths,
     a_condition_can_be_tried_before_it_is_saved,
     the_signature_check_explains_invalid_signatures,
 }
@@ -156,7 +157,7 @@ async fn common_conditions_are_fields_of_the_webhook_form(kind: StoreKind) {
     let fields = [
         ("url", "https://r.example/"),
         ("events", "*"),
-        ("condition/message.sent/channel", "whatsapp, sms"),
+        ("condition/message.sent/channel", "WhatsApp; sms"),
         ("condition/message.sent/pattern", r#"{"contact": {"email": [{"exists": true}]}}"#),
         ("condition/contact.tag.updated/action", "removed"),
     ];
@@ -192,6 +193,23 @@ async fn common_conditions_are_fields_of_the_webhook_form(kind: StoreKind) {
     }
     assert_eq!(location(&send(&mut browser, "").await), format!("{console_path}/settings"));
     assert_eq!(service.get(ENDPOINTS).await.body["data"][0]["conditions"], json!({}));
+}
+
+async fn the_form_keeps_long_numbers_and_warns_of_unknown_paths(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let new = format!("{WEBHOOKS}/endpoints/new");
+    let form = browser.get(&new).await;
+    let pattern = r#"{"contact":{"ID":[123456789012345678901]}}"#;
+    let fields = [("url", "https://r.example/"), ("events", "*"), ("condition/message.sent/pattern", pattern)];
+    let created = location(&browser.send(&form, &new, &fields).await).to_owned();
+    assert!(service.get(ENDPOINTS).await.text.contains(pattern));
+    for page in [created.clone(), created.replace("/created", "/settings")] {
+        let page = browser.get(&page).await;
+        assert!(page.text.contains("no known value at contact.ID. Did you mean contact.id?"), "{page:?}");
+    }
+    let edit = browser.get(&created.replace("/created", "/edit")).await;
+    assert!(edit.text.contains("[123456789012345678901]"), "{edit:?}");
 }
 
 async fn a_condition_can_be_tried_before_it_is_saved(kind: StoreKind) {

@@ -75,13 +75,21 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
     let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
     let endpoint = format!("{list}/{}", create_endpoint(&process, "acme", url, 1).await);
     let body = json!({"url": url, "events": ["*"], "headers": {"X-Webhook-Sequence": "mine"}});
-    for (method, path) in [("POST", list), ("PATCH", &endpoint)] {
-        let (status, problem) = process.api(method, path, Some(&body)).await;
+    let conditions = json!({"message.sent": {"contact.email": [{"anything-but": {"wildcard": "*.test"}}]}});
+    let conditional = json!({"url": url, "events": ["*"], "conditions": conditions});
+    for (method, path, body) in [
+        ("POST", list, &body),
+        ("PATCH", &endpoint, &body),
+        ("POST", list, &conditional),
+        ("PATCH", &endpoint, &conditional),
+    ] {
+        let (status, problem) = process.api(method, path, Some(body)).await;
         assert!(status == 409 && problem["detail"].as_str().unwrap().contains("`recadero migrate`"), "{problem}");
     }
     assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
     until("the request is accepted", TIMEOUT, async || process.api("PATCH", &endpoint, Some(&body)).await.0 == 200)
         .await;
+    assert_eq!(process.api("PATCH", &endpoint, Some(&conditional)).await.0, 200);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

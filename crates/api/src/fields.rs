@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use recadero_core::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern};
+use recadero_core::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern, PatternError, PatternJson};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::EventType;
 use recadero_core::decide::mail_address::is_mail_address;
@@ -12,7 +12,6 @@ use recadero_core::decide::signing::OVERLAP_HOURS_MAX;
 use recadero_core::decide::subscription::ALL_EVENTS;
 use recadero_core::webhook::custom_headers::{CUSTOM_HEADERS_MAX, CustomHeaders, HeaderProblem};
 use recadero_core::webhook::guard::{Guard, UrlProblem};
-use serde_json::Value;
 
 use crate::{Code, Errors, Problem, ProblemReason};
 
@@ -133,31 +132,40 @@ pub fn known_event_type(types: &EventTypes, field: &str, name: &str) -> Result<E
 }
 
 /// Checks a pattern for the content of events.
-pub fn pattern(field: &str, pattern: &Value) -> Result<Pattern, Problem> {
-    Pattern::parse(&pattern.to_string()).map_err(|problem| {
-        invalid(field, &problem).with_reason(ProblemReason::InvalidCondition { problem: problem.to_string() })
-    })
+pub fn pattern(field: &str, json: &PatternJson) -> Result<Pattern, Problem> {
+    let checked = Pattern::parse(json.as_str()).and_then(|pattern| pattern.check().map(|()| pattern));
+    checked.map_err(|error| invalid_pattern(field, &error))
+}
+
+fn invalid_pattern(field: &str, error: &PatternError) -> Problem {
+    invalid(field, error).with_reason(ProblemReason::InvalidCondition { problem: error.to_string() })
 }
 
 /// A checked change of conditions: the pattern of each event type, or `None` to remove it.
 pub type ConditionChange = Vec<(EventType, Option<Pattern>)>;
 
 /// Checks a change of conditions: the pattern of each event type, or null to remove it.
-pub fn conditions(types: &EventTypes, change: BTreeMap<String, Option<Value>>) -> Result<ConditionChange, Problem> {
-    let condition = |(name, value): (String, Option<Value>)| {
+pub fn conditions(
+    types: &EventTypes,
+    change: BTreeMap<String, Option<PatternJson>>,
+) -> Result<ConditionChange, Problem> {
+    let condition = |(name, json): (String, Option<PatternJson>)| {
         let event_type = known_event_type(types, "conditions", &name)?;
-        let field = format!("conditions.{name}");
-        Ok((event_type, value.map(|value| pattern(&field, &value)).transpose()?))
+        let pattern = json.map(|json| Pattern::parse(json.as_str())).transpose();
+        Ok((event_type, pattern.map_err(|error| invalid_pattern(&format!("conditions.{name}"), &error))?))
     };
     let mut errors = Errors::default();
     let checked = change.into_iter().filter_map(|change| errors.check(condition(change).map(Some))).collect();
     errors.finish().map(|()| checked)
 }
 
-/// Applies a checked change of conditions.
+/// Applies a checked change of conditions. A pattern that can never match is refused, unless it is the current one.
 pub fn merge_conditions(current: &Conditions, change: &[(EventType, Option<Pattern>)]) -> Result<Conditions, Problem> {
     let mut conditions = current.clone();
     for (event_type, pattern) in change {
+        if let Some(pattern) = pattern.as_ref().filter(|pattern| current.get(event_type) != Some(pattern)) {
+            pattern.check().map_err(|error| invalid_pattern(&format!("conditions.{event_type}"), &error))?;
+        }
         conditions.set(event_type.clone(), pattern.clone());
     }
     match conditions.size() {

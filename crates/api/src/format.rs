@@ -23,6 +23,12 @@ impl Api {
         if config.headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str()) {
             self.require_format(4, "headers", "an own X-Webhook-Sequence")?;
         }
+        // It cannot read an endpoint that has one of these operators.
+        for (event_type, pattern) in config.conditions.iter() {
+            if let Some(operator) = pattern.operator_of_format_4() {
+                self.require_format(4, &format!("conditions.{event_type}"), operator)?;
+            }
+        }
         Ok(())
     }
 }

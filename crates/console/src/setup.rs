@@ -2,6 +2,7 @@
 
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
+mod condition_warnings;
 pub(crate) mod endpoint_form;
 pub(crate) mod new_endpoint;
 pub(crate) mod receiver_auth;

@@ -62,8 +62,7 @@ impl Client {
         let status = response.status();
         let etag = response.headers().get("etag").and_then(|etag| etag.to_str().ok()).map(str::to_owned);
         let bytes = response.bytes().await.with_context(|| format!("{method} {path}"))?;
-        let body: Value =
-            if bytes.is_empty() { Value::Null } else { serde_json::from_slice(&bytes).unwrap_or_default() };
+        let body = response::body(&bytes).unwrap_or_default();
         match status.as_u16() {
             200..300 => Ok(Some(Response { body, etag })),
             404 => Ok(None),

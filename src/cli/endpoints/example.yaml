@@ -11,7 +11,7 @@ workspaces:                       # workspaces that are not listed do not change
       - url: https://hooks.acme.example/in      # required
         events: [message.sent, contact.created] # required; ['*'] means all types
         id: ep_7Jd0cVbA2kQ                      # finds the endpoint if its URL changes
-        conditions: {message.sent: {channel: {source: [sms]}}}  # only these events of a type
+        conditions: {message.sent: {sender: {source: [user]}}}  # only these events of a type
         description: To the CRM
         lanes: 4                                # events that are delivered at the same time; default: 1
         headers: {X-Api-Key: secret}            # [X-Api-Key] keeps the current value

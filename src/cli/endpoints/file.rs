@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use recadero_core::decide::conditions::PatternJson;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::{Map, Value};
@@ -60,7 +61,7 @@ pub struct Endpoint {
     /// The subscribed event types.
     pub events: Vec<String>,
     /// Conditions on the content of events, by event type.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "Map::is_empty")]
+    #[serde(default, deserialize_with = "conditions", skip_serializing_if = "Map::is_empty")]
     pub conditions: Map<String, Value>,
     #[serde(default, deserialize_with = "or_default")]
     pub description: String,
@@ -163,6 +164,31 @@ impl Headers {
 /// Treats a field without a value, such as `name:`, like a missing field.
 fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
     Option::<T>::deserialize(deserializer).map(Option::unwrap_or_default)
+}
+
+/// Gives a pattern in a string the form that it has in a response, so that they can be compared.
+fn conditions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Map<String, Value>, D::Error> {
+    let mut conditions: Map<String, Value> = or_default(deserializer)?;
+    for (event_type, pattern) in conditions.iter_mut().filter(|(_, pattern)| pattern.is_string()) {
+        let invalid = |error| serde::de::Error::custom(format!("the pattern for {event_type} is not JSON: {error}"));
+        *pattern = PatternJson::parse(&pattern.to_string()).map_err(invalid)?.to_value();
+    }
+    Ok(conditions)
+}
+
+/// A number of a pattern that may have lost digits, because it was read as a float.
+pub fn rounded_number(pattern: &Value) -> Option<&Value> {
+    let digits =
+        |float: f64| format!("{float:e}").bytes().take_while(|byte| *byte != b'e').filter(u8::is_ascii_digit).count();
+    match pattern {
+        Value::Object(members) => members.values().find_map(rounded_number),
+        Value::Array(elements) => elements.iter().find_map(rounded_number),
+        Value::Number(number) if number.is_f64() => {
+            let float = number.as_f64()?;
+            (float.abs() >= 2_f64.powi(53) || digits(float) > f64::DIGITS as usize).then_some(pattern)
+        }
+        _ => None,
+    }
 }
 
 fn yes() -> bool {

@@ -3,10 +3,14 @@
 //! An unknown field is a mistake in a file, but a response of a later release may have any. They are left out here.
 //! Rejected: a second set of types for responses, which would repeat every field.
 
+use std::collections::BTreeMap;
+
+use recadero_core::decide::conditions::PatternJson;
 use serde::de::value::MapDeserializer;
 use serde::de::{Deserializer, IntoDeserializer, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};
-use serde_json::{Error, Value};
+use serde_json::value::RawValue;
+use serde_json::{Error, Map, Value};
 
 use super::file::{Endpoint, Workspace};
 
@@ -15,6 +19,23 @@ const AUTH_FIELDS: [&str; 5] = ["type", "username", "token_url", "client_id", "s
 
 /// What the API shows of a client certificate.
 const CERTIFICATE_FIELDS: [&str; 4] = ["subject", "issuer", "expires_at", "fingerprint"];
+
+/// Parses a response. A pattern with a number that a [`Value`] would round becomes a string.
+pub fn body(json: &[u8]) -> Result<Value, Error> {
+    let Ok(members) = serde_json::from_slice::<BTreeMap<String, &RawValue>>(json) else {
+        return serde_json::from_slice(json);
+    };
+    let member = |name: &str, json: &str| match name {
+        "data" => serde_json::from_str::<Vec<&RawValue>>(json)?.iter().map(|it| body(it.get().as_bytes())).collect(),
+        "conditions" => {
+            let patterns: BTreeMap<String, PatternJson> = serde_json::from_str(json)?;
+            Ok(patterns.into_iter().map(|(event_type, pattern)| (event_type, pattern.to_value())).collect())
+        }
+        _ => serde_json::from_str(json),
+    };
+    let members = members.into_iter().map(|(name, json)| member(&name, json.get()).map(|value| (name, value)));
+    members.collect::<Result<Map<_, _>, _>>().map(Value::Object)
+}
 
 /// Reads a workspace, without its endpoints.
 pub fn workspace(response: Value) -> Result<Workspace, Error> {

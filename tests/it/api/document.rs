@@ -108,6 +108,11 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
         assert!(certificate["anyOf"].is_array(), "{certificate}");
         *certificate = json!({"type": "null"});
     }
+    // Nor can it describe a network, a range that is not empty, or the escapes of a wildcard.
+    let tests = document["components"]["schemas"]["PatternTest"]["anyOf"].as_array_mut().unwrap();
+    tests.retain(|test| {
+        !["cidr", "numeric", "wildcard", "anything-but"].iter().any(|name| test["required"][0] == *name)
+    });
     fs::write(directory.path().join("openapi.json"), document.to_string()).unwrap();
     let fuzz = async |config: &str, more: &[&str]| {
         fs::write(directory.path().join("schemathesis.toml"), format!("{config}{FUZZER_EXCEPTIONS}")).unwrap();

@@ -267,3 +267,22 @@ async fn apply_says_which_new_urls_are_not_verified() {
     let expected = "(disabled until its URL is verified: the receiver did not return the challenge: ";
     assert!(status == 0 && output.contains(expected), "{output}");
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_long_number_survives_export_and_apply_and_doubtful_conditions_are_warned_of() {
+    let service = Service::start(&[]).await;
+    let file = |pattern: &str| {
+        let endpoint = format!("{{url: 'https://r.example/', events: ['*'], conditions: {{message.sent: {pattern}}}}}");
+        format!("workspaces: [{{id: acme, plan: advanced, endpoints: [{endpoint}]}}]")
+    };
+    let (status, output) = apply(&service, &file(r#"'{"contact.ID": [123456789012345678901]}'"#), &[]).await;
+    assert!(status == 0 && output.contains("at contact.ID; did you mean contact.id?"), "{output}");
+    let url = service.process.http();
+    let variables = [("RECADERO_API_URL", url.as_str()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+    let (_, exported) = run(&["endpoints", "export"], &variables).await;
+    assert!(exported.contains("[123456789012345678901]"), "{exported}");
+    assert_eq!(apply(&service, &exported, &[]).await, (0, "no changes\n".to_owned()));
+    let (_, output) = apply(&service, &file("{contact.id: [123456789012345678901]}"), &["--dry-run"]).await;
+    assert!(output.contains("write the pattern as JSON in single quotes"), "{output}");
+}

@@ -6,13 +6,12 @@ use std::sync::Arc;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
-use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::signing::Secrets;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::webhook::sign::Secret;
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::EndpointView;
@@ -44,7 +43,7 @@ pub struct Create {
     /// pattern. Patterns have the syntax of Amazon EventBridge.
     #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "BTreeMap::is_empty")]
     #[schema(schema_with = schemas::conditions, required = false)]
-    pub conditions: BTreeMap<String, Value>,
+    pub conditions: BTreeMap<String, PatternJson>,
     /// The number of lanes. With one lane, events are delivered in order, one at a time. With more, events of different
     /// contacts are delivered at the same time, and only the events of each contact are in order. Defaults to 1.
     #[serde(default = "one", deserialize_with = "or_one")]
@@ -122,6 +121,7 @@ pub async fn create(
     let (endpoint, unverified) = api.create_endpoint(&workspace, &key, create).await?;
     let location = format!("/v1/workspaces/{workspace}/endpoints/{}", endpoint.id);
     let mut created = EndpointView::with_secret(endpoint, api.now_ms());
+    created.body.add_warnings(&api.event_types);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))
 }

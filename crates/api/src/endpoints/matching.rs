@@ -6,11 +6,10 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::conditions::{Content, Pattern};
+use recadero_core::decide::conditions::{Content, Pattern, PatternJson};
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::queued_event::QueuedEvent;
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use utoipa::ToSchema;
 
 use crate::body::Body;
@@ -32,7 +31,7 @@ pub struct Trial {
     event_type: String,
     /// The condition.
     #[schema(schema_with = schemas::pattern)]
-    pattern: Value,
+    pattern: PatternJson,
 }
 
 /// The events that fulfil a condition.

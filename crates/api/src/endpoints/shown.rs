@@ -3,6 +3,7 @@
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::conditions::Conditions;
 use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::decide::notice::DisableReason;
 use recadero_core::store::records::{Config, Endpoint};
@@ -78,6 +79,11 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     pub(super) verification_error: Option<String>,
+    /// What was saved but is probably a mistake, such as a condition on a path that events are not known to have. It is
+    /// only returned when the endpoint is created or updated, and only if there is a warning.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    warnings: Vec<String>,
 }
 
 /// Why and since when an endpoint is disabled.
@@ -150,7 +156,13 @@ impl EndpointView {
             secret_overlap_until: overlap_until_ms.map(rfc3339),
             secret: None,
             verification_error: None,
+            warnings: Vec::new(),
         }
+    }
+
+    /// Adds the warnings for whoever has saved the endpoint.
+    pub(super) fn add_warnings(&mut self, types: &EventTypes) {
+        self.warnings.extend(self.conditions.unknown_paths(types).map(|unknown| unknown.to_string()));
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.

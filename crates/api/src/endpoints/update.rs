@@ -4,11 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::extract::State;
-use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
-use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::{EndpointView, public_key};
@@ -36,7 +35,7 @@ pub struct Patch {
     /// Conditions to change, by event type. Null removes a condition, or all of them if the field itself is null.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(schema_with = schemas::condition_change)]
-    pub conditions: Option<Option<BTreeMap<String, Option<Value>>>>,
+    pub conditions: Option<Option<BTreeMap<String, Option<PatternJson>>>>,
     /// A description for display.
     #[serde(default, deserialize_with = "patch_or_default")]
     #[schema(schema_with = schemas::description)]
@@ -102,7 +101,10 @@ pub async fn patch(
     known: IfMatch,
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?, api.now_ms()))
+    let endpoint = api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
+    let mut changed = EndpointView::tagged(endpoint, api.now_ms());
+    changed.body.add_warnings(&api.event_types);
+    Ok(changed)
 }
 
 /// The fields of a patch that were parsed. Each is `None` if the patch does not have it.

@@ -12,7 +12,8 @@ pub const PATTERN_TEST: &str = "PatternTest";
 
 const PATTERN_DESCRIPTION: &str = "A pattern for the content of an event, in the syntax of Amazon EventBridge. All fields \
     must match. A field is an object with further fields, or a list of values and operators, of which one must match. \
-    `$or` has a list of patterns, of which one must match. At most 10 levels, and 4 KiB for all conditions of an endpoint.";
+    `$or` has a list of patterns, of which one must match. A dot in a name means nesting. At most 10 levels, and 4 KiB for \
+    all conditions of an endpoint. A request may also have the JSON of a pattern in a string.";
 
 /// A reference to the schema of a pattern.
 pub fn pattern() -> Ref {
@@ -29,7 +30,7 @@ pub fn pattern_definition() -> Schema {
         .property("$or", alternatives.build())
         .min_properties(Some(1))
         .additional_properties(Some(AdditionalProperties::RefOr(RefOr::T(field.build().into()))))
-        .examples([json!({"message": {"type": ["text", "image"]}})])
+        .examples([json!({"message": {"message": {"type": ["text", "attachment"]}}})])
         .build()
         .into()
 }
@@ -45,9 +46,10 @@ pub fn test_definition() -> Schema {
     let excluded = AnyOfBuilder::new()
         .item(plain(scalar()))
         .item(scalars)
-        .item(operator("prefix", affix()))
-        .item(operator("suffix", affix()))
-        .item(ignoring_case());
+        .item(operator("prefix", one_or_several(affix())))
+        .item(operator("suffix", one_or_several(affix())))
+        .item(operator("equals-ignore-case", one_or_several(text().into())))
+        .item(operator("wildcard", one_or_several(text().into())));
     let comparison =
         ObjectBuilder::new().schema_type(Type::String).enum_values(Some(["=", "<", "<=", ">", ">="])).build();
     let range = |bounds: usize| {
@@ -64,8 +66,16 @@ pub fn test_definition() -> Schema {
         .item(ignoring_case())
         .item(operator("anything-but", excluded.build().into()))
         .item(operator("numeric", AnyOfBuilder::new().item(range(1)).item(range(2)).build().into()))
+        .item(operator("wildcard", text().into()))
+        .item(operator("cidr", text().into()))
+        .item(operator("exactly", text().into()))
         .build()
         .into()
+}
+
+fn one_or_several(operand: Schema) -> Schema {
+    let several = ArrayBuilder::new().items(RefOr::T(operand.clone())).min_items(Some(1));
+    AnyOfBuilder::new().item(operand).item(several.build()).build().into()
 }
 
 /// An object with a single operator.
@@ -97,6 +107,6 @@ fn by_event_type(description: &str, condition: RefOr<Schema>) -> Object {
         .description(Some(description))
         .property_names(Some(Schema::from(AnyOfBuilder::new().item(published_type()).build())))
         .additional_properties(Some(AdditionalProperties::RefOr(condition)))
-        .examples([json!({"message.received": {"message": {"type": ["text"]}}})])
+        .examples([json!({"message.received": {"message": {"message": {"type": ["text"]}}}})])
         .build()
 }

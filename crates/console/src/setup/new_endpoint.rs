@@ -44,7 +44,7 @@ async fn show_once(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) ->
         return Ok(page.context.redirect(&endpoint_path(&at)));
     }
     let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded, api.now_ms()))
+    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded))
 }
 
 /// The record that the page was not opened yet. Its key has a MAC of the session, so other sessions do not find it.

@@ -4,9 +4,11 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::response::Response;
+use recadero_api::Api;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
+use super::condition_warnings::condition_warnings;
 use super::rotation::Overlap;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
@@ -88,6 +90,7 @@ struct Secret<'a> {
     texts: &'static Texts,
     title: Text,
     secret: &'a str,
+    warnings: Vec<String>,
     overlap: Option<Overlap>,
     next_steps: Text,
     endpoint_path: String,
@@ -95,7 +98,7 @@ struct Secret<'a> {
 }
 
 /// The secret, after someone has created it or asked for it.
-pub fn page(page: Page, workspace: &WorkspaceId, endpoint: &Endpoint, occasion: Occasion, now_ms: u64) -> Response {
+pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint, occasion: Occasion) -> Response {
     let texts = page.texts;
     let title = match occasion {
         Occasion::EndpointAdded => texts.secret.added,
@@ -111,7 +114,12 @@ pub fn page(page: Page, workspace: &WorkspaceId, endpoint: &Endpoint, occasion: 
         texts,
         title,
         secret: endpoint.config.secrets.newest().map_or("", |secret| &secret.text),
-        overlap: Overlap::of(&page, workspace, endpoint, now_ms),
+        warnings: if occasion == Occasion::EndpointAdded {
+            condition_warnings(api, texts, endpoint)
+        } else {
+            Vec::new()
+        },
+        overlap: Overlap::of(&page, workspace, endpoint, api.now_ms()),
         next_steps: if endpoint.config.unverified { texts.secret.next_verify } else { texts.secret.next_steps },
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts),

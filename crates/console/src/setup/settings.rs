@@ -12,6 +12,7 @@ use recadero_api::{Api, Problem};
 use recadero_core::decide::receiver_auth::ReceiverAuth;
 use recadero_core::store::records::Endpoint;
 
+use super::condition_warnings::condition_warnings;
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
@@ -30,6 +31,7 @@ struct SettingsPage {
     event_names: String,
     /// The names of event types with conditions, and their patterns.
     conditions: Vec<(String, String)>,
+    warnings: Vec<String>,
     header_names: String,
     /// The rate of the endpoint, or of its workspace.
     rate: Option<String>,
@@ -58,6 +60,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         tab: EndpointTab::find(&api, &page, &at, &endpoint, Tab::Settings).await?,
         event_names: all_event_names(texts, &api.event_types, &endpoint),
         conditions: conditions.collect(),
+        warnings: condition_warnings(&api, texts, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),
         changed: Timestamp(endpoint.config.updated_ms),

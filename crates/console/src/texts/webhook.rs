@@ -202,6 +202,8 @@ pub struct Conditions {
     pub tried: fn(usize, usize) -> String,
     pub sent: Text,
     pub not_sent: Text,
+    /// The name of an event type, a path that its events are not known to have, and the nearest one that they have.
+    pub unknown_path: fn(&str, &str, &str) -> String,
 }
 
 /// The check of signatures.

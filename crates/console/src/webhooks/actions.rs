@@ -130,13 +130,13 @@ async fn rotate(
     let overlap_hours = form.get("overlap_hours").parse().unwrap_or(OVERLAP_HOURS);
     let endpoint = api.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
     let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(page, &at.workspace, &endpoint, secret::Occasion::SecretRotated, api.now_ms()))
+    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::SecretRotated))
 }
 
 async fn reveal_secret(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed, api.now_ms()))
+    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed))
 }
 
 async fn finish_rotation(

@@ -11,18 +11,24 @@
 mod content;
 mod decimal;
 mod matching;
+mod paths;
 mod pattern;
+mod pattern_json;
 mod syntax;
 #[cfg(test)]
 mod tests;
+mod wildcard;
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
 pub use self::content::Content;
+pub use self::paths::UnknownPath;
 pub use self::pattern::Pattern;
+pub use self::pattern_json::PatternJson;
 pub use self::syntax::PatternError;
+use super::event_types::EventTypes;
 use super::ids::EventType;
 
 /// The maximum size of all patterns of an endpoint together, as compact JSON, in bytes.
@@ -63,6 +69,12 @@ impl Conditions {
             Some(pattern) => drop(self.0.insert(event_type, pattern)),
             None => drop(self.0.remove(&event_type)),
         }
+    }
+
+    /// The paths that the events of their type are not known to have. A type without a description has none.
+    pub fn unknown_paths<'a>(&'a self, types: &'a EventTypes) -> impl Iterator<Item = UnknownPath> + 'a {
+        let described = self.iter().filter_map(|(name, pattern)| Some((types.description(name.as_str())?, pattern)));
+        described.flat_map(|(description, pattern)| pattern.unknown_paths(description))
     }
 
     /// Whether an event fulfils the condition for its type. Without one, it does.

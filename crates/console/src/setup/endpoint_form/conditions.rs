@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use recadero_api::{Code, Errors, Problem, ProblemReason};
-use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::EventType;
 use serde_json::{Map, Value, json};
@@ -22,6 +22,33 @@ struct Usual {
     path: &'static [&'static str],
     /// An example of a value.
     example: &'static str,
+    values: Values,
+}
+
+/// What the values of a field are.
+#[derive(Clone, Copy)]
+enum Values {
+    /// The platform's words, which are in lower case and have no punctuation.
+    Keywords,
+    /// Names that people have chosen.
+    Names,
+}
+
+impl Values {
+    /// The values in what a person has typed.
+    fn read(self, typed: &str) -> Vec<String> {
+        let typed = match self {
+            Self::Keywords => typed.to_lowercase().replace([';', '，', '；', '、'], ","),
+            Self::Names => typed.to_owned(),
+        };
+        typed.split(',').map(str::trim).filter(|text| !text.is_empty()).map(str::to_owned).collect()
+    }
+
+    /// A list of texts, as the form shows it. `None` if the form would read that as something else.
+    fn show(self, value: &Value) -> Option<String> {
+        let texts: Vec<_> = value.as_array()?.iter().map(Value::as_str).collect::<Option<_>>()?;
+        Some(texts.join(", ")).filter(|shown| self.read(shown) == texts && !shown.contains(char::is_control))
+    }
 }
 
 const MESSAGE: &[Usual] = &[
@@ -30,18 +57,21 @@ const MESSAGE: &[Usual] = &[
         label: |texts| texts.conditions.message_type,
         path: &["message", "message", "type"],
         example: "text, attachment",
+        values: Values::Keywords,
     },
     Usual {
         name: "channel",
         label: |texts| texts.conditions.channel,
         path: &["channel", "source"],
         example: "whatsapp, facebook",
+        values: Values::Keywords,
     },
     Usual {
         name: "sender",
         label: |texts| texts.conditions.sender,
         path: &["sender", "source"],
         example: "user, workflow",
+        values: Values::Keywords,
     },
 ];
 
@@ -50,10 +80,16 @@ const CONVERSATION_CLOSED: &[Usual] = &[Usual {
     label: |texts| texts.conditions.closed_by,
     path: &["conversation", "closedBySource"],
     example: "user, workflow",
+    values: Values::Keywords,
 }];
 
-const TAG_UPDATED: &[Usual] =
-    &[Usual { name: "tag", label: |texts| texts.conditions.tag, path: &["tag"], example: "vip, lead" }];
+const TAG_UPDATED: &[Usual] = &[Usual {
+    name: "tag",
+    label: |texts| texts.conditions.tag,
+    path: &["tag"],
+    example: "vip, lead",
+    values: Values::Names,
+}];
 
 /// The field that says whether a tag was added. It has choices instead of a text.
 const TAG_ACTION: &str = "action";
@@ -106,11 +142,17 @@ impl ConditionFields {
     }
 
     fn from_pattern(event_type: &str, pattern: Option<&str>) -> Self {
-        let mut rest = pattern.and_then(|pattern| serde_json::from_str(pattern).ok()).unwrap_or_default();
+        let (mut rest, whole) =
+            match pattern.and_then(|pattern| PatternJson::parse(pattern).ok()).map(|it| it.to_value()) {
+                Some(Value::Object(pattern)) => (pattern, String::new()),
+                // Taking it apart would round a number.
+                Some(Value::String(whole)) => (Map::new(), whole),
+                _ => Default::default(),
+            };
         let field = |usual: &Usual| ConditionField {
             name: field_name(event_type, usual.name),
             label: usual.label,
-            value: take(&mut rest, usual.path, &texts_of).unwrap_or_default(),
+            value: take(&mut rest, usual.path, &|value| usual.values.show(value)).unwrap_or_default(),
             example: usual.example,
         };
         let fields = usual(event_type).iter().map(field).collect();
@@ -120,7 +162,7 @@ impl ConditionFields {
             };
             take(&mut rest, &[TAG_ACTION], &known).unwrap_or_default()
         });
-        let pattern = if rest.is_empty() { String::new() } else { Value::Object(rest).to_string() };
+        let pattern = if rest.is_empty() { whole } else { Value::Object(rest).to_string() };
         Self { fields, tag_action, pattern }
     }
 
@@ -140,28 +182,31 @@ impl ConditionFields {
     }
 
     /// The pattern that the fields stand for. `None` without a condition.
-    fn to_pattern(&self, event_type: &str) -> Result<Option<Value>, Problem> {
+    fn to_pattern(&self, event_type: &str) -> Result<Option<PatternJson>, Problem> {
         let name = field_name(event_type, "pattern");
         let invalid = |problem: &str| {
             let reason = ProblemReason::InvalidCondition { problem: problem.to_owned() };
             problem::with_field(Code::InvalidBody, &name, reason)
         };
-        let mut pattern = match self.pattern.as_str() {
-            "" => Map::new(),
-            text => serde_json::from_str(text).map_err(|error| invalid(&error.to_string()))?,
-        };
-        for (field, usual) in self.fields.iter().zip(usual(event_type)) {
-            let texts: Vec<_> = field.value.split(',').map(str::trim).filter(|text| !text.is_empty()).collect();
-            if !texts.is_empty() {
-                put(&mut pattern, usual.path, json!(texts))
-                    .map_err(|()| invalid("two conditions for the same value"))?;
-            }
-        }
+        let parse = |json: &str| PatternJson::parse(json).map_err(|error| invalid(&error.to_string()));
+        let typed = parse(if self.pattern.is_empty() { "{}" } else { &self.pattern })?;
         let action = tag_actions().into_iter().find(|(name, _)| Some(*name) == self.tag_action.as_deref());
-        if let Some((_, action)) = action {
-            put(&mut pattern, &[TAG_ACTION], action).map_err(|()| invalid("two conditions for the same value"))?;
+        let of_fields: Vec<_> = (self.fields.iter().zip(usual(event_type)))
+            .map(|(field, usual)| (usual.path, usual.values.read(&field.value)))
+            .filter(|(_, texts)| !texts.is_empty())
+            .map(|(path, texts)| (path, json!(texts)))
+            .chain(action.map(|(_, action)| (&[TAG_ACTION][..], action)))
+            .collect();
+        let mut pattern = match typed.to_value() {
+            Value::Object(pattern) => pattern,
+            _ if !typed.as_str().starts_with('{') => return Err(invalid("the pattern must be an object")),
+            _ if of_fields.is_empty() => return Ok(Some(typed)),
+            _ => return Err(invalid("the pattern has a very long number, so write the other conditions in it too")),
+        };
+        for (path, values) in of_fields {
+            put(&mut pattern, path, values).map_err(|()| invalid("two conditions for the same value"))?;
         }
-        Ok((!pattern.is_empty()).then_some(Value::Object(pattern)))
+        (!pattern.is_empty()).then(|| parse(&Value::Object(pattern).to_string())).transpose()
     }
 }
 
@@ -189,7 +234,7 @@ impl ConditionForm {
     }
 
     /// The pattern of each event type. `None` removes a condition.
-    pub fn to_patterns(&self) -> Result<BTreeMap<String, Option<Value>>, Problem> {
+    pub fn to_patterns(&self) -> Result<BTreeMap<String, Option<PatternJson>>, Problem> {
         let mut errors = Errors::default();
         let pattern = |(event_type, fields): (&EventType, &ConditionFields)| {
             (event_type.to_string(), errors.check(fields.to_pattern(event_type.as_str())))
@@ -199,16 +244,9 @@ impl ConditionForm {
     }
 
     /// The pattern for one event type.
-    pub fn to_pattern(&self, event_type: &EventType) -> Result<Option<Value>, Problem> {
+    pub fn to_pattern(&self, event_type: &EventType) -> Result<Option<PatternJson>, Problem> {
         self.0.get(event_type).map_or(Ok(None), |fields| fields.to_pattern(event_type.as_str()))
     }
-}
-
-/// A list of texts, as the form shows it. `None` if it has anything else, or a text with a comma.
-fn texts_of(value: &Value) -> Option<String> {
-    let is_plain = |text: &&str| !text.contains(',') && !text.is_empty() && text.trim() == *text;
-    let texts: Option<Vec<_>> = value.as_array()?.iter().map(|text| text.as_str().filter(is_plain)).collect();
-    texts.map(|texts| texts.join(", "))
 }
 
 /// Removes the value at a path, if `read` can show it.
@@ -245,7 +283,11 @@ mod tests {
     fn through_the_form(event_type: &str, pattern: &Value) -> (String, String, Option<Value>) {
         let fields = ConditionFields::from_pattern(event_type, Some(&pattern.to_string()));
         let shown = fields.fields.iter().map(|field| field.value.clone()).chain(fields.tag_action.clone());
-        (shown.collect::<Vec<_>>().join("|"), fields.pattern.clone(), fields.to_pattern(event_type).unwrap())
+        (
+            shown.collect::<Vec<_>>().join("|"),
+            fields.pattern.clone(),
+            fields.to_pattern(event_type).unwrap().map(|it| it.to_value()),
+        )
     }
 
     #[test]
@@ -260,6 +302,8 @@ mod tests {
             ),
             ("contact.tag.updated", json!({"tag": ["vip"], "action": ["add"]}), "vip|added", ""),
             ("contact.tag.updated", json!({"action": [{"anything-but": ["add"]}]}), "|removed", ""),
+            ("contact.tag.updated", json!({"tag": ["VIP; Gold"]}), "VIP; Gold|", ""),
+            ("message.sent", json!({"channel": {"source": ["SMS"]}}), "||", r#"{"channel":{"source":["SMS"]}}"#),
             ("contact.tag.updated", json!({"tag": ["a,b"]}), "|", r#"{"tag":["a,b"]}"#),
             (
                 "contact.created",

@@ -244,6 +244,9 @@ pub const CONDITIONS: Conditions = Conditions {
     },
     sent: "Sent",
     not_sent: "Not sent",
+    unknown_path: |name, path, nearest| {
+        format!("Check the condition for “{name}”: these events have no known value at {path}. Did you mean {nearest}?")
+    },
 };
 
 pub const CHECK: Check = Check {

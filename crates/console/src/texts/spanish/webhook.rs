@@ -252,6 +252,9 @@ pub const CONDITIONS: Conditions = Conditions {
     },
     sent: "Enviado",
     not_sent: "No enviado",
+    unknown_path: |name, path, nearest| {
+        format!("Revise la condición de «{name}»: no consta que estos eventos tengan {path}. ¿Quiso decir {nearest}?")
+    },
 };
 
 pub const CHECK: Check = Check {

@@ -1,9 +1,12 @@
 //! The content of an event, as patterns see it.
 //!
 //! Only the parts that a pattern looks at are parsed, and only once, however many endpoints have patterns.
+//!
+//! A dot in a name means nesting: `{"a.b": 1, "a": {"c": 2}}` is seen as `{"a": {"b": 1, "c": 2}}`.
 
 use std::borrow::Cow;
 use std::cell::OnceCell;
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::de::{MapAccess, Visitor};
@@ -13,8 +16,17 @@ use serde_json::value::RawValue;
 /// A JSON value that is parsed when it is first looked at.
 #[derive(Debug)]
 pub struct Content<'a> {
-    json: &'a str,
+    source: Source<'a>,
     value: OnceCell<Value<'a>>,
+}
+
+#[derive(Debug)]
+enum Source<'a> {
+    Json(&'a str),
+    /// JSON whose names are left as they are.
+    Verbatim(&'a str),
+    /// The members of an object whose names begin alike: the name after the first dot, if there is one, and the JSON.
+    Joined(Vec<(Option<Text<'a>>, &'a str)>),
 }
 
 /// A parsed value. The values inside it are not parsed yet.
@@ -37,23 +49,67 @@ pub(super) struct Text<'a>(pub Cow<'a, [u8]>);
 #[derive(Debug)]
 pub(super) struct Members<'a>(pub Vec<(Text<'a>, Content<'a>)>);
 
+/// The names and the JSON of an object's members, in order.
+struct RawMembers<'a>(Vec<(Text<'a>, &'a str)>);
+
 impl<'a> Content<'a> {
     /// The content of a valid event or another valid JSON text.
     pub fn new(json: &'a str) -> Self {
-        Self { json, value: OnceCell::new() }
+        Self::of(Source::Json(json))
+    }
+
+    /// Content in which a dot in a name has no meaning.
+    pub(super) fn verbatim(json: &'a str) -> Self {
+        Self::of(Source::Verbatim(json))
+    }
+
+    fn of(source: Source<'a>) -> Self {
+        Self { source, value: OnceCell::new() }
     }
 
     pub(super) fn value(&self) -> &Value<'a> {
-        self.value.get_or_init(|| match self.json.as_bytes().first() {
-            Some(b'{') => Value::Object(parse(self.json)),
-            Some(b'[') => {
-                let elements: Vec<&RawValue> = parse(self.json);
-                Value::Array(elements.into_iter().map(|element| Content::new(element.get())).collect())
+        self.value.get_or_init(|| match &self.source {
+            Source::Json(json) if json.starts_with('{') => {
+                let RawMembers(members) = parse(json);
+                let has_dot = members.iter().any(|(name, _)| name.0.contains(&b'.'));
+                Value::Object(if has_dot { Members::nested(members) } else { Members::of(members, Self::new) })
             }
-            Some(b'"') => Value::Text(parse(self.json)),
-            Some(b'-' | b'0'..=b'9') => Value::Number(self.json),
-            _ => Value::Constant(self.json),
+            Source::Json(json) => Value::parse(json, Self::new),
+            Source::Verbatim(json) => Value::parse(json, Self::verbatim),
+            Source::Joined(parts) => Value::join(parts),
         })
+    }
+}
+
+impl<'a> Value<'a> {
+    fn parse(json: &'a str, inner: fn(&'a str) -> Content<'a>) -> Self {
+        match json.as_bytes().first() {
+            Some(b'{') => Self::Object(Members::of(parse::<RawMembers<'_>>(json).0, inner)),
+            Some(b'[') => {
+                let elements: Vec<&RawValue> = parse(json);
+                Self::Array(elements.into_iter().map(|element| inner(element.get())).collect())
+            }
+            Some(b'"') => Self::Text(parse(json)),
+            Some(b'-' | b'0'..=b'9') => Self::Number(json),
+            _ => Self::Constant(json),
+        }
+    }
+
+    /// Objects and names with a dot become one object. It and the other values are like the elements of a list.
+    fn join(parts: &[(Option<Text<'a>>, &'a str)]) -> Self {
+        let (mut members, mut values) = (Vec::new(), Vec::new());
+        for (name, json) in parts {
+            match name {
+                Some(name) => members.push((name.clone(), *json)),
+                None if json.starts_with('{') => members.extend(parse::<RawMembers<'_>>(json).0),
+                None => values.push(Content::new(json)),
+            }
+        }
+        if !members.is_empty() {
+            let object = Self::Object(Members::nested(members));
+            values.push(Content { source: Source::Joined(Vec::new()), value: object.into() });
+        }
+        Self::Array(values)
     }
 }
 
@@ -61,7 +117,32 @@ fn parse<'a, T: Deserialize<'a>>(json: &'a str) -> T {
     serde_json::from_str(json).expect("events and patterns are validated before")
 }
 
+impl<'a> Text<'a> {
+    /// The part before the first dot, and the part after it if there is a dot.
+    fn split_at_dot(self) -> (Cow<'a, [u8]>, Option<Self>) {
+        let Some(dot) = self.0.iter().position(|byte| *byte == b'.') else { return (self.0, None) };
+        match self.0 {
+            Cow::Borrowed(name) => (name[..dot].into(), Some(Self(name[dot + 1..].into()))),
+            Cow::Owned(name) => (name[..dot].to_vec().into(), Some(Self(name[dot + 1..].to_vec().into()))),
+        }
+    }
+}
+
 impl<'a> Members<'a> {
+    fn of(members: Vec<(Text<'a>, &'a str)>, content: fn(&'a str) -> Content<'a>) -> Self {
+        Self(members.into_iter().map(|(name, json)| (name, content(json))).collect())
+    }
+
+    /// Groups members by the part of their names before the first dot.
+    fn nested(members: Vec<(Text<'a>, &'a str)>) -> Self {
+        let mut groups = BTreeMap::<_, Vec<_>>::new();
+        for (name, json) in members {
+            let (first, rest) = name.split_at_dot();
+            groups.entry(first).or_default().push((rest, json));
+        }
+        Self(groups.into_iter().map(|(name, parts)| (Text(name), Content::of(Source::Joined(parts)))).collect())
+    }
+
     pub fn get(&self, name: &[u8]) -> Option<&Content<'a>> {
         self.0.iter().find(|(known, _)| *known.0 == *name).map(|(_, value)| value)
     }
@@ -92,23 +173,23 @@ impl<'de> Deserialize<'de> for Text<'de> {
     }
 }
 
-impl<'de> Deserialize<'de> for Members<'de> {
+impl<'de> Deserialize<'de> for RawMembers<'de> {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         struct MembersVisitor;
 
         impl<'de> Visitor<'de> for MembersVisitor {
-            type Value = Members<'de>;
+            type Value = RawMembers<'de>;
 
             fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
                 f.write_str("an object")
             }
 
-            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<Members<'de>, A::Error> {
+            fn visit_map<A: MapAccess<'de>>(self, mut map: A) -> Result<RawMembers<'de>, A::Error> {
                 let mut members = Vec::new();
                 while let Some((name, value)) = map.next_entry::<Text<'de>, &'de RawValue>()? {
-                    members.push((name, Content::new(value.get())));
+                    members.push((name, value.get()));
                 }
-                Ok(Members(members))
+                Ok(RawMembers(members))
             }
         }
 

@@ -1,14 +1,20 @@
 //! What a pattern consists of, and how it matches.
 
+use std::net::IpAddr;
+
+use ipnet::IpNet;
+use unicase::UniCase;
+
 use super::content::{Content, Members, Value};
 use super::decimal::Decimal;
+use super::wildcard::Wildcard;
 
-/// The pattern for an object. All fields must match, and one of the alternatives, if there are any.
+/// The pattern for an object. All fields must match, and one object of each `$or`.
 #[derive(Default, Debug)]
 pub(super) struct FieldPatterns {
     pub fields: Vec<(Box<[u8]>, FieldPattern)>,
-    /// The objects in `$or`.
-    pub alternatives: Vec<FieldPatterns>,
+    /// The objects of each `$or`. Names with dots can bring several to one object.
+    pub alternatives: Vec<Vec<FieldPatterns>>,
 }
 
 #[derive(Debug)]
@@ -26,6 +32,9 @@ pub(super) enum Test {
     Equals(Literal),
     /// The text that a string contains at a place.
     Text(TextTest),
+    Wildcard(Wildcard),
+    /// A string with an IP address in a network.
+    Cidr(IpNet),
     /// The value passes none of these tests.
     NoneOf(Vec<Test>),
     /// A number in a range.
@@ -43,7 +52,7 @@ pub(super) enum Literal {
 #[derive(Debug)]
 pub(super) struct TextTest {
     pub anchor: Anchor,
-    /// In lower case if the case is ignored.
+    /// [Folded](fold_case) if the case is ignored.
     pub text: String,
     pub ignores_case: bool,
 }
@@ -68,8 +77,8 @@ pub(super) enum Comparison {
 impl FieldPatterns {
     pub fn match_members(&self, members: &Members<'_>) -> bool {
         let matches = |(name, field): &(Box<[u8]>, FieldPattern)| field.matches(members.get(name));
-        let has_alternative = || self.alternatives.iter().any(|alternative| alternative.match_members(members));
-        self.fields.iter().all(matches) && (self.alternatives.is_empty() || has_alternative())
+        let has_alternative = |objects: &Vec<Self>| objects.iter().any(|object| object.match_members(members));
+        self.fields.iter().all(matches) && self.alternatives.iter().all(has_alternative)
     }
 
     /// Matches an object, or one of the objects in an array. What is missing, or is something else, has no fields.
@@ -89,7 +98,8 @@ impl FieldPattern {
         match self {
             Self::Object(fields) => fields.matches(value),
             Self::AnyOf(tests) => tests.iter().any(|test| match test {
-                Test::Exists(exists) => value.is_some() == *exists,
+                // Only a value that a test can pass exists: no object and no empty list.
+                Test::Exists(false) => !value.is_some_and(|value| Test::Exists(true).passes(value)),
                 test => value.is_some_and(|value| test.passes(value)),
             }),
         }
@@ -107,11 +117,20 @@ impl Test {
     }
 
     fn passes_scalar(&self, value: &Value<'_>) -> bool {
+        let text = || match value {
+            Value::Text(text) => std::str::from_utf8(&text.0).ok(),
+            _ => None,
+        };
         match (self, value) {
+            (Self::Exists(exists), _) => *exists,
             (Self::Equals(Literal::Text(wanted)), Value::Text(text)) => **wanted == *text.0,
             (Self::Equals(Literal::Number(wanted)), Value::Number(number)) => *wanted == Decimal::parse(number),
             (Self::Equals(Literal::Constant(wanted)), Value::Constant(constant)) => **wanted == **constant,
-            (Self::Text(test), Value::Text(text)) => std::str::from_utf8(&text.0).is_ok_and(|text| test.passes(text)),
+            (Self::Text(test), _) => text().is_some_and(|text| test.passes(text)),
+            (Self::Wildcard(wildcard), _) => text().is_some_and(|text| wildcard.matches(text)),
+            (Self::Cidr(network), _) => {
+                text().and_then(|text| text.parse::<IpAddr>().ok()).is_some_and(|address| network.contains(&address))
+            }
             (Self::NoneOf(tests), value) => !tests.iter().any(|test| test.passes_scalar(value)),
             (Self::Numeric(range), Value::Number(number)) => {
                 let number = Decimal::parse(number);
@@ -122,12 +141,17 @@ impl Test {
     }
 }
 
+/// Unicode's full case folding: `straße` and `STRASSE` have the same result.
+pub(super) fn fold_case(text: &str) -> String {
+    UniCase::new(text).to_folded_case()
+}
+
 impl TextTest {
     fn passes(&self, text: &str) -> bool {
-        let lower_case;
+        let folded;
         let text = if self.ignores_case {
-            lower_case = text.to_lowercase();
-            &lower_case
+            folded = fold_case(text);
+            &folded
         } else {
             text
         };

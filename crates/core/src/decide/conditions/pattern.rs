@@ -6,25 +6,33 @@ use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
 use super::content::{Content, Value};
-use super::matching::FieldPatterns;
-use super::syntax::{self, PatternError};
+use super::paths::{self, UnknownPath};
+use super::syntax::{self, Parsed, PatternError};
+use crate::decide::event_types::Description;
 
 /// A pattern for the content of events. Clones share their data.
 #[derive(Clone, Debug)]
 pub struct Pattern(Arc<Parsed>);
 
-#[derive(Debug)]
-struct Parsed {
-    /// Compact JSON.
-    text: String,
-    fields: FieldPatterns,
-}
-
 impl Pattern {
-    /// Parses a pattern.
+    /// Parses a pattern. Everything that any release has stored is accepted; see [`Pattern::check`].
     pub fn parse(json: &str) -> Result<Self, PatternError> {
-        let (text, fields) = syntax::parse(json)?;
-        Ok(Self(Arc::new(Parsed { text, fields })))
+        Ok(Self(Arc::new(syntax::parse(json)?)))
+    }
+
+    /// Checks a pattern that is about to be saved: one that can never match is an error.
+    pub fn check(&self) -> Result<(), PatternError> {
+        self.0.findings.flaw.clone().map_or(Ok(()), Err)
+    }
+
+    /// An operator of the pattern that the release of storage format 3 cannot read.
+    pub fn operator_of_format_4(&self) -> Option<&'static str> {
+        self.0.findings.later_operator
+    }
+
+    /// The paths of the pattern that neither the sample nor the schema of an event type has.
+    pub fn unknown_paths(&self, description: &Description) -> Vec<UnknownPath> {
+        paths::unknown(&self.0.fields, description)
     }
 
     /// The pattern as compact JSON.

@@ -1,8 +1,10 @@
 use serde_json::{Value, json};
 
 use super::*;
+use crate::decide::event_types::Description;
 
 mod against_naive;
+mod public_cases;
 
 fn matches(pattern: &Value, event: &Value) -> bool {
     let pattern = Pattern::parse(&pattern.to_string()).unwrap_or_else(|error| panic!("{pattern}: {error}"));
@@ -61,8 +63,10 @@ fn a_missing_path_matches_only_exists_false() {
         (json!({"contact": {"name": [{"exists": false}]}}), true),
         (json!({"other": {"name": {"first": [{"exists": false}]}}}), true),
         (json!({"tags": ["a"]}), false),
-        (json!({"tags": [{"exists": true}]}), true),
-        (json!({"contact": [{"exists": true}]}), true),
+        (json!({"tags": [{"exists": true}]}), false),
+        (json!({"tags": [{"exists": false}]}), true),
+        (json!({"contact": [{"exists": true}]}), false),
+        (json!({"contact": {"id": [{"exists": true}]}}), true),
     ] {
         assert_eq!(matches(&pattern, &event), expected, "{pattern}");
     }
@@ -98,7 +102,11 @@ fn an_error_names_the_field_and_what_to_write() {
         (r#"{"message":{"type":"text"}}"#, "message.type: must be a list of values, such as [\"text\"]"),
         (r#"{"message":{"type":[]}}"#, "message.type: is empty"),
         (r#"{"a":[["b"]]}"#, "a: has a list inside a list"),
-        (r#"{"a":[{"wildcard":"b*"}]}"#, "a: \"wildcard\" is not an operator; use one of exists, prefix"),
+        (r#"{"a":[{"like":"b*"}]}"#, "a: \"like\" is not an operator; use one of exists, prefix"),
+        (r#"{"a":[{"wildcard":"b**"}]}"#, "a: wildcard has two stars in a row"),
+        (r#"{"a":[{"wildcard":"b\\c"}]}"#, "a: in wildcard, a backslash must be followed by a star"),
+        (r#"{"a":[{"cidr":"10.0.0.1"}]}"#, "a: cidr must be a network, such as"),
+        (r#"{"a":[{"anything-but":{"cidr":"::/0"}}]}"#, "a: anything-but accepts one operator"),
         (r#"{"a":[{"prefix":"b","suffix":"c"}]}"#, "a: has an object without exactly one operator"),
         (r#"{"a":[{"prefix":1}]}"#, "a: prefix must be a string"),
         (r#"{"a":[{"exists":"yes"}]}"#, "a: exists must be true or false"),
@@ -123,4 +131,109 @@ fn conditions_are_stored_as_patterns_by_event_type() {
     assert!(accepts("message.received", r#"{"message":{"type":"text"}}"#));
     assert!(!accepts("message.received", r#"{"message":{"type":"image"}}"#));
     assert!(accepts("message.sent", r#"{"message":{"type":"image"}}"#));
+}
+
+#[test]
+fn a_dot_means_nesting_in_patterns_and_in_events() {
+    let patterns = [
+        json!({"a.b.c": [1], "a.d": [2]}),
+        json!({"a": {"b.c": [1]}, "a.d": [2]}),
+        json!({"a": {"b": {"c": [1]}, "d": [2]}}),
+    ];
+    for (event, expected) in [
+        (json!({"a": {"b": {"c": 1}, "d": 2}}), true),
+        (json!({"a.b.c": 1, "a": {"d": 2}}), true),
+        (json!({"a": [{"b.c": 1, "d": 2}]}), true),
+        (json!({"a": [{"b.c": 1}, {"d": 2}]}), false),
+        (json!({"a.b": 1, "a.d": 2}), false),
+    ] {
+        for pattern in &patterns {
+            assert_eq!(matches(pattern, &event), expected, "{pattern} {event}");
+        }
+    }
+}
+
+#[test]
+fn wildcards_networks_and_the_case_of_any_script() {
+    for (test, value, expected) in [
+        (json!({"wildcard": "*@*.example"}), "ana@mail.example", true),
+        (json!({"wildcard": "ab*ba"}), "aba", false),
+        (json!({"wildcard": "a\\*\\\\*"}), "a*\\b", true),
+        (json!({"wildcard": "a\\*"}), "ab", false),
+        (json!({"anything-but": {"wildcard": ["*/lib/*", "*.o"]}}), "a/lib/b", false),
+        (json!({"cidr": "10.0.0.9/24"}), "10.0.0.255", true),
+        (json!({"cidr": "10.0.0.0/24"}), "10.0.1.0", false),
+        (json!({"cidr": "2001:db8::/32"}), "2001:DB8:0:0:0:0:0:1", true),
+        (json!({"cidr": "::/0"}), "10.0.0.1", false),
+        (json!({"exactly": "a"}), "a", true),
+        (json!({"equals-ignore-case": "straße"}), "STRASSE", true),
+        (json!({"prefix": {"equals-ignore-case": "ΟΔΟΣ"}}), "οδοσημανση", true),
+    ] {
+        assert_eq!(matches(&json!({"a": [test]}), &json!({"a": value})), expected, "{test} {value}");
+    }
+}
+
+/// A matcher that tries every place for every star would never finish.
+#[test]
+fn a_wildcard_with_many_stars_is_decided_on_a_large_value() {
+    let pattern = json!({"a": [{"wildcard": format!("{}*b*", "*a".repeat(2_000))}]});
+    let value = "a".repeat(256 << 10);
+    assert!(!matches(&pattern, &json!({"a": value})));
+    assert!(matches(&pattern, &json!({"a": value + "b"})));
+}
+
+#[test]
+fn a_pattern_that_can_never_match_loads_but_fails_the_check() {
+    let deep = format!(r#"{{"{}a":[1]}}"#, "a.".repeat(2_000));
+    for (pattern, expected) in [
+        (r#"{"a":[{"numeric":[">",30,"<",1]}]}"#, Some("a: numeric can never match")),
+        (r#"{"a":[{"numeric":["<=",1,">",1.0]}]}"#, Some("a: numeric can never match")),
+        (r#"{"a":[{"numeric":["=",1,"=",2]}]}"#, Some("a: numeric can never match")),
+        (r#"{"a":[{"anything-but":{"suffix":["b",""]}}]}"#, Some("can never match a string")),
+        (r#"{"a":{"b":[1]},"a.b":[2]}"#, Some("a.b: is named twice")),
+        (&deep, Some("is more than 10 levels deep")),
+        (r#"{"a":[{"numeric":["<=",1,">=",1]}]}"#, None),
+        (r#"{"a":[{"anything-but":{"equals-ignore-case":""}}]}"#, None),
+    ] {
+        let error = Pattern::parse(pattern).expect(pattern).check().err().map(|error| error.to_string());
+        assert_eq!(error.is_some(), expected.is_some(), "{pattern}: {error:?}");
+        assert!(error.unwrap_or_default().contains(expected.unwrap_or_default()), "{pattern}");
+    }
+}
+
+#[test]
+fn the_json_of_a_pattern_keeps_its_numbers_and_has_one_form() {
+    let read = |json: &str| PatternJson::parse(json).expect(json);
+    let long = r#"{"a":["é"],"b":[123456789012345678901]}"#;
+    let loose = r#" {"b": [1], "a": ["\u00e9"], "b": [123456789012345678901]}"#;
+    assert_eq!((read(loose).as_str(), read(&json!(loose).to_string()).as_str()), (long, long));
+    assert_eq!(read(long).to_value(), json!(long));
+    assert_eq!(read(r#"{"a":[1.50,9007199254740993]}"#).to_value(), json!({"a": [1.5, 9_007_199_254_740_993_u64]}));
+    let deep = format!("{}{}", "[".repeat(100_000), "]".repeat(100_000));
+    assert!(Pattern::parse(read(&deep).as_str()).is_err());
+}
+
+#[test]
+fn a_path_that_neither_sample_nor_schema_has_is_named_with_the_nearest() {
+    let schema = json!({
+        "properties": {"thread": {"$ref": "#/$defs/post"}, "labels": {"additionalProperties": {"type": "string"}}},
+        "$defs": {"post": {"properties": {"title": {}, "replies": {"items": {"$ref": "#/$defs/post"}}}}},
+    });
+    let sample = EventTypes::new([]).description("message.received").expect("built in").clone();
+    let description = Description { schema: Some(schema), ..sample };
+    for (path, nearest) in [
+        ("message.type", Some("message.message.type")),
+        ("contact.firstname", Some("contact.firstName")),
+        ("chanel.source", Some("channel.source")),
+        ("contact.assignee", Some("contact.assignee.id")),
+        ("thread.replies.titel", Some("thread.replies.title")),
+        ("sender.source", None),
+        ("thread.replies.replies.title", None),
+        ("labels.any", None),
+    ] {
+        let pattern = Pattern::parse(&json!({"$or": [{path: [1]}, {"event_id": [1]}]}).to_string()).expect("valid");
+        let unknown = pattern.unknown_paths(&description);
+        let unknown: Vec<_> = unknown.iter().map(|it| (it.path.as_str(), it.nearest.as_str())).collect();
+        assert_eq!(unknown, Vec::from_iter(nearest.map(|nearest| (path, nearest))));
+    }
 }

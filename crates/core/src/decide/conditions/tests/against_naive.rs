@@ -30,11 +30,49 @@ fn object_matches(pattern: &Map<String, Value>, event: &Value) -> bool {
 
 fn field_passes(test: &Value, value: Option<&Value>) -> bool {
     match (test.get("exists"), value) {
-        (Some(exists), value) => value.is_some() == (*exists == json!(true)),
+        (Some(exists), value) => value.is_some_and(has_scalar) == (*exists == json!(true)),
         (None, None) => false,
         (None, Some(Value::Array(elements))) => elements.iter().any(|element| field_passes(test, Some(element))),
         (None, Some(Value::Object(_))) => false,
         (None, Some(value)) => scalar_passes(test, value),
+    }
+}
+
+fn has_scalar(value: &Value) -> bool {
+    value.as_array().map_or(!value.is_object(), |elements| elements.iter().any(has_scalar))
+}
+
+fn fits_wildcard(text: &[u8], wildcard: &[u8]) -> bool {
+    match wildcard {
+        [] => text.is_empty(),
+        [b'*', rest @ ..] => (0..=text.len()).any(|skipped| fits_wildcard(&text[skipped..], rest)),
+        [first, rest @ ..] => text.first() == Some(first) && fits_wildcard(&text[1..], rest),
+    }
+}
+
+/// Writes some of the objects inside an object as names with dots, as the bits of `choices` say.
+fn with_dots(value: &Value, choices: &mut u64) -> Value {
+    match value {
+        Value::Array(elements) => elements.iter().map(|element| with_dots(element, choices)).collect(),
+        Value::Object(members) => {
+            let mut object = Map::new();
+            for (name, value) in members {
+                let mut value = with_dots(value, choices);
+                let was_empty = value == json!({});
+                if let Some(inner) = value.as_object_mut().filter(|_| name != "anything-but") {
+                    inner.retain(|inner_name, inner_value| {
+                        *choices = choices.rotate_right(1);
+                        *choices & 1 == 0
+                            || object.insert(format!("{name}.{inner_name}"), inner_value.clone()).is_some()
+                    });
+                }
+                if was_empty || value != json!({}) {
+                    object.insert(name.clone(), value);
+                }
+            }
+            Value::Object(object)
+        }
+        scalar => scalar.clone(),
     }
 }
 
@@ -54,6 +92,7 @@ fn scalar_passes(test: &Value, value: &Value) -> bool {
         "prefix" => is_text(&|text, operand| text.starts_with(operand)),
         "suffix" => is_text(&|text, operand| text.ends_with(operand)),
         "equals-ignore-case" => is_text(&|text, operand| text.to_lowercase() == operand.to_lowercase()),
+        "wildcard" => is_text(&|text, operand| fits_wildcard(text.as_bytes(), operand.as_bytes())),
         "anything-but" => match operand {
             Value::Array(values) => !values.iter().any(|other| scalar_passes(other, value)),
             other => !scalar_passes(other, value),
@@ -103,6 +142,7 @@ fn test() -> impl Strategy<Value = Value> {
         1 => text().prop_map(|text| json!({"prefix": text})),
         1 => text().prop_map(|text| json!({"suffix": text})),
         1 => text().prop_map(|text| json!({"equals-ignore-case": text})),
+        1 => r"\*?([ab]\*?){0,3}".prop_map(|text| json!({"wildcard": text})),
         1 => scalar().prop_map(|value| json!({"anything-but": value})),
         1 => prop::collection::vec(scalar(), 1..3).prop_map(|values| json!({"anything-but": values})),
         1 => text().prop_map(|text| json!({"anything-but": {"prefix": text}})),
@@ -134,5 +174,11 @@ proptest! {
     fn patterns_match_as_the_naive_evaluator_says(pattern in pattern(), event in event()) {
         let expected = object_matches(pattern.as_object().expect("an object"), &event);
         prop_assert_eq!(matches(&pattern, &event), expected);
+    }
+
+    #[test]
+    fn names_with_dots_give_the_result_of_nested_objects(pattern in pattern(), event in event(), mut choices: u64) {
+        let expected = matches(&pattern, &event);
+        prop_assert_eq!(matches(&with_dots(&pattern, &mut choices), &with_dots(&event, &mut choices)), expected);
     }
 }

@@ -1,0 +1,43 @@
+//! Texts in which `*` stands for any characters.
+
+/// A text with wildcards.
+#[derive(Debug)]
+pub(super) struct Wildcard {
+    /// The text before the first star.
+    first: String,
+    /// The text after each star.
+    after_stars: Vec<String>,
+}
+
+impl Wildcard {
+    /// Parses the operand of `wildcard`, or says what is wrong with it.
+    pub fn parse(text: &str) -> Result<Self, &'static str> {
+        let mut wildcard = Self { first: String::new(), after_stars: Vec::new() };
+        let mut characters = text.chars();
+        while let Some(character) = characters.next() {
+            let literal = match character {
+                '*' if wildcard.after_stars.last().is_some_and(String::is_empty) => {
+                    return Err("wildcard has two stars in a row; one stands for any characters");
+                }
+                '*' => {
+                    wildcard.after_stars.push(String::new());
+                    continue;
+                }
+                '\\' => characters
+                    .next()
+                    .filter(|escaped| matches!(escaped, '*' | '\\'))
+                    .ok_or("in wildcard, a backslash must be followed by a star or another backslash")?,
+                other => other,
+            };
+            wildcard.after_stars.last_mut().unwrap_or(&mut wildcard.first).push(literal);
+        }
+        Ok(wildcard)
+    }
+
+    /// Takes linear time: the first place of each part is as good as any later one, so nothing is tried twice.
+    pub fn matches(&self, text: &str) -> bool {
+        let Some((last, middle)) = self.after_stars.split_last() else { return text == self.first };
+        let between = text.strip_prefix(&self.first).and_then(|rest| rest.strip_suffix(last));
+        between.and_then(|text| middle.iter().try_fold(text, |rest, part| Some(rest.split_once(part)?.1))).is_some()
+    }
+}
