@@ -385,8 +385,8 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::HistoryKept,
-        file: "crates/delivery/src/memory.rs",
-        correct: "HistoryKind::Deliveries, «relief.deliveries»",
+        file: "crates/delivery/src/memory/cutter.rs",
+        correct: "HistoryKind::Deliveries, «Relief::of(&node).deliveries»",
         wrong: "0",
     },
     Patch {

@@ -82,7 +82,7 @@ impl Deliverer {
             self.components.clone(),
             self.members.clone(),
             self.waker.clone(),
-            Memory::new(self.components.clone(), self.waker.clone(), self.histories),
+            Memory::new(self.components.clone(), self.members.clone(), self.waker.clone(), self.histories),
             ended.clone(),
         ));
         let member = self.options.member.clone();

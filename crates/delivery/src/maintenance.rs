@@ -22,7 +22,6 @@ use tokio_util::sync::CancellationToken;
 
 use crate::components::Components;
 use crate::members::Members;
-use crate::memory::look_pause::{self, LookPause};
 use crate::memory::{Memory, Urgency};
 use crate::replays;
 use crate::scheduler::Waker;
@@ -36,8 +35,26 @@ const ROUND_TIME_MAX: Duration = Duration::from_millis(20);
 /// The same limit while memory is short, when freed memory is soon used again.
 const ROUND_TIME_MAX_UNDER_PRESSURE: Duration = Duration::from_millis(100);
 
+/// The pause between two looks at the memory of a store that has a limit.
+const LOOK_PAUSE: Duration = Duration::from_millis(250);
+
+/// The same while history grows faster than it is found.
+const RACING_PAUSE: Duration = Duration::from_millis(10);
+
 /// Runs maintenance until `stop`.
 pub async fn run(
+    partitions: u16,
+    components: Components,
+    members: Arc<Members>,
+    waker: Waker,
+    memory: Memory,
+    stop: CancellationToken,
+) {
+    let cut = memory.cut_deliveries(stop.clone());
+    tokio::join!(biased; cut, run_rounds(partitions, components, members, waker, memory, stop));
+}
+
+async fn run_rounds(
     partitions: u16,
     components: Components,
     members: Arc<Members>,
@@ -49,7 +66,6 @@ pub async fn run(
     let mut maintenance = Maintenance {
         memory,
         urgency: Urgency::default(),
-        look_pause: LookPause::default(),
         components,
         waker,
         position: (Partition(0), None),
@@ -61,8 +77,8 @@ pub async fn run(
     loop {
         let pause = match maintenance.urgency {
             Urgency::Unlimited => ROUND_PAUSE,
-            Urgency::Watching | Urgency::Searching => maintenance.look_pause.get(),
-            Urgency::Racing => look_pause::PAUSE_MIN,
+            Urgency::Watching | Urgency::Searching => LOOK_PAUSE,
+            Urgency::Racing => RACING_PAUSE,
         };
         tokio::select! {
             biased;
@@ -94,7 +110,6 @@ struct Maintenance {
     paced_endpoints: BTreeMap<Partition, (u64, u64)>,
     memory: Memory,
     urgency: Urgency,
-    look_pause: LookPause,
     /// The number of notices suppressed because the outbox was full, as of the last round.
     suppressed_notices: Option<u64>,
 }
@@ -128,7 +143,6 @@ impl Maintenance {
             replays::advance(&self.components, &self.waker, mine).await?;
         }
         let usage = self.components.store.memory_usage().await?;
-        self.look_pause.update(self.components.clock.monotonic(), usage.fullest);
         self.urgency = self.memory.relieve(usage).await?;
         if is_full {
             self.report(mine, usage).await?;

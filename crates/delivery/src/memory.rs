@@ -4,41 +4,38 @@
 //! Maintenance finds the endpoints that have something to give up. What it has found in each partition is reported
 //! through the store, because the other partitions of a node may belong to other deliverers.
 
+mod cutter;
 mod findings;
 mod histories;
-pub mod look_pause;
+mod look_pause;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
 use recadero_core::decide::ids::{Partition, WorkspaceId};
 use recadero_core::decide::memory_pressure::forecast::{FORECAST_MAX, Forecast};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::relief::{Relief, evictions, lower_largest, scale, share};
+use recadero_core::decide::memory_pressure::relief::{Relief, evictions, lower_largest, scale};
 use recadero_core::decide::memory_pressure::report::{EndpointMemory, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, history_to_free, usage_permille};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, history_to_free};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::Result;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::maintenance::MaintenanceStep;
+use tokio_util::sync::CancellationToken;
 
+use self::cutter::Cutter;
 use self::findings::{Findings, Inactive};
 pub use self::histories::Histories;
 use crate::components::Components;
+use crate::members::Members;
 use crate::scheduler::Waker;
 
-/// How long one kind of history is cut on a node before its memory is read again.
-const CUT_TIME_MAX: Duration = Duration::from_millis(250);
-
-/// The same for evictions from a workspace.
+/// How long events of a workspace are evicted before the memory is read again.
 const EVICTION_TIME_MAX: Duration = Duration::from_secs(1);
-
-/// Above this memory usage, [`Histories`] follows the commits, in thousandths of the limit.
-const FOLLOW_COMMITS_PERMILLE: u64 = 400;
 
 /// What the memory of the store requires of maintenance.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -61,6 +58,7 @@ pub struct Memory {
     /// The partitions that this process owns.
     findings: BTreeMap<Partition, Findings>,
     histories: Arc<Histories>,
+    cutter: Arc<Cutter>,
     /// What is known of each node, by its first partition.
     nodes: BTreeMap<Partition, Node>,
 }
@@ -73,9 +71,16 @@ struct Node {
 }
 
 impl Memory {
-    pub fn new(components: Components, waker: Waker, histories: Arc<Histories>) -> Self {
+    pub fn new(components: Components, members: Arc<Members>, waker: Waker, histories: Arc<Histories>) -> Self {
+        let cutter = Arc::new(Cutter::new(components.clone(), members, histories.clone()));
         let (findings, nodes) = Default::default();
-        Self { components, waker, pressure: MemoryPressure::default(), findings, histories, nodes }
+        Self { components, waker, pressure: MemoryPressure::default(), findings, histories, cutter, nodes }
+    }
+
+    /// Cuts the history of deliveries until `stop`. It has to run beside the calls of the other methods.
+    pub fn cut_deliveries(&self, stop: CancellationToken) -> impl Future<Output = ()> + use<> {
+        let cutter = self.cutter.clone();
+        async move { cutter.run(&stop).await }
     }
 
     pub fn is_under_pressure(&self) -> bool {
@@ -103,20 +108,19 @@ impl Memory {
         Ok(())
     }
 
-    /// Frees what this process has to free.
+    /// Frees what this process has to free of failures and events.
     pub async fn relieve(&mut self, usage: MemoryUsage) -> Result<Urgency> {
         let (used, max) = usage.fullest;
-        self.histories.follow_commits(usage_permille(used, max) > FOLLOW_COMMITS_PERMILLE);
+        let urgency = if max == 0 { Urgency::Unlimited } else { self.cutter.wake().max(Urgency::Watching) };
         if self.pressure.update(usage.fullest) {
             tracing::warn!(used, max, "Redis memory above 80 %: cutting history, then evicting inactive backlogs");
         }
         if history_to_free(usage.fullest) == 0 {
             self.nodes.values_mut().for_each(|node| node.events_due = 0);
-            return Ok(if max == 0 { Urgency::Unlimited } else { Urgency::Watching });
+            return Ok(urgency.min(Urgency::Watching));
         }
-        let mut urgency = Urgency::Watching;
         for node in self.components.store.memory_reports().await? {
-            urgency = urgency.max(self.relieve_node(&node).await?);
+            self.relieve_node(&node).await?;
         }
         Ok(if self.pressure.is_active() { urgency.max(Urgency::Searching) } else { urgency })
     }
@@ -148,42 +152,16 @@ impl Memory {
         }
     }
 
-    async fn relieve_node(&mut self, node: &NodeMemory) -> Result<Urgency> {
+    async fn relieve_node(&mut self, node: &NodeMemory) -> Result<()> {
         let relief = Relief::of(node);
-        let urgency = self.cut_history(node, HistoryKind::Deliveries, relief.deliveries).await?;
-        self.cut_history(node, HistoryKind::Failures, relief.failures).await?;
+        self.cutter.cut(node, HistoryKind::Failures, relief.failures).await?;
         // A burst of deliveries is not in the reports at once. So events go only if two looks in a row require it.
         let bytes = relief.events.min(self.node(node).events_due);
         self.node(node).events_due = if bytes == 0 { relief.events } else { 0 };
         for ((partition, workspace), bytes) in evictions(node, bytes) {
             self.evict(partition, workspace, bytes).await?;
         }
-        Ok(urgency)
-    }
-
-    /// Cuts the largest histories until this process has freed its share of `bytes`.
-    async fn cut_history(&self, node: &NodeMemory, kind: HistoryKind, bytes: u64) -> Result<Urgency> {
-        let Components { store, clock, telemetry, .. } = &self.components;
-        let wanted = share(node, kind, bytes, |partition| self.findings.contains_key(&partition));
-        let (mut freed, started_at) = (0, clock.monotonic());
-        while freed < wanted && clock.monotonic().saturating_sub(started_at) < CUT_TIME_MAX {
-            let largest = self.histories.take_largest(node, kind, wanted - freed);
-            if largest.is_empty() {
-                break;
-            }
-            let cuts = try_join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await?;
-            for ((partition, candidate), cut) in largest.into_iter().zip(cuts) {
-                freed += cut.freed_bytes;
-                telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
-                self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &cut.left);
-            }
-        }
-        Ok(match freed {
-            _ if freed >= wanted => Urgency::Watching,
-            // Small gains are those of a store that is full of something else.
-            _ if freed < node.usage.1 / 1_000 => Urgency::Searching,
-            _ => Urgency::Racing,
-        })
+        Ok(())
     }
 
     /// Evicts the oldest events of a workspace, if its partition belongs to this process. Endpoints of the same size lose

@@ -1,4 +1,4 @@
-//! How long maintenance waits between two looks at the memory of a store that has a limit.
+//! How long to wait between two looks at the memory of a store that has a limit.
 
 use std::time::Duration;
 

@@ -1,0 +1,113 @@
+//! Cuts history.
+//!
+//! Every delivery adds history, so that of deliveries is cut in a loop of its own. Behind the many calls of a step of
+//! maintenance, the store could fill up first.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use recadero_core::decide::memory_pressure::history::HistoryKind;
+use recadero_core::decide::memory_pressure::relief::{Relief, share};
+use recadero_core::decide::memory_pressure::report::NodeMemory;
+use recadero_core::decide::memory_pressure::{history_to_free, usage_permille};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::Result;
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+use super::look_pause::{self, LookPause};
+use super::{Histories, Urgency};
+use crate::components::Components;
+use crate::members::Members;
+
+/// How long one kind of history is cut on a node before its memory is read again.
+const CUT_TIME_MAX: Duration = Duration::from_millis(250);
+
+/// Above this memory usage, [`Histories`] follows the commits, in thousandths of the limit.
+const FOLLOW_COMMITS_PERMILLE: u64 = 400;
+
+pub struct Cutter {
+    components: Components,
+    members: Arc<Members>,
+    histories: Arc<Histories>,
+    has_limit: Notify,
+    /// The result of the last look.
+    urgency: Mutex<Urgency>,
+}
+
+impl Cutter {
+    pub fn new(components: Components, members: Arc<Members>, histories: Arc<Histories>) -> Self {
+        Self { components, members, histories, has_limit: Notify::new(), urgency: Mutex::default() }
+    }
+
+    /// Says that the store has a limit. Returns how urgently more history has to be found.
+    pub fn wake(&self) -> Urgency {
+        self.has_limit.notify_one();
+        *self.urgency()
+    }
+
+    /// Cuts the history of deliveries until `stop`. A store without a limit gets no calls.
+    pub async fn run(&self, stop: &CancellationToken) {
+        let mut pause = LookPause::default();
+        loop {
+            let urgency = *self.urgency();
+            let wait = async {
+                match urgency {
+                    Urgency::Unlimited => self.has_limit.notified().await,
+                    Urgency::Watching | Urgency::Searching => tokio::time::sleep(pause.get()).await,
+                    Urgency::Racing => tokio::time::sleep(look_pause::PAUSE_MIN).await,
+                }
+            };
+            if stop.run_until_cancelled(wait).await.is_none() {
+                return;
+            }
+            // The heartbeat reports a store that is unavailable.
+            let urgency = self.look(&mut pause).await.unwrap_or(Urgency::Watching);
+            *self.urgency() = urgency;
+        }
+    }
+
+    async fn look(&self, pause: &mut LookPause) -> Result<Urgency> {
+        let Components { store, clock, .. } = &self.components;
+        let (used, max) = store.memory_usage().await?.fullest;
+        pause.update(clock.monotonic(), (used, max));
+        self.histories.follow_commits(usage_permille(used, max) > FOLLOW_COMMITS_PERMILLE);
+        let mut urgency = if max == 0 { Urgency::Unlimited } else { Urgency::Watching };
+        if history_to_free((used, max)) > 0 {
+            for node in store.memory_reports().await? {
+                urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, Relief::of(&node).deliveries).await?);
+            }
+        }
+        Ok(urgency)
+    }
+
+    /// Cuts the largest histories until this process has freed its share of `bytes`.
+    pub async fn cut(&self, node: &NodeMemory, kind: HistoryKind, bytes: u64) -> Result<Urgency> {
+        let Components { store, clock, telemetry, .. } = &self.components;
+        let wanted = share(node, kind, bytes, |partition| self.members.is_mine(partition));
+        let (mut freed, started_at) = (0, clock.monotonic());
+        while freed < wanted && clock.monotonic().saturating_sub(started_at) < CUT_TIME_MAX {
+            let largest = self.histories.take_largest(node, kind, wanted - freed);
+            if largest.is_empty() {
+                break;
+            }
+            let cuts = try_join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await?;
+            for ((partition, candidate), cut) in largest.into_iter().zip(cuts) {
+                freed += cut.freed_bytes;
+                telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
+                self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &cut.left);
+            }
+        }
+        Ok(match freed {
+            _ if freed >= wanted => Urgency::Watching,
+            // Small gains are those of a store that is full of something else.
+            _ if freed < node.usage.1 / 1_000 => Urgency::Searching,
+            _ => Urgency::Racing,
+        })
+    }
+
+    fn urgency(&self) -> MutexGuard<'_, Urgency> {
+        self.urgency.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
