@@ -74,8 +74,10 @@ async fn a_user_who_may_not_declare_passively_can_do_everything_else() {
     let without_permission: Refuses = |name| name.ends_with(b".hash") || name.ends_with(b".canary");
     for (queues, refuses) in [("1", without_permission), ("2", without_permission), ("2", |_| true)] {
         let channel = cluster.nodes[0].connection().await.create_channel().await.unwrap();
-        channel.queue_delete("recadero.events.0".into(), Default::default()).await.unwrap();
-        channel.queue_delete("recadero.rejected".into(), Default::default()).await.unwrap();
+        // The replayed message of the previous round can be in any of them.
+        for queue in ["recadero.events.0", "recadero.events.1", "recadero.rejected"] {
+            channel.queue_delete(queue.into(), Default::default()).await.unwrap();
+        }
         assert_eq!(run(&["topology"], &[("RECADERO_AMQP_URL", admin), ("RECADERO_AMQP_QUEUES", queues)]).await.0, 0);
 
         let url = format!("amqp://ours:secret@127.0.0.1:{}/%2f", start_proxy(server, refuses).await);
