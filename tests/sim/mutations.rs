@@ -100,7 +100,7 @@ bugs! {
     recovers_manual RecoversManual 4,
     conditions_ignored ConditionsIgnored 31,
     erasure_leaves_waiting ErasureLeavesWaiting 16,
-    evicts_before_history EvictsBeforeHistory 0,
-    history_kept HistoryKept 0,
-    evicts_healthy EvictsHealthy 0,
+    evicts_before_history EvictsBeforeHistory 23,
+    history_kept HistoryKept 30,
+    evicts_healthy EvictsHealthy 36,
 }
