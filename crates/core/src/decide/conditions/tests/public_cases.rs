@@ -35,16 +35,16 @@ fn patterns_match_as_at_eventbridge() {
         let pattern = PatternJson::parse(&case.pattern).ok().and_then(|json| Pattern::parse(json.as_str()).ok());
         match (pattern.filter(|pattern| pattern.check().is_ok()), case.expected.as_bool(), &case.event) {
             (None, Some(_), _) => different.push(format!("{}: refused: {}", case.name, case.pattern)),
-            (Some(pattern), None, _) => println!("accepted, unlike at EventBridge: {}", pattern.as_str()),
+            // The reference says which patterns are accepted although EventBridge refuses them.
+            (Some(_), None, _) => {}
             (Some(pattern), Some(expected), Some(event)) => match json::compact(event.as_bytes()) {
                 Ok(event) if pattern.matches(&Content::new(event.as_str())) == expected => compared += 1,
-                Ok(_) if case.name == OVERRIDE => println!("differs as documented: {}", pattern.as_str()),
+                Ok(_) if case.name == OVERRIDE => {}
                 Ok(_) => different.push(format!("{}: not {expected}: {} {event}", case.name, case.pattern)),
-                Err(error) => println!("{}: the intake rejects the event: {error}", case.name),
+                Err(error) => different.push(format!("{}: the intake rejects the event: {error}", case.name)),
             },
             (None, None, _) | (Some(_), Some(_), None) => compared += 1,
         }
     }
-    println!("{compared} of {} cases have the same result", cases.len());
     assert!(compared > 0 && different.is_empty(), "{}", different.join("\n"));
 }
