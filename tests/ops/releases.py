@@ -266,7 +266,8 @@ class Installation(contextlib.ExitStack):
     def keys(self):
         """Returns the names of the partitions' keys, without those of format 1 that `migrate` has left."""
         keys = [key.decode() for client in self.store.primaries.values() for key in client("KEYS", "recadero:{p*")]
-        return keys if self.store.format() == 1 else [key for key in keys if re.match(r"recadero:\{p\d{4}}", key)]
+        new_key = r"recadero:\{p\d{4}}:(?!format1:)"
+        return keys if self.store.format() == 1 else [key for key in keys if re.match(new_key, key)]
 
     def pending_notices(self):
         return sum(self.store.send("ZCARD", key) for key in self.keys() if key.endswith(":outbox"))
