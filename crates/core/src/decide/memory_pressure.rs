@@ -24,7 +24,7 @@ use super::ids::{EndpointId, WorkspaceId};
 /// Memory usage above which the history of deliveries is cut, in percent of the limit.
 const HISTORY_PERCENT: u64 = 70;
 /// Memory usage above which there is memory pressure, in percent of the limit.
-const PRESSURE_PERCENT: u64 = 80;
+pub const PRESSURE_PERCENT: u64 = 80;
 /// Memory usage at which the pressure ends, in percent of the limit. It is lower than [`PRESSURE_PERCENT`], to avoid
 /// repeated warnings when the usage fluctuates.
 const RELAXED_PERCENT: u64 = 75;

@@ -6,7 +6,7 @@
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use recadero_core::decide::memory_pressure::history::HistoryKind;
 use recadero_core::decide::memory_pressure::relief::{Relief, share};
 use recadero_core::decide::memory_pressure::report::NodeMemory;
@@ -92,12 +92,15 @@ impl Cutter {
             if largest.is_empty() {
                 break;
             }
-            let cuts = try_join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await?;
-            for ((partition, candidate), cut) in largest.into_iter().zip(cuts) {
+            let cuts = join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await;
+            // What was cut is counted even if another call has failed.
+            for ((partition, candidate), cut) in largest.into_iter().zip(&cuts) {
+                let Ok(cut) = cut else { continue };
                 freed += cut.freed_bytes;
                 telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
                 self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &cut.left);
             }
+            cuts.into_iter().try_for_each(|cut| cut.map(drop))?;
         }
         Ok(match freed {
             _ if freed >= wanted => Urgency::Watching,

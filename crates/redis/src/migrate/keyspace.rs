@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use recadero_core::decide::ids::Partition;
+use recadero_core::decide::memory_pressure::PRESSURE_PERCENT;
 use recadero_core::store::Result;
 use redis::{Pipeline, RedisResult, Value};
 
@@ -21,9 +22,8 @@ const SIZE_SAMPLES: usize = 32;
 const COPY_PERCENT: u64 = 110;
 const ENCRYPTED_COPY_PERCENT: u64 = 130;
 
-/// Above this, `serve` evicts backlogs, in percent of `maxmemory`.
-const SERVED_PERCENT_MAX: u64 = 80;
-/// The limit if the old keys are removed before `serve` starts.
+/// How full a node may get if the old keys are removed before `serve` starts, in percent of `maxmemory`. Otherwise the
+/// limit is [`PRESSURE_PERCENT`], above which `serve` evicts backlogs.
 const FILLED_PERCENT_MAX: u64 = 95;
 
 /// The memory of a primary, in bytes.
@@ -45,7 +45,7 @@ impl MemoryNeed {
         let Self { server, needed, used, max } = self;
         let least_max = |percent: u64| ((used + needed) * 100).div_ceil(percent);
         let megabytes = |bytes: u64| bytes.div_ceil(1 << 20);
-        let required = least_max(if removes_old_keys { FILLED_PERCENT_MAX } else { SERVED_PERCENT_MAX });
+        let required = least_max(if removes_old_keys { FILLED_PERCENT_MAX } else { PRESSURE_PERCENT });
         if *max == 0 || *max >= required {
             return None;
         }
