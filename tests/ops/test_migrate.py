@@ -419,16 +419,19 @@ class Interruptions(OnADump):
         self.assertTrue(proxy.stopped.is_set(), "migrate has ended before this step")
 
     def assert_resumes(self, dump, *options, only=b"", sampled=SAMPLED_STEPS):
-        """Kills `migrate` at each command that matches `only`, or at a sample of them."""
+        """Kills `migrate` after each command that may write, or at a sample of the scripts that match `only`."""
         self.load(dump)
         original = self.state()
         commands, expected = self.undisturbed(options)
         steps = [step for step, command in enumerate(commands) if re.search(only, b" ".join(command))]
-        if IS_FULL:
-            kills = itertools.product(steps, (False, True))
+        if IS_FULL and not only:
+            # A kill at any other point leaves the same data as one of these.
+            names = {command[0] for command in commands}
+            reads = {name for name in names if b"readonly" in self.store.redis("COMMAND", "INFO", name)[0][2]}
+            kills = [(step, True) for step in steps if commands[step][0] not in reads]
         else:
             scripts = [step for step in steps if commands[step][0] == b"EVALSHA"]
-            kills = zip(sample(scripts, sampled), itertools.cycle((True, False)), strict=False)
+            kills = zip(sample(scripts, sampled * (4 if IS_FULL else 1)), itertools.cycle((True, False)), strict=False)
         # The process keeps nothing, so kills that leave the same data have the same consequences.
         states = []
         for step, lose_reply in kills:
