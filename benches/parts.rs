@@ -7,6 +7,7 @@
 use std::time::Duration;
 
 use divan::{Bencher, black_box};
+use recadero::decide::conditions::{Content, Pattern};
 use recadero::decide::event::{Header, PublishedMessage, decode};
 use recadero::decide::event_types::EventTypes;
 use recadero::decide::ids::{EndpointId, EventId, EventType};
@@ -43,6 +44,15 @@ fn decode_event(bencher: Bencher) {
         };
         decode(&published, &types, MAX_EVENT_BYTES).unwrap()
     });
+}
+
+/// Patterns that make a matcher with backtracking take exponential or quadratic time, on a value of this size.
+#[divan::bench(args = [16 << 10, 64 << 10, 256 << 10], consts = [0, 1])]
+fn hostile_wildcard<const LONG_PART: usize>(bencher: Bencher, bytes: usize) {
+    let wildcard = ["*a".repeat(1_000) + "*b*", format!("*{}b*", "a".repeat(2_000))];
+    let pattern = Pattern::parse(&format!(r#"{{"text":[{{"wildcard":"{}"}}]}}"#, wildcard[LONG_PART])).unwrap();
+    let body = format!(r#"{{"text":"{}"}}"#, "a".repeat(bytes));
+    bencher.bench(|| pattern.matches(&Content::new(black_box(&body))));
 }
 
 #[divan::bench]

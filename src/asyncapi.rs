@@ -172,8 +172,7 @@ fn event_message(description: &Description) -> Value {
         }],
         "x-amqp-properties": {
             "message_id": {
-                "description": "The event's id. Optional if the body has `event_id`. If both are set, they must be \
-                                equal.",
+                "description": "The event's id. It is ignored if the body has `event_id`.",
                 "type": "string", "pattern": EVENT_ID_PATTERN,
             },
             "delivery_mode": {"const": 2},

@@ -13,11 +13,13 @@ mod otel;
 mod parse;
 mod raw_options;
 mod servers;
+mod spelling;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
 use ipnet::IpNet;
+pub(crate) use parse::parse_duration;
 pub use raw_options::{ConfigError, RawOptions};
 use recadero_amqp::AmqpUrl;
 use recadero_amqp::topology::Topology;
@@ -201,7 +203,7 @@ impl ServeOptions {
             },
             shutdown_grace: options.process.shutdown_grace,
             log: Log { filter: options.process.log, format: options.process.log_format },
-            tracing: otel::tracing(options.process.otel_exporter_otlp_endpoint)?,
+            tracing: otel::tracing(options.process.otel_exporter_otlp_endpoint)?.settings,
         };
         settings.validate()?;
         if settings.roles.api && settings.http_addr == settings.ops_addr && settings.http_addr.port() != 0 {
@@ -217,6 +219,13 @@ impl ServeOptions {
 }
 
 impl ServeOptions {
+    /// The values that are used or ignored although they are probably a mistake.
+    pub fn warnings(&self) -> Vec<ConfigError> {
+        let endpoint = self.only::<options::Process>().parse().map(|process| process.otel_exporter_otlp_endpoint);
+        let of_traces = endpoint.and_then(otel::tracing).map(|tracing| tracing.warnings);
+        [self.doubts(), of_traces.unwrap_or_default()].concat()
+    }
+
     /// Validates the options of the store alone. The name of the connections contains `command`.
     pub fn check_store(&self, command: &str) -> Result<StoreSettings, ConfigError> {
         self.only::<options::Store>().check(command)
@@ -268,7 +277,9 @@ impl CatalogueOptions {
 fn event_types(rules: &options::Rules) -> Result<EventTypes, ConfigError> {
     let descriptions = rules.catalogue.event_types_file.clone().unwrap_or_default();
     for Description { event_type, plans, .. } in &descriptions {
-        if let Some(plan) = plans.iter().find(|plan| !rules.entitled_plans.contains(plan)) {
+        if let Some(plan) =
+            plans.iter().find(|plan| !rules.entitled_plans.iter().any(|it| it.eq_ignore_ascii_case(plan)))
+        {
             let problem = format!("{event_type}: the plan {plan} does not include webhooks (RECADERO_ENTITLED_PLANS)");
             return Err(ConfigError::new("event-types-file", problem));
         }

@@ -70,7 +70,7 @@ const PARTITIONS: u16 = 16;
 #[derive(clap::Args, Clone, Debug)]
 pub struct Options {
     /// Loopback address of the API and the console
-    #[arg(long, default_value = "127.0.0.1:8080")]
+    #[arg(long, default_value = "127.0.0.1:8080", value_parser = crate::input::flags::address)]
     http_addr: SocketAddr,
     /// Shorten all timeouts and delays, to see an endpoint disabled within a minute
     #[arg(long)]

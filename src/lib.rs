@@ -22,6 +22,7 @@ pub mod cli;
 pub mod command;
 pub mod config;
 pub mod dev;
+mod input;
 pub mod public_port;
 
 pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, tls, webhook};

@@ -9,6 +9,7 @@ use clap_complete::{Shell, generate};
 #[derive(clap::Args, Clone)]
 pub struct Options {
     /// The shell
+    #[arg(ignore_case = true)]
     shell: Shell,
 }
 

@@ -11,6 +11,7 @@ use url::Url;
 use super::serve::{startup, store_options};
 use super::unknown_variables::{UnknownVariable, unknown_variables};
 use crate::config::{ConfigError, ServeOptions, Settings};
+use crate::input::flags;
 
 /// The maximum number of invalid options that are found.
 const INVALID_OPTIONS_MAX: usize = 64;
@@ -32,10 +33,10 @@ pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,
     /// URL to send a POST request with the body {} to, as a delivery would be sent; any response means that it arrived
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = flags::url)]
     egress: Option<Url>,
     /// URL of RabbitMQ's management API, for its policies [default: port 15672 of RabbitMQ's host; none for amqps]
-    #[arg(long, value_name = "URL")]
+    #[arg(long, value_name = "URL", value_parser = flags::url)]
     management_url: Option<Url>,
     /// Print a JSON array
     #[arg(long)]
@@ -52,7 +53,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     let mut findings: Vec<_> =
         invalid.iter().map(|error| configuration(Severity::Problem, error.to_string())).collect();
     if let Some(mut settings) = settings {
-        findings.extend(describe_configuration(&mut settings));
+        findings.extend(describe_configuration(&options.serve, &mut settings));
         findings.extend(super::block_on(async { Ok(check_servers(&options, &settings, &invalid).await) })?);
     }
     print(&findings, options.json);
@@ -102,8 +103,9 @@ fn check_configuration(mut options: ServeOptions) -> (Option<Settings>, Vec<Conf
 }
 
 /// What is valid but probably a mistake.
-fn describe_configuration(settings: &mut Settings) -> Vec<Finding> {
-    let mut findings = Vec::new();
+fn describe_configuration(options: &ServeOptions, settings: &mut Settings) -> Vec<Finding> {
+    let warning = |warning: ConfigError| configuration(Severity::Warning, warning.to_string());
+    let mut findings: Vec<_> = options.warnings().into_iter().map(warning).collect();
     for UnknownVariable { name, nearest } in unknown_variables() {
         let advice = nearest.map_or("remove it".to_owned(), |nearest| format!("did you mean {nearest}?"));
         findings.push(configuration(Severity::Warning, format!("no option reads the variable {name}; {advice}")));

@@ -3,25 +3,33 @@
 //! The command uses the HTTP API, so a file is validated like any other request. Rejected: writing to the store, which
 //! would need access to Redis and the service's rules wherever the command runs.
 
+mod check;
 mod client;
 mod file;
 mod plan;
+mod progress;
 mod response;
 
-use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, anyhow, bail};
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;
 
+use self::check::Checked;
 use self::client::Client;
-use self::file::File;
-use self::plan::{PlannedStep, plan};
+use self::file::{Fault, File};
+use self::plan::PlannedStep;
+use crate::input;
+use crate::input::flags::{self, ApiToken};
+use crate::input::yaml::Document;
 
 /// The maximum size of a file.
-const FILE_BYTES_MAX: u64 = 64 << 20;
+const FILE_BYTES_MAX: u64 = 1 << 30;
+
+/// The maximum number of mistakes that are printed.
+const FAULTS_SHOWN_MAX: usize = 50;
 
 /// Manage workspaces and endpoints as a YAML file
 #[derive(clap::Args, Clone)]
@@ -49,7 +57,7 @@ const FORMAT: &str = concat!(
 ///
 /// Workspaces that are not in the file do not change. If a workspace in the file has a list of `endpoints`, its other
 /// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by id and then by URL.
-/// The secrets of new endpoints are printed.
+/// The whole file is checked before anything changes. The secrets of new endpoints are printed.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = FORMAT)]
 struct Apply {
@@ -79,7 +87,7 @@ struct Export {
 #[derive(clap::Args, Clone)]
 struct Api {
     /// URL of the API
-    #[arg(long, env = "RECADERO_API_URL", default_value = "http://127.0.0.1:8080")]
+    #[arg(long, env = "RECADERO_API_URL", default_value = "http://127.0.0.1:8080", value_parser = flags::url)]
     api_url: Url,
     /// Admin token
     #[arg(long, env = "RECADERO_API_TOKEN", hide_env_values = true)]
@@ -88,7 +96,7 @@ struct Api {
 
 impl Api {
     fn client(self) -> anyhow::Result<Client> {
-        Client::new(self.api_url, self.api_token)
+        Client::new(self.api_url, ApiToken::parse(&self.api_token)?)
     }
 }
 
@@ -97,45 +105,38 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         Command::Apply(options) => super::block_on(apply(options)),
         Command::Export(options) => super::block_on(async {
             let workspaces = options.api.client()?.workspaces().await?;
-            print!("{}", serde_saphyr::to_string(&File { workspaces })?);
+            print!("{}", input::yaml::write(&File { workspaces })?);
             Ok(())
         }),
     }
 }
 
 async fn apply(options: Apply) -> anyhow::Result<()> {
-    let file: File = serde_saphyr::from_str(&read(&options.file)?).context(options.file.display().to_string())?;
-    let mut ids = BTreeSet::new();
-    if let Some(duplicate) = file.workspaces.iter().find(|workspace| !ids.insert(&workspace.id)) {
-        bail!("{}: duplicate workspace {}", options.file.display(), duplicate.id);
-    }
-    file.workspaces.iter().for_each(warn_of_rounded_numbers);
+    let name = options.file.display().to_string();
+    let text = match name.as_str() {
+        "-" => input::text_of(std::io::stdin(), FILE_BYTES_MAX),
+        _ => input::read_text(&options.file, FILE_BYTES_MAX),
+    };
+    let text = text.map_err(|problem| anyhow!("--file {name} {problem}"))?;
+    let document = Document::parse(&text).with_context(|| name.clone())?;
+    let mut file: File = document.read().with_context(|| name.clone())?;
+    refuse_faults(&name, &document, file.check())?;
     let client = options.api.client()?;
-    // Plan everything before the first change, so an error in the last line does not leave the file half applied.
-    let mut steps = Vec::new();
-    for workspace in &file.workspaces {
-        let current = client.workspace(&workspace.id).await?;
-        steps.extend(plan(workspace, current.as_ref()).map_err(anyhow::Error::msg)?);
-    }
-    let mut changes = 0;
+    let Checked { steps, faults } = check::check(&client, &file).await?;
+    refuse_faults(&name, &document, faults)?;
     for step in &steps {
-        let effect = match options.dry_run {
-            true => Effect::Changed,
+        let created = match options.dry_run {
+            true => None,
             false => execute(&client, step).await.with_context(|| step.to_string())?,
         };
-        let created = match &effect {
-            Effect::Unchanged => continue,
-            Effect::Changed => None,
-            Effect::Created(created) => Some(created),
-        };
+        let created = created.as_ref();
         // Each line at once: if a later step fails, the secrets of new endpoints must not be lost.
         match options.json {
             true => println!("{}", json_line(step, created, options.dry_run)),
             false => println!("{step}{}", created.map(details).unwrap_or_default()),
         }
-        changes += 1;
     }
-    match (changes, options.dry_run) {
+    match (steps.len(), options.dry_run) {
         _ if options.json => {}
         (0, _) => println!("no changes"),
         (count, true) => println!("{count} to apply (dry run)"),
@@ -144,31 +145,19 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn warn_of_rounded_numbers(workspace: &file::Workspace) {
-    for (event_type, pattern) in workspace.endpoints.iter().flatten().flat_map(|endpoint| &endpoint.conditions) {
-        if let Some(number) = file::rounded_number(pattern) {
-            let advice = "to keep every digit, write the pattern as JSON in single quotes";
-            eprintln!("warning: {}: conditions.{event_type}: a number is read as {number}; {advice}", workspace.id);
-        }
+/// Fails if there are faults, and names their places.
+fn refuse_faults(name: &str, document: &Document, faults: Vec<Fault>) -> anyhow::Result<()> {
+    let count = faults.len();
+    let mut mistakes = faults.into_iter().map(|Fault { field, sentence }| document.mistake(field, sentence));
+    if count > 1 {
+        mistakes.by_ref().take(FAULTS_SHOWN_MAX).for_each(|mistake| eprintln!("{name}: {mistake}"));
+        bail!("{name} has {count} mistakes; nothing was changed");
     }
+    mistakes.next().map_or(Ok(()), |mistake| bail!("{name}: {mistake}; nothing was changed"))
 }
 
-/// Prints the warnings in the response about a saved endpoint.
-fn print_warnings(workspace: &str, endpoint: &Value) {
-    for warning in endpoint["warnings"].as_array().into_iter().flatten().filter_map(Value::as_str) {
-        eprintln!("warning: {workspace}/{}: {warning}", endpoint["id"].as_str().unwrap_or_default());
-    }
-}
-
-/// What a step has done.
-enum Effect {
-    Unchanged,
-    Changed,
-    /// With the API's response.
-    Created(Value),
-}
-
-async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Effect> {
+/// Makes a change. Returns the endpoint if it is new.
+async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<Value>> {
     match step {
         PlannedStep::Set { workspace, body, .. } => {
             client.request(Method::PUT, &format!("/v1/workspaces/{workspace}"), Some(body)).await?;
@@ -177,23 +166,14 @@ async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Effect> 
             client.request(Method::DELETE, &format!("/v1/workspaces/{workspace}/endpoints/{id}"), None).await?;
         }
         PlannedStep::Change { workspace, id, body, .. } => {
-            let path = format!("/v1/workspaces/{workspace}/endpoints/{id}");
-            let before = client.request(Method::GET, &path, None).await?.etag;
-            // Only the API knows whether a header already has this value.
-            let changed = client.request(Method::PATCH, &path, Some(body)).await?;
-            if changed.etag == before {
-                return Ok(Effect::Unchanged);
-            }
-            print_warnings(workspace, &changed.body);
+            client.request(Method::PATCH, &format!("/v1/workspaces/{workspace}/endpoints/{id}"), Some(body)).await?;
         }
         PlannedStep::Create { workspace, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints");
-            let created = client.request(Method::POST, &path, Some(body)).await?.body;
-            print_warnings(workspace, &created);
-            return Ok(Effect::Created(created));
+            return client.request(Method::POST, &path, Some(body)).await.map(Some);
         }
     }
-    Ok(Effect::Changed)
+    Ok(None)
 }
 
 /// The end of the line about a new endpoint.
@@ -232,21 +212,6 @@ fn json_line(step: &PlannedStep, created: Option<&Value>, dry_run: bool) -> Valu
     line
 }
 
-fn read(path: &PathBuf) -> anyhow::Result<String> {
-    use std::io::Read;
-    let mut text = String::new();
-    let mut source: Box<dyn Read> = if path.as_os_str() == "-" {
-        Box::new(std::io::stdin())
-    } else {
-        Box::new(std::fs::File::open(path).with_context(|| format!("--file {}", path.display()))?)
-    };
-    source.as_mut().take(FILE_BYTES_MAX + 1).read_to_string(&mut text).context("--file")?;
-    if text.len() as u64 > FILE_BYTES_MAX {
-        bail!("--file {} is larger than {FILE_BYTES_MAX} bytes", path.display());
-    }
-    Ok(text)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -255,7 +220,7 @@ mod tests {
 
     #[test]
     fn the_example_has_every_field_and_is_in_the_guide() {
-        let file: File = serde_saphyr::from_str(EXAMPLE).expect("a valid file");
+        let file: File = Document::parse(EXAMPLE).and_then(|file| file.read()).expect("a valid file");
         // Fields with their default values are left out or empty.
         let Value::Object(workspace) = serde_json::to_value(&file.workspaces[0]).expect("JSON") else { panic!() };
         let Value::Object(endpoint) = workspace["endpoints"][0].clone() else { panic!() };

@@ -23,6 +23,8 @@ use url::Url;
 use self::forward::Forwarder;
 use self::output::{Format, Received};
 use crate::command::{Style, UsageError};
+use crate::config::parse_duration;
+use crate::input::flags::{self, Cleaned};
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`.
 const BODY_BYTES_MAX: usize = 16 << 20;
@@ -44,7 +46,7 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Address to listen on
-    #[arg(long, default_value = "127.0.0.1:3000")]
+    #[arg(long, default_value = "127.0.0.1:3000", value_parser = flags::address)]
     addr: SocketAddr,
     /// Print one line of JSON for each request
     #[arg(long)]
@@ -62,10 +64,11 @@ pub struct Options {
     /// URL of another receiver, which gets each verified request and whose answer is returned
     ///
     /// Requests that do not verify are answered with 401. Without --secret, all requests are passed on.
-    #[arg(long, value_name = "URL", conflicts_with = "status", help_heading = ANSWERS)]
+    #[arg(long, value_name = "URL", conflicts_with = "status", value_parser = flags::url, help_heading = ANSWERS)]
     forward: Option<Url>,
     /// Response status
-    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u16).range(200..=599), help_heading = ANSWERS)]
+    #[arg(long, default_value_t = 200, help_heading = ANSWERS)]
+    #[arg(value_parser = Cleaned(clap::value_parser!(u16).range(200..=599)))]
     status: u16,
     /// Time to wait before the response, such as 6s
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = delay, help_heading = ANSWERS)]
@@ -76,7 +79,7 @@ const SIGNATURES: &str = "Signatures";
 const ANSWERS: &str = "Answers";
 
 fn delay(text: &str) -> Result<Duration, &'static str> {
-    humantime::parse_duration(text).map_err(|_| "expected a duration such as 250ms or 6s")
+    parse_duration(&flags::cleaned(text)).ok_or("expected a duration such as 250ms or 6s")
 }
 
 struct Listener {
@@ -126,7 +129,9 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 
 /// Parses a secret. The error does not repeat it: it may be right except for a character.
 fn secret(text: &str) -> Result<Secret, UsageError> {
-    Secret::parse(text).map_err(|problem| UsageError {
+    // A secret of Recadero has nothing that cleaning removes. Any other one may have.
+    let cleaned = Some(flags::cleaned(text)).filter(|text| text.starts_with(sign::PREFIX));
+    Secret::parse(cleaned.as_deref().unwrap_or(text)).map_err(|problem| UsageError {
         option: "secret",
         problem: format!("{problem}; copy it from where you created the endpoint or rotated its secret"),
     })

@@ -1,8 +1,9 @@
-//! `recadero publish`: publishes sample events or NDJSON, like an upstream service.
+//! `recadero publish`: publishes sample events or those of a file, like an upstream service.
 
 mod check;
 mod destination;
 mod source;
+mod splitter;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -10,12 +11,14 @@ use std::time::Duration;
 use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
 use recadero_core::decide::ids::{EventType, WorkspaceId};
+use recadero_core::decide::input::typed::choice;
 use tokio::time::interval;
 use url::Url;
 
 use self::destination::Destination;
 use self::source::Source;
 use crate::config::AmqpOptions;
+use crate::input::flags::{self, ApiToken, Cleaned};
 
 /// The maximum number of events in a batch. The next batch is sent when all of them are confirmed.
 const BATCH_EVENTS_MAX: usize = 256;
@@ -40,19 +43,19 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Workspace to publish as
-    #[arg(long, default_value = "demo", value_parser = workspace, help_heading = EVENTS)]
+    #[arg(long, default_value = "demo", value_parser = Cleaned(workspace), help_heading = EVENTS)]
     workspace: WorkspaceId,
     /// Event type of the samples; without it, all standard types take turns
     #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", value_parser = known_type, help_heading = EVENTS)]
     event_type: Option<EventType>,
-    /// File with events as NDJSON, one object with an `event_type` per line; `-` reads stdin
+    /// File with events: JSON objects with an `event_type`, one after another (NDJSON) or in an array; `-` reads stdin
     #[arg(long, help_heading = EVENTS)]
     file: Option<PathBuf>,
     /// Number of events; defaults to one of each sample or the whole file
-    #[arg(long, help_heading = EVENTS)]
+    #[arg(long, value_parser = Cleaned(clap::value_parser!(u64)), help_heading = EVENTS)]
     count: Option<u64>,
     /// Events per second; defaults to as many as are confirmed
-    #[arg(long, value_parser = clap::value_parser!(u32).range(1..=1_000_000), help_heading = EVENTS)]
+    #[arg(long, value_parser = Cleaned(clap::value_parser!(u32).range(1..=1_000_000)), help_heading = EVENTS)]
     rate: Option<u32>,
     /// Check the events instead of publishing them
     ///
@@ -61,7 +64,7 @@ pub struct Options {
     #[arg(long, help_heading = EVENTS)]
     check: bool,
     /// URL of the API, to publish over HTTP instead of to RabbitMQ
-    #[arg(long, value_name = "URL", requires = "token", help_heading = HTTP)]
+    #[arg(long, value_name = "URL", requires = "token", value_parser = flags::url, help_heading = HTTP)]
     api: Option<Url>,
     /// Token for the API: an admin token, or one of the workspace that is not read-only
     #[arg(long, value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true, help_heading = HTTP)]
@@ -79,7 +82,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         return super::block_on(check::check(&options));
     }
     let destination = match (&options.api, &options.token) {
-        (Some(api), Some(token)) => Destination::api(api, token)?,
+        (Some(api), Some(token)) => Destination::api(api, ApiToken::parse(token)?)?,
         _ => Destination::rabbitmq(options.amqp.check("publish")?),
     };
     super::block_on(async {
@@ -130,7 +133,7 @@ fn workspace(text: &str) -> Result<WorkspaceId, String> {
 }
 
 fn known_type(text: &str) -> Result<EventType, String> {
-    let known = KNOWN_EVENT_TYPES.iter().find(|known| known.event_type == text);
+    let known = choice(&flags::cleaned(text), KNOWN_EVENT_TYPES, |known| known.event_type);
     known.map(|known| EventType::trusted(known.event_type)).ok_or_else(|| {
         let names: Vec<_> = KNOWN_EVENT_TYPES.iter().map(|known| known.event_type).collect();
         format!("expected one of {}", names.join(", "))

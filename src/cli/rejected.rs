@@ -8,6 +8,7 @@ use recadero_core::decide::text::escape_invisible;
 use recadero_core::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
 use crate::config::{Amqp, AmqpOptions};
+use crate::input::flags::Cleaned;
 
 /// List rejected messages, or publish them again
 #[derive(clap::Args, Clone)]
@@ -31,7 +32,7 @@ struct List {
     #[command(flatten)]
     amqp: AmqpOptions,
     /// Maximum number of messages to list
-    #[arg(long, default_value = "100", value_parser = clap::value_parser!(u32).range(1..=LIST_MAX as i64))]
+    #[arg(long, default_value = "100", value_parser = Cleaned(clap::value_parser!(u32).range(1..=LIST_MAX as i64)))]
     limit: u32,
 }
 

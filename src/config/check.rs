@@ -1,7 +1,5 @@
 //! Parsers for names, URLs, tokens, networks and files. Those for values that can contain a secret never repeat them.
 
-use std::fs::File;
-use std::io::Read;
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
@@ -16,6 +14,7 @@ use rustls::pki_types::pem::PemObject;
 use url::Url;
 
 use super::parse::invalid;
+use crate::input;
 
 /// The minimum length of an admin token or token key (contract, section 1).
 pub const SECRET_CHARS_MIN: usize = 32;
@@ -75,7 +74,7 @@ pub fn network(text: &str) -> Result<IpNet, String> {
 pub fn port_or_all(text: &str) -> Result<Option<u16>, String> {
     match text.parse() {
         Ok(port @ 1..) => Ok(Some(port)),
-        _ if text == "all" => Ok(None),
+        _ if text.eq_ignore_ascii_case("all") => Ok(None),
         _ => Err(invalid(text, "all, or a port from 1 to 65535")),
     }
 }
@@ -91,8 +90,9 @@ pub fn name_server(text: &str) -> Result<SocketAddr, String> {
 pub fn certificates(text: &str) -> Result<Vec<u8>, String> {
     let pem = client_certificate(text)?;
     let mut roots = RootCertStore::empty();
-    for certificate in CertificateDer::pem_slice_iter(&pem).filter_map(Result::ok) {
-        roots.add(certificate).map_err(|error| format!("{text:?} contains an invalid certificate: {error}"))?;
+    for (number, certificate) in (1..).zip(CertificateDer::pem_slice_iter(&pem).filter_map(Result::ok)) {
+        let invalid = |_| format!("{text:?} contains an invalid certificate, number {number}; copy it again");
+        roots.add(certificate).map_err(invalid)?;
     }
     Ok(pem)
 }
@@ -102,27 +102,23 @@ pub fn client_certificate(text: &str) -> Result<Vec<u8>, String> {
     let pem = pem_file(text)?;
     let mut certificates = 0;
     for certificate in CertificateDer::pem_slice_iter(&pem) {
-        certificate.map_err(|error| format!("{text:?} is not valid PEM: {error}"))?;
         certificates += 1;
+        let cause = "is cut off, or has characters other than base64; copy it again";
+        certificate.map_err(|_| format!("{text:?} is not valid PEM: certificate number {certificates} {cause}"))?;
     }
     if certificates == 0 { Err(format!("{text:?} contains no certificate in PEM format")) } else { Ok(pem) }
 }
 
 /// Reads a PEM file without parsing it.
 pub fn pem_file(text: &str) -> Result<Vec<u8>, String> {
-    let mut pem = Vec::new();
-    let read = File::open(text).and_then(|file| file.take(PEM_BYTES_MAX + 1).read_to_end(&mut pem));
-    read.map_err(|error| format!("{text:?} cannot be read: {error}"))?;
-    if pem.len() as u64 > PEM_BYTES_MAX {
-        return Err(format!("{text:?} is larger than {PEM_BYTES_MAX} bytes"));
-    }
-    Ok(pem)
+    input::read_pem(text, PEM_BYTES_MAX).map(String::into_bytes).map_err(|problem| format!("{text:?} {problem}"))
 }
 
 /// Parses the URL of a collector, which may contain a password.
 pub fn collector_url(text: &str) -> Result<Sensitive, String> {
     let url = Url::parse(text).ok().filter(is_web);
-    url.map(|_| Sensitive::new(text)).ok_or_else(|| "invalid URL: expected one such as http://host:port".to_owned())
+    url.map(|_| Sensitive::new(text))
+        .ok_or_else(|| "invalid URL: expected one such as http://collector:4318".to_owned())
 }
 
 /// Parses the base of links: an `http` or `https` URL without credentials, query and fragment.

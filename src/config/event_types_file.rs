@@ -5,13 +5,13 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use std::fs::File;
-use std::io::Read;
 
 use recadero_core::decide::event;
 use recadero_core::decide::event::{Header, PublishedMessage};
 use recadero_core::decide::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
 use recadero_core::decide::ids::EventType;
+use recadero_core::decide::input::json;
+use recadero_core::decide::input::typed::clean;
 use recadero_core::decide::policy::Plans;
 use recadero_telemetry::event_schemas::EventSchema;
 use serde::de::{MapAccess, SeqAccess, Visitor};
@@ -19,6 +19,7 @@ use serde::{Deserialize, Deserializer};
 use serde_json::Value;
 
 use super::check;
+use crate::input::{self, yaml};
 
 /// The maximum size of the file. A ConfigMap of Kubernetes cannot be larger.
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -60,27 +61,20 @@ struct Texts {
 
 /// Reads and validates the file. Its extension says whether it is JSON; otherwise, it is YAML.
 pub fn read(path: &str) -> Result<Vec<Description>, String> {
-    let mut text = String::new();
-    let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
-    read.map_err(|error| format!("{path:?} cannot be read: {error}"))?;
-    if text.len() as u64 > FILE_BYTES_MAX {
-        return Err(format!("{path:?} is larger than {FILE_BYTES_MAX} bytes"));
-    }
-    parse(&text, path.ends_with(".json")).map_err(|problem| format!("{path:?}: {problem}"))
+    let text = input::read_text(path, FILE_BYTES_MAX).map_err(|problem| format!("{path:?} {problem}"))?;
+    parse(&text, path.to_ascii_lowercase().ends_with(".json")).map_err(|problem| format!("{path:?}: {problem}"))
 }
 
 fn parse(text: &str, is_json: bool) -> Result<Vec<Description>, String> {
-    let catalogue: Catalogue = match is_json {
-        true => serde_json::from_str(text).map_err(|error| error.to_string())?,
-        false => serde_saphyr::from_str(text).map_err(|error| error.without_snippet().to_string())?,
-    };
+    let catalogue = if is_json { json::read(text) } else { yaml::Document::parse(text).and_then(|file| file.read()) };
+    let catalogue: Catalogue = catalogue.map_err(|mistake| mistake.to_string())?;
     let count = catalogue.event_types.len();
     if count > ENTRIES_MAX {
         return Err(format!("the file has {count} event types; the maximum is {ENTRIES_MAX}"));
     }
     let mut names = BTreeSet::new();
     let check_entry = |entry: Entry| {
-        let event_type = check::event_type(&entry.event_type)?;
+        let event_type = check::event_type(&clean(&entry.event_type))?;
         if !names.insert(event_type.clone()) {
             return Err(format!("{event_type}: is listed twice"));
         }
@@ -122,7 +116,7 @@ fn check_plans(plans: Vec<String>) -> Result<Vec<String>, String> {
     if plans.is_empty() {
         return Err("plans is empty; remove it if all plans include the event type".to_owned());
     }
-    plans.iter().map(|plan| Plans::check_name(plan).map_err(|problem| format!("plans: {problem}"))).collect()
+    plans.iter().map(|plan| Plans::check_name(&clean(plan)).map_err(|problem| format!("plans: {problem}"))).collect()
 }
 
 /// Turns a sample into an event as it would be delivered. The same rules apply as for published events.

@@ -3,6 +3,7 @@
 //! `hide_env_values` marks values that are or contain secrets. These can also be read from a file, and their parsers
 //! must not repeat them in errors.
 
+use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -84,7 +85,7 @@ pub struct Process {
     /// URL of the OpenTelemetry collector for traces; without it, nothing is traced. OpenTelemetry's other variables
     /// apply, too
     #[arg(long, env = "OTEL_EXPORTER_OTLP_ENDPOINT", hide_env_values = true, value_name = "URL")]
-    #[arg(value_parser = check::collector_url)]
+    #[arg(value_parser = |text: &str| Ok::<_, Infallible>(Sensitive::new(text)))]
     pub otel_exporter_otlp_endpoint: Option<Sensitive>,
 }
 
@@ -432,7 +433,7 @@ pub struct Deliveries {
 #[derive(Args, Clone)]
 #[command(next_help_heading = "E-mail")]
 pub struct Mail {
-    /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic) or smtps://host.
+    /// SMTP server, smtp://user:password@host:587?tls=required (STARTTLS; also tls=opportunistic and tls=none) or smtps://host.
     /// Without it, notices only go to the log, the console and AMQP
     #[arg(long, env = "RECADERO_SMTP_URL", hide_env_values = true, value_name = "URL", value_parser = SmtpRelay::parse)]
     pub smtp_url: Option<SmtpRelay>,

@@ -1,16 +1,18 @@
 //! OpenTelemetry's own environment variables (contract, section 1).
 //!
-//! The SDK reads most of them itself, and silently uses the default for an invalid value. This module validates them
-//! first, so an invalid value is an error at startup instead of missing traces.
+//! They are often set for a whole cluster, for programs that support other values. So a value that is invalid here is ignored
+//! with a warning, as the specification requires. The SDK reads most of them itself, and would ignore it in silence.
 
 use std::time::Duration;
 
+use recadero_core::decide::input::typed::choice;
 use recadero_core::sensitive::Sensitive;
 use recadero_telemetry::otlp::{Sampler, TracingSettings};
 
 use super::check::{certificates, collector_url};
 use super::parse::invalid;
 use super::raw_options::ConfigError;
+use crate::input::flags::cleaned;
 
 const DEFAULT_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -24,93 +26,132 @@ const SAMPLERS: [(&str, bool, Option<f64>); 6] = [
     ("parentbased_traceidratio", true, None),
 ];
 
-/// Positive whole numbers that the SDK reads itself.
-const NUMBERS: [&str; 4] =
-    ["OTEL_BSP_SCHEDULE_DELAY", "OTEL_BSP_MAX_QUEUE_SIZE", "OTEL_BSP_MAX_EXPORT_BATCH_SIZE", "OTEL_BSP_EXPORT_TIMEOUT"];
+/// The timeout that stands for none.
+const TIMEOUT_MAX: Duration = Duration::from_secs(60 * 60);
 
-/// Reads the settings for traces from the environment. `None` if tracing is off.
-pub(super) fn tracing(base: Option<Sensitive>) -> Result<Option<TracingSettings>, ConfigError> {
-    read(base, &|name| std::env::var(name).ok().map(|text| text.trim().to_owned()).filter(|text| !text.is_empty()))
+/// Whole numbers that the SDK reads itself, with the lowest that is used.
+const NUMBERS: [(&str, u64); 4] = [
+    ("OTEL_BSP_SCHEDULE_DELAY", 1),
+    ("OTEL_BSP_MAX_QUEUE_SIZE", 1),
+    ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1),
+    ("OTEL_BSP_EXPORT_TIMEOUT", 0),
+];
+
+const ONLY_HTTP: &str = "http/protobuf, the only supported protocol; collectors usually take it on port 4318";
+
+/// What the variables say.
+#[derive(Debug)]
+pub(super) struct Tracing {
+    /// `None` if tracing is off.
+    pub settings: Option<TracingSettings>,
+    /// The variables that are ignored.
+    pub warnings: Vec<ConfigError>,
 }
 
-type Variables<'a> = &'a dyn Fn(&str) -> Option<String>;
+/// Reads the settings for traces from the environment. `base` is the endpoint for all signals.
+pub(super) fn tracing(base: Option<Sensitive>) -> Result<Tracing, ConfigError> {
+    read(base, &|name| std::env::var(name).ok().map(|text| cleaned(&text)).filter(|text| !text.is_empty()))
+}
 
-fn read(base: Option<Sensitive>, variables: Variables<'_>) -> Result<Option<TracingSettings>, ConfigError> {
-    let endpoint_for_traces = variable(variables, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", collector_url)?;
-    let for_all_signals =
-        || base.map(|base| Sensitive::new(format!("{}/v1/traces", base.reveal().trim_end_matches('/'))));
-    let Some(endpoint) = endpoint_for_traces.or_else(for_all_signals) else { return Ok(None) };
-    let disabled = variable(variables, "OTEL_SDK_DISABLED", |text| Ok(text.eq_ignore_ascii_case("true")))?;
-    let exporter = variable(variables, "OTEL_TRACES_EXPORTER", |text| match text {
-        "otlp" | "none" => Ok(text == "otlp"),
-        _ => Err(invalid(text, "otlp or none")),
-    })?;
-    if disabled == Some(true) || exporter == Some(false) {
-        return Ok(None);
+fn read(base: Option<Sensitive>, lookup: &dyn Fn(&str) -> Option<String>) -> Result<Tracing, ConfigError> {
+    let mut variables = Variables { lookup, warnings: Vec::new() };
+    let settings = variables.settings(base)?;
+    Ok(Tracing { settings, warnings: variables.warnings })
+}
+
+struct Variables<'a> {
+    lookup: &'a dyn Fn(&str) -> Option<String>,
+    warnings: Vec<ConfigError>,
+}
+
+impl Variables<'_> {
+    fn settings(&mut self, base: Option<Sensitive>) -> Result<Option<TracingSettings>, ConfigError> {
+        const FOR_TRACES: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
+        let (endpoint, name) = match ((self.lookup)(FOR_TRACES), base) {
+            (Some(endpoint), _) => (collector_url(&endpoint), FOR_TRACES.to_owned()),
+            (None, Some(base)) => {
+                let with_path =
+                    |base: Sensitive| Sensitive::new(format!("{}/v1/traces", base.reveal().trim_end_matches('/')));
+                (
+                    collector_url(base.reveal()).map(with_path),
+                    ConfigError::new("otel-exporter-otlp-endpoint", "").option,
+                )
+            }
+            (None, None) => return Ok(None),
+        };
+        let is_disabled = self.get("OTEL_SDK_DISABLED", |text| one_of(text, &["true", "false"])) == Some("true");
+        let exporter = self.get("OTEL_TRACES_EXPORTER", |text| {
+            let known = text.split(',').filter_map(|name| one_of(name, &["otlp", "none"]).ok());
+            known.max().ok_or_else(|| invalid(text, "otlp or none"))
+        });
+        if is_disabled || exporter == Some("none") {
+            return Ok(None);
+        }
+        let warnings = self.warnings.len();
+        let protocol =
+            self.for_traces("PROTOCOL", |text| one_of(text, &["http/protobuf"]).map_err(|_| invalid(text, ONLY_HTTP)));
+        let endpoint = match endpoint {
+            Ok(endpoint) => endpoint,
+            // An endpoint for gRPC needs no scheme.
+            Err(problem) if protocol.is_none() && self.warnings.len() > warnings => {
+                self.warnings.push(ConfigError { option: name, problem: format!("{problem}; nothing is traced") });
+                return Ok(None);
+            }
+            Err(problem) => return Err(ConfigError { option: name, problem }),
+        };
+        self.for_traces("COMPRESSION", |text| one_of(text, &["gzip", "none"]));
+        self.for_traces("HEADERS", headers);
+        for (name, min) in NUMBERS {
+            let expected = format!("a whole number from {min}");
+            self.get(name, |text| {
+                text.parse::<u64>().ok().filter(|it| *it >= min).ok_or_else(|| invalid(text, &expected))
+            });
+        }
+        let timeout = self.for_traces("TIMEOUT", |text| match text.parse() {
+            Ok(0) => Ok(TIMEOUT_MAX),
+            Ok(milliseconds) => Ok(Duration::from_millis(milliseconds)),
+            Err(_) => Err(invalid(text, "a number of milliseconds")),
+        });
+        let attributes = (self.lookup)("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default();
+        let is_service_name = |pair: &str| pair.split('=').next().is_some_and(|key| key.trim() == "service.name");
+        Ok(Some(TracingSettings {
+            endpoint,
+            timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
+            roots: self.for_traces("CERTIFICATE", certificates),
+            sampler: self.sampler(),
+            is_named: (self.lookup)("OTEL_SERVICE_NAME").is_some() || attributes.split(',').any(is_service_name),
+        }))
     }
-    for_traces(variables, "PROTOCOL", |text| match text {
-        "http/protobuf" => Ok(()),
-        _ => Err(invalid(text, "http/protobuf, the only supported protocol")),
-    })?;
-    for_traces(variables, "COMPRESSION", |text| match text {
-        "gzip" | "none" => Ok(()),
-        _ => Err(invalid(text, "gzip or none")),
-    })?;
-    for_traces(variables, "HEADERS", headers)?;
-    for name in NUMBERS {
-        variable(variables, name, |text| match text.parse::<u64>() {
-            Ok(1..) => Ok(()),
-            _ => Err(invalid(text, "a positive whole number")),
-        })?;
+
+    fn sampler(&mut self) -> Sampler {
+        let chosen = self.get("OTEL_TRACES_SAMPLER", |text| one_of(text, &SAMPLERS.map(|(name, ..)| name)));
+        let (_, parent_based, ratio) =
+            SAMPLERS.into_iter().find(|(name, ..)| Some(*name) == chosen).unwrap_or(SAMPLERS[3]);
+        let argument = |text: &str| {
+            let ratio = text.parse().ok().filter(|ratio| (0.0..=1.0).contains(ratio));
+            ratio.ok_or_else(|| invalid(text, "a number from 0 to 1"))
+        };
+        Sampler { parent_based, ratio: ratio.or_else(|| self.get("OTEL_TRACES_SAMPLER_ARG", argument)).unwrap_or(1.0) }
     }
-    let timeout = for_traces(variables, "TIMEOUT", |text| match text.parse() {
-        Ok(milliseconds @ 1..) => Ok(Duration::from_millis(milliseconds)),
-        _ => Err(invalid(text, "a positive number of milliseconds")),
-    })?;
-    let attributes = variable(variables, "OTEL_RESOURCE_ATTRIBUTES", |text| Ok(text.to_owned()))?.unwrap_or_default();
-    let is_service_name = |pair: &str| pair.split('=').next().is_some_and(|key| key.trim() == "service.name");
-    Ok(Some(TracingSettings {
-        endpoint,
-        timeout: timeout.unwrap_or(DEFAULT_TIMEOUT),
-        roots: for_traces(variables, "CERTIFICATE", certificates)?,
-        sampler: sampler(variables)?,
-        is_named: variables("OTEL_SERVICE_NAME").is_some() || attributes.split(',').any(is_service_name),
-    }))
-}
 
-fn sampler(variables: Variables<'_>) -> Result<Sampler, ConfigError> {
-    let names = SAMPLERS.map(|(name, ..)| name).join(", ");
-    let chosen = variable(variables, "OTEL_TRACES_SAMPLER", |text| {
-        let sampler = SAMPLERS.iter().find(|(name, ..)| *name == text);
-        sampler.copied().ok_or_else(|| invalid(text, format!("one of {names}")))
-    })?;
-    let argument = variable(variables, "OTEL_TRACES_SAMPLER_ARG", |text| match text.parse::<f64>() {
-        Ok(ratio) if (0.0..=1.0).contains(&ratio) => Ok(ratio),
-        _ => Err(invalid(text, "a number from 0 to 1")),
-    })?;
-    let (_, parent_based, ratio) = chosen.unwrap_or(SAMPLERS[3]);
-    Ok(Sampler { parent_based, ratio: ratio.or(argument).unwrap_or(1.0) })
-}
+    /// Parses the variable for traces or, if that is unset, the one for all signals.
+    fn for_traces<T>(&mut self, suffix: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+        let for_traces = self.get(&format!("OTEL_EXPORTER_OTLP_TRACES_{suffix}"), &parse);
+        for_traces.or_else(|| self.get(&format!("OTEL_EXPORTER_OTLP_{suffix}"), parse))
+    }
 
-/// Parses the variable for traces or, if that is unset, the one for all signals.
-fn for_traces<T>(
-    variables: Variables<'_>,
-    suffix: &str,
-    parse: impl Fn(&str) -> Result<T, String>,
-) -> Result<Option<T>, ConfigError> {
-    match variable(variables, &format!("OTEL_EXPORTER_OTLP_TRACES_{suffix}"), &parse)? {
-        Some(value) => Ok(Some(value)),
-        None => variable(variables, &format!("OTEL_EXPORTER_OTLP_{suffix}"), parse),
+    /// An invalid value counts as unset.
+    fn get<T>(&mut self, name: &str, parse: impl Fn(&str) -> Result<T, String>) -> Option<T> {
+        let warn = |problem| {
+            self.warnings.push(ConfigError { option: name.to_owned(), problem: format!("{problem}; it is ignored") })
+        };
+        parse(&(self.lookup)(name)?).map_err(warn).ok()
     }
 }
 
-fn variable<T>(
-    variables: Variables<'_>,
-    name: &str,
-    parse: impl Fn(&str) -> Result<T, String>,
-) -> Result<Option<T>, ConfigError> {
-    let value = variables(name).map(|text| parse(&text)).transpose();
-    value.map_err(|problem| ConfigError { option: name.to_owned(), problem })
+fn one_of(text: &str, names: &[&'static str]) -> Result<&'static str, String> {
+    choice(text, names.iter().copied(), |name| name)
+        .ok_or_else(|| invalid(text, format!("one of {}", names.join(", "))))
 }
 
 /// Validates `key=value,key=value`. The values can be tokens, so the error does not repeat them.
@@ -134,6 +175,10 @@ mod tests {
     const ENDPOINT: &str = "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT";
 
     fn read_from(pairs: &[(&str, &str)]) -> Result<Option<TracingSettings>, ConfigError> {
+        with_warnings(pairs).map(|tracing| tracing.settings)
+    }
+
+    fn with_warnings(pairs: &[(&str, &str)]) -> Result<Tracing, ConfigError> {
         let variable = |name: &str| pairs.iter().find(|(of, _)| *of == name).map(|(_, value)| (*value).to_owned());
         read(Some(Sensitive::new("http://collector:4318/")), &variable)
     }
@@ -154,7 +199,7 @@ mod tests {
 
     #[test]
     fn nothing_is_traced_without_an_endpoint_or_if_tracing_is_disabled() {
-        assert!(read(None, &|_| None).unwrap().is_none());
+        assert!(read(None, &|_| None).unwrap().settings.is_none());
         assert!(read_from(&[("OTEL_SDK_DISABLED", "true")]).unwrap().is_none());
         assert!(read_from(&[("OTEL_TRACES_EXPORTER", "none")]).unwrap().is_none());
     }
@@ -170,7 +215,7 @@ mod tests {
     fn a_parent_based_sampler_follows_the_publisher_and_others_use_the_trace_id() {
         let half = ("OTEL_TRACES_SAMPLER_ARG", "0.5");
         assert_eq!(samples(&[]), [true, true, true, false]);
-        assert_eq!(samples(&[("OTEL_TRACES_SAMPLER", "always_on")]), [true; 4]);
+        assert_eq!(samples(&[("OTEL_TRACES_SAMPLER", "ALWAYS_ON")]), [true; 4]);
         assert_eq!(samples(&[("OTEL_TRACES_SAMPLER", "always_off")]), [false; 4]);
         assert_eq!(samples(&[("OTEL_TRACES_SAMPLER", "traceidratio"), half]), [true, false, false, true]);
         assert_eq!(samples(&[("OTEL_TRACES_SAMPLER", "parentbased_traceidratio"), half]), [true, false, true, false]);
@@ -178,9 +223,17 @@ mod tests {
     }
 
     #[test]
-    fn an_error_names_the_variable_and_repeats_no_secret() {
+    fn only_an_endpoint_that_no_protocol_could_use_is_an_error() {
+        let error = read_from(&[(ENDPOINT, "grpc://u:sw0rdfish@h")]).unwrap_err().to_string();
+        assert!(error.starts_with(ENDPOINT) && !error.contains("sw0rdfish"), "{error}");
+        let for_grpc = with_warnings(&[(ENDPOINT, "collector:4317"), ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc")]).unwrap();
+        assert!(for_grpc.settings.is_none() && for_grpc.warnings[1].problem.ends_with("nothing is traced"));
+        assert_eq!(read_from(&[("OTEL_EXPORTER_OTLP_TIMEOUT", "0")]).unwrap().unwrap().timeout, TIMEOUT_MAX);
+    }
+
+    #[test]
+    fn a_warning_names_the_variable_and_repeats_no_secret() {
         let invalid = [
-            (ENDPOINT, "grpc://u:sw0rdfish@h"),
             ("OTEL_TRACES_EXPORTER", "zipkin"),
             ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
             ("OTEL_EXPORTER_OTLP_TRACES_PROTOCOL", "http/json"),
@@ -193,11 +246,14 @@ mod tests {
             ("OTEL_BSP_MAX_QUEUE_SIZE", "0"),
         ];
         for (name, value) in invalid {
-            let error = read_from(&[(name, value)]).expect_err(name).to_string();
+            let Tracing { settings, warnings } =
+                with_warnings(&[(name, value), ("OTEL_TRACES_SAMPLER", "traceidratio")]).unwrap();
+            assert!(settings.is_some() && warnings.len() == 1, "{name}: {warnings:?}");
+            let error = warnings[0].to_string();
             assert!(error.starts_with(&format!("{name}: ")) && !error.contains("sw0rdfish"), "{error}");
         }
         let valid =
             [("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20x,x-scope=1"), ("OTEL_BSP_SCHEDULE_DELAY", "100")];
-        assert!(read_from(&valid).unwrap().is_some());
+        assert_eq!(with_warnings(&valid).unwrap().warnings, []);
     }
 }

@@ -20,8 +20,21 @@ pub fn count<T: Quantity>(range: RangeInclusive<T>) -> impl TypedValueParser<Val
 
 /// Parses a duration such as `250ms`, `5s` or `1h 30m`.
 pub fn duration(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value = Duration> {
-    let [start, end] = [*range.start(), *range.end()].map(humantime::Duration::new);
-    within("a duration", start..=end).map(Duration::from)
+    move |text: &str| {
+        let [start, end] = [*range.start(), *range.end()].map(humantime::format_duration);
+        let advice =
+            if text.contains('M') && parse_duration(text).is_some() { "; M means months, and m minutes" } else { "" };
+        let duration = parse_duration(text).filter(|duration| range.contains(duration));
+        duration.ok_or_else(|| invalid(text, format!("a duration from {start} to {end}{advice}")))
+    }
+}
+
+/// Parses any duration. Only the unit `M`, months, depends on its letter case.
+pub fn parse_duration(text: &str) -> Option<Duration> {
+    let in_lower_case = || text.replace("MS", "ms").replace("MIN", "min").replace("Min", "min");
+    let keeping_months = |c: char| if c == 'M' { c } else { c.to_ascii_lowercase() };
+    let other = || humantime::parse_duration(&in_lower_case().chars().map(keeping_months).collect::<String>());
+    humantime::parse_duration(text).or_else(|_| other()).ok()
 }
 
 /// Parses a size such as `262144`, `512KiB` or `64MiB`, in bytes.
@@ -35,7 +48,7 @@ pub fn choice<T: Copy + Send + Sync>(choices: &'static [(&str, T)]) -> impl Type
     names.map(|text| choices.iter().find(|(name, _)| *name == text).expect("one of the names").1)
 }
 
-/// A number, a duration or a size.
+/// A number or a size.
 pub trait Quantity: FromStr + fmt::Display + PartialOrd + Copy + Send + Sync + 'static {}
 
 impl<T: FromStr + fmt::Display + PartialOrd + Copy + Send + Sync + 'static> Quantity for T {}

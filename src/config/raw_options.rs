@@ -1,7 +1,7 @@
 //! The options as text, before clap parses them into the typed structs of [`options`](super::options).
 //!
 //! Parsing has two steps. First, clap collects text from the command line and the environment in [`RawOptions`]. Then
-//! [`RawOptions::parse`] drops empty values, reads files, and passes the rest to the parser that clap derives.
+//! [`RawOptions::parse`] reads files, [cleans](super::spelling) the values, drops empty ones, and passes the rest to the parser that clap derives.
 //!
 //! Rejected: typed values in the first step. Clap treats an empty variable as a value, cannot read a value from a file,
 //! and prints errors of several lines that repeat secrets.
@@ -10,8 +10,6 @@ use std::collections::BTreeMap;
 use std::error::Error;
 use std::ffi::{OsStr, OsString};
 use std::fmt;
-use std::fs::File;
-use std::io::Read;
 use std::marker::PhantomData;
 
 use clap::builder::{PossibleValue, Resettable, TypedValueParser};
@@ -21,12 +19,11 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::options::Serve;
 use super::parse::invalid;
+use super::spelling;
+use crate::input;
 
 /// The maximum size of a file that contains a value.
 const FILE_BYTES_MAX: u64 = 64 << 10;
-
-/// The maximum number of entries in a list.
-const LIST_ENTRIES_MAX: usize = 256;
 
 /// An invalid configuration: one line that names the option and never contains a secret. The exit status is 2.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -128,7 +125,8 @@ impl<T: Args> RawOptions<T> {
     pub(super) fn parse(&self) -> Result<T, ConfigError> {
         let mut flags = Vec::new();
         for argument in derived::<T>() {
-            let text = self.text(&argument).map_err(|problem| ConfigError::new(flag(&argument), problem))?;
+            let text = self.text(&argument).and_then(|text| spelling::normal(&argument, &text));
+            let text = text.map_err(|problem| ConfigError::new(flag(&argument), problem))?;
             flags.extend(text.map(|text| format!("--{}={text}", flag(&argument))));
         }
         let command = T::augment_args(Command::new("options").no_binary_name(true));
@@ -136,23 +134,31 @@ impl<T: Args> RawOptions<T> {
         Ok(T::from_arg_matches(&matches)?)
     }
 
-    /// The value of an option, or the content of its file. `None` if it is unset or empty.
-    fn text(&self, argument: &Arg) -> Result<Option<String>, String> {
+    /// The values that are valid, but probably not what was meant.
+    pub(super) fn doubts(&self) -> Vec<ConfigError> {
+        let doubt = |argument: Arg| {
+            let doubt = spelling::doubt(&argument, &self.text(&argument).ok()?)?;
+            Some(ConfigError::new(flag(&argument), doubt))
+        };
+        derived::<T>().into_iter().filter_map(doubt).collect()
+    }
+
+    /// The value of an option, or the content of its file. It is empty if the option is unset.
+    fn text(&self, argument: &Arg) -> Result<String, String> {
         let own_text = |name: &str| match self.0.get(name).map(|value| value.to_str()) {
             Some(None) => Err("is not UTF-8".to_owned()),
             text => Ok(text.flatten().map(str::trim).filter(|text| !text.is_empty())),
         };
-        let text = match (own_text(flag(argument))?, own_text(&file_flag(flag(argument)))?) {
+        match (own_text(flag(argument))?, own_text(&file_flag(flag(argument)))?) {
             (Some(_), Some(_)) => {
                 let variable = variable(argument);
-                return Err(format!("{variable} and {variable}_FILE are both set; remove one"));
+                Err(format!("{variable} and {variable}_FILE are both set; remove one"))
             }
-            (None, Some(path)) => read(path).map_err(|problem| format!("{path:?} {problem}"))?,
-            (text, None) => text.map(str::to_owned),
-        };
-        match text {
-            Some(text) if argument.get_value_delimiter().is_some() => list(&text).map(Some),
-            text => Ok(text),
+            (None, Some(path)) => {
+                let path = input::flags::cleaned(path);
+                input::read_text(&path, FILE_BYTES_MAX).map_err(|problem| format!("{path:?} {problem}"))
+            }
+            (text, None) => Ok(text.unwrap_or_default().to_owned()),
         }
     }
 }
@@ -244,25 +250,4 @@ impl TypedValueParser for AnyText {
     fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
         if self.0.is_empty() { None } else { Some(Box::new(self.0.iter().cloned())) }
     }
-}
-
-/// Separates the entries of a list by commas only. A file may have one entry per line. Empty entries are ignored.
-fn list(text: &str) -> Result<String, String> {
-    let entries: Vec<_> = text.split([',', '\n']).map(str::trim).filter(|entry| !entry.is_empty()).collect();
-    match entries.len() {
-        0 => Err("the list is empty".to_owned()),
-        1..=LIST_ENTRIES_MAX => Ok(entries.join(",")),
-        count => Err(format!("the list has {count} entries; the maximum is {LIST_ENTRIES_MAX}")),
-    }
-}
-
-/// Reads a value from a file and trims it. `None` if the file is empty.
-fn read(path: &str) -> Result<Option<String>, String> {
-    let mut text = String::new();
-    let read = File::open(path).and_then(|file| file.take(FILE_BYTES_MAX + 1).read_to_string(&mut text));
-    read.map_err(|error| format!("cannot be read: {error}"))?;
-    if text.len() as u64 > FILE_BYTES_MAX {
-        return Err(format!("is larger than {FILE_BYTES_MAX} bytes"));
-    }
-    Ok(Some(text.trim().to_owned()).filter(|text| !text.is_empty()))
 }

@@ -7,6 +7,7 @@ use clap::{Args, FromArgMatches};
 use self::values::VALUES;
 use super::*;
 
+mod spelling;
 mod values;
 
 const TOKEN: &str = "0123456789abcdef0123456789abcdef";

@@ -53,17 +53,14 @@ async fn an_invalid_body_is_refused_with_the_name_of_the_field(kind: StoreKind) 
     let service = Service::start(kind).await;
     for (body, expected) in [
         ("", "422 invalid_body plan: is missing"),
-        ("{", "422 invalid_body the request body is invalid: "),
+        ("{", "422 invalid_body the request body is not valid JSON: the text is cut off (line 1, column 2)"),
         ("[]", "422 invalid_body the request body must be a JSON object"),
         (r#"["advanced","name",[],"en"]"#, "422 invalid_body the request body must be a JSON object"),
         ("null", "422 invalid_body the request body must be a JSON object"),
-        (r#"{"plan":"advanced"} x"#, "422 invalid_body the request body continues after the JSON object"),
-        (
-            r#"{"plan":"advanced","plan":"free"}"#,
-            "422 invalid_body the request body is invalid: duplicate field `plan`",
-        ),
-        (r#"{"plan":"advanced","locals":"en"}"#, "422 invalid_body locals: unknown field `locals`, expected one of"),
-        (r#"{"plan":7}"#, "422 invalid_body plan: invalid type: integer `7`, expected a string"),
+        (r#"{"plan":"advanced"} x"#, "422 invalid_body the request body is not valid JSON: more data after the end"),
+        (r#"{"plan":"advanced","plan":"free"}"#, "422 invalid_body plan: is set twice"),
+        (r#"{"plan":"advanced","locals":"en"}"#, "422 invalid_body locals: unknown field; did you mean locale?"),
+        (r#"{"plan":7}"#, "422 invalid_body plan: must be text, but is a number"),
         (r#"{"plan":""}"#, "422 invalid_body plan: "),
         (r#"{"plan":"a b"}"#, "422 invalid_body plan: "),
         (r#"{"plan":"advanced","locale":"de"}"#, "422 invalid_body locale: must be en or es"),
@@ -72,7 +69,7 @@ async fn an_invalid_body_is_refused_with_the_name_of_the_field(kind: StoreKind) 
             "422 invalid_body notify: \"nobody\" is not an e-mail address",
         ),
         (r#"{"plan":"advanced","notify":["a@b.example\r\nBcc: c@d.example"]}"#, "422 invalid_body notify: "),
-        (r#"{"plan":"advanced","notify":"a@b.example"}"#, "422 invalid_body notify: invalid type"),
+        (r#"{"plan":"advanced","notify":"a@b.example"}"#, "422 invalid_body notify: must be a list, but is text"),
         (r#"{"plan":"advanced","name":"a\u0000b"}"#, "422 invalid_body name: has control characters"),
     ] {
         let response = service.put("/v1/workspaces/w", body).await;

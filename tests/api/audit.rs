@@ -34,7 +34,8 @@ promises! {
 }
 
 /// Operations other than `GET` that leave no entry. They change no settings and show no payloads.
-const NOT_RECORDED: [&str; 8] = [
+const NOT_RECORDED: [&str; 9] = [
+    "/v1/workspaces/{workspace}/check",
     "/v1/workspaces/{workspace}/events",
     "/v1/workspaces/{workspace}/endpoints/{endpoint}/match",
     "/v1/workspaces/{workspace}/endpoints/{endpoint}/verify",

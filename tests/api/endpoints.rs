@@ -151,7 +151,7 @@ async fn an_invalid_endpoint_is_refused_with_the_name_of_the_field(kind: StoreKi
         ("description", json!("a\x1bb"), "422 invalid_body description: has control characters"),
         ("description", json!({}), "422 invalid_body description: "),
         ("lanes", json!(-1), "422 invalid_body lanes: must be 1 to 64"),
-        ("lanes", json!(1.5), "422 invalid_body lanes: invalid type: floating point `1.5`, expected an integer"),
+        ("lanes", json!(1.5), "422 invalid_body lanes: must be an integer, but is a number with a fraction"),
         ("lanes", json!(1e300), "422 invalid_body lanes: must be 1 to 64"),
         ("lanes", json!("2"), "422 invalid_body lanes: "),
         ("headers", json!([]), "422 invalid_body headers: "),
@@ -167,13 +167,13 @@ async fn an_invalid_endpoint_is_refused_with_the_name_of_the_field(kind: StoreKi
         ("headers", json!({"X-A": "a\r\nX-B: b"}), "422 invalid_body headers: "),
         ("auth", json!("basic"), "422 invalid_body auth: "),
         ("auth", json!(["basic", "a", "b"]), "422 invalid_body auth: "),
-        ("auth", json!({"type": "basic"}), "422 invalid_body auth: missing field `username`"),
-        ("auth", json!({"type": "digest", "username": "a"}), "422 invalid_body auth: unknown variant `digest`"),
+        ("auth", json!({"type": "basic"}), "422 invalid_body auth: username is missing"),
+        ("auth", json!({"type": "digest", "username": "a"}), "422 invalid_body auth: must be one of basic, oauth2"),
         ("auth", json!({"type": "basic", "username": "a", "realm": "b"}), "422 invalid_body auth: unknown field"),
         ("auth", json!({"type": "basic", "username": "a:b"}), "422 invalid_body auth.username: must not be empty"),
         ("auth", json!({"type": "basic", "username": "a\nb"}), "422 invalid_body auth.username: has control"),
         ("rate", json!(10), "422 invalid_body rate: "),
-        ("rate", json!({"burst": 5}), "422 invalid_body rate: missing field `events`"),
+        ("rate", json!({"burst": 5}), "422 invalid_body rate: events is missing"),
         ("rate", json!({"events": 0}), "422 invalid_body rate.events: must be 1 to 100000"),
         ("rate", json!({"events": 1.5}), "422 invalid_body rate.events: "),
         ("rate", json!({"events": 1, "per_seconds": 3601}), "422 invalid_body rate.per_seconds: must be 1 to 3600"),
@@ -217,7 +217,7 @@ async fn an_integer_can_be_written_as_a_decimal_or_with_an_exponent(kind: StoreK
         assert_eq!((token.status, &token.body["expires_at"]), (201, &json!("2026-01-01T01:00:00.000Z")), "{ttl}");
     }
     for (ttl, expected) in [
-        ("3600.5", "invalid type: floating point `3600.5`, expected an integer"),
+        ("3600.5", "must be an integer, but is a number with a fraction"),
         ("1e300", "must be 1 to 31536000"),
         ("99999999999999999999", "must be 1 to 31536000"),
         ("-1.0", "must be 1 to 31536000"),
@@ -243,11 +243,11 @@ async fn a_limit_is_at_least_1_and_above_500_is_treated_as_500(kind: StoreKind) 
         assert!(limit["description"].as_str().unwrap().contains("above 500 are treated as 500"), "{path}: {limit}");
         let id = endpoint.rsplit('/').next().unwrap();
         let path = path.replace("{workspace}", "acme").replace("{endpoint}", id);
-        for limit in ["1", "500", "501", "4294967296", "99999999999999999999"] {
+        for limit in ["1", "%201", "500", "501", "4294967296", "99999999999999999999"] {
             let response = service.get(&format!("{path}?limit={limit}")).await;
             assert_eq!(response.status, 200, "{path} {limit}: {response:?}");
         }
-        for invalid in ["0", "00", "-1", "", "ten", "1.5", "1e3", "+1", "%201"] {
+        for invalid in ["0", "00", "-1", "", "ten", "1.5", "1e3", "%2B1"] {
             let problem = service.get(&format!("{path}?limit={invalid}")).await.problem();
             let expected = "422 invalid_query limit: must be an integer of at least 1";
             assert_eq!(problem, expected, "{path} {invalid}");
@@ -342,7 +342,7 @@ async fn disabling_holds_events_and_enabling_delivers_or_discards_them(kind: Sto
     assert_eq!(backlog, json!({"events": 2, "oldest_at": "2026-01-01T00:00:05.000Z"}));
 
     let invalid = service.post(&format!("{path}/enable"), r#"{"backlog":"keep"}"#).await;
-    assert!(invalid.problem().starts_with("422 invalid_body backlog: unknown variant `keep`"), "{invalid:?}");
+    assert!(invalid.problem().starts_with("422 invalid_body backlog: must be one of deliver, discard"), "{invalid:?}");
     assert_eq!(service.post(&format!("{path}/enable"), "[]").await.status, 422);
     let enabled = service.post(&format!("{path}/enable"), "").await.body;
     assert_eq!(

@@ -78,10 +78,7 @@ async fn invalid_events_are_refused(kind: StoreKind) {
     for (body, expected) in [
         ("".to_owned(), "422 invalid_body the body is not accepted as JSON: it is empty"),
         ("{".to_owned(), "422 invalid_body the body is not accepted as JSON: the body is cut off at byte 1"),
-        (
-            "\u{feff}{}".to_owned(),
-            "422 invalid_body the body is not accepted as JSON: it begins with a byte order mark",
-        ),
+        ("\u{feff}{}".to_owned(), "422 invalid_body event_type: is missing"),
         (
             "{'a':1}".to_owned(),
             "422 invalid_body the body is not accepted as JSON: JSON does not allow single quotes at byte 1",

@@ -23,7 +23,6 @@ pub const VERDICTS: &[&str] = &[
     "missing_workspace_id",
     "invalid_workspace_id",
     "missing_event_id",
-    "event_id_mismatch",
     "invalid_event_id",
     "event_type_mismatch",
     "unknown_event_type",
@@ -104,7 +103,6 @@ fn expected(published: &PublishedMessage<'_>) -> Result<Expected, &'static str> 
     };
     let id = match (published.message_id, id_in_body) {
         (None, None) => return Err("missing_event_id"),
-        (Some(property), Some(id)) if property != id => return Err("event_id_mismatch"),
         (property, id) => id.unwrap_or_else(|| property.unwrap_or_default().to_owned()),
     };
     if id.is_empty() || id.len() > 128 || !id.chars().all(|c| matches!(c, '!'..='~') && c != '.') {

@@ -125,6 +125,7 @@ async fn endpoints_in_use_keep_their_tokens_and_tls_clients_among_any_number_of_
         client_id: "c".to_owned(),
         client_secret: "s".to_owned(),
         scope: String::new(),
+        ..OAuth2Client::default()
     };
     let with_certificate =
         Config { client_certificate: Some(fixtures::client_certificate("a", 0)), ..Config::for_tests() };

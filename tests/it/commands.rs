@@ -235,7 +235,7 @@ async fn publish_fails_at_an_invalid_line_after_sending_those_before_it() {
     let amqp = ("RECADERO_AMQP_URL", service.rabbit.url());
     let (status, printed) = run(&["publish", "--file", file.to_str().unwrap()], &[amqp]).await;
     assert!(status == 1 && printed.contains("1 events published and confirmed before the failure"), "{printed}");
-    assert!(printed.contains("line 2: missing field `event_type`"), "{printed}");
+    assert!(printed.contains("line 2: event_type is missing"), "{printed}");
     until_deliveries(&listener, 1).await;
 }
 

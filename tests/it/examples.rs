@@ -3,6 +3,7 @@
 mod api;
 mod publishers;
 mod receivers;
+mod snippets;
 
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};

@@ -77,7 +77,12 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
     let body = json!({"url": url, "events": ["*"], "headers": {"X-Webhook-Sequence": "mine"}});
     let conditions = json!({"message.sent": {"contact.email": [{"anything-but": {"wildcard": "*.test"}}]}});
     let conditional = json!({"url": url, "events": ["*"], "conditions": conditions});
+    let oauth2 =
+        |name: &str, value| json!({"auth": {"type": "oauth2", "token_url": url, "client_id": "a", name: value}});
+    let (params, post) = (oauth2("params", json!({"audience": "a"})), oauth2("client_auth", json!("post")));
     for (method, path, body) in [
+        ("PATCH", &*endpoint, &params),
+        ("PATCH", &endpoint, &post),
         ("POST", list, &body),
         ("PATCH", &endpoint, &body),
         ("POST", list, &conditional),

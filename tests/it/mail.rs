@@ -1,6 +1,7 @@
 //! Notices by e-mail (contract, section 4), sent to a real SMTP server and parsed as a mail client does.
 
 mod on_virtual_time;
+mod replies;
 
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
@@ -281,7 +282,8 @@ async fn a_notice_whose_sender_died_is_repeated_with_the_same_message_id() {
 async fn a_refused_or_interrupted_message_is_sent_again_until_the_server_accepts_it() {
     let server = MailServer::start().await;
     let service = Service::start(&server.variables(&[])).await;
-    let cases = ["MAIL 451 4.7.1 later", "RCPT 550 5.1.1 nobody", "DATA 554 5.7.1 no", "MAIL drop", "DATA drop"];
+    let cases =
+        ["MAIL 451 4.7.1 later", "RCPT 550 5.7.1 relaying denied", "DATA 554 5.7.1 no", "MAIL drop", "DATA drop"];
     for (number, case) in cases.into_iter().enumerate() {
         let url = format!("{}{number}", closed_url());
         let endpoint = service.connect_with_recipients("acme", &url, recipients(&["ana@acme.test"])).await;

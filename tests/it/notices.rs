@@ -1,11 +1,13 @@
 //! Notices to the URLs of a workspace (contract, section 4): Slack, Microsoft Teams and a program.
 
+use std::time::Duration;
+
 use recadero::webhook::sign::Secret;
 use serde_json::{Value, json};
 
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
-use crate::service::{Service, TIMEOUT};
+use crate::service::{Service, TIMEOUT, metric};
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
@@ -49,4 +51,46 @@ async fn a_disabled_endpoint_is_reported_to_slack_teams_and_a_program() {
     }
     let log = service.process.log();
     assert!(!log.contains("/program") && !log.contains("/slack"), "URLs are not logged: {log}");
+}
+
+/// Starts a service that has this many notices for Slack.
+async fn notifying(slack: &Receiver, count: usize) -> Service {
+    let service = Service::start(&[]).await;
+    let mut endpoints = Vec::new();
+    for number in 0..count {
+        endpoints.push(service.connect("acme", &format!("https://r{number}.example/")).await);
+    }
+    service.call("PUT", "/v1/workspaces/acme/notices/slack", json!({"url": slack.url()})).await;
+    for endpoint in &endpoints {
+        service.call_endpoint(endpoint, "POST", "/disable", Value::Null).await;
+    }
+    service
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn slack_gets_one_notice_per_second_and_none_while_it_asks_for_a_pause() {
+    let limited = Response::status(429).header("Retry-After", "4").body("rate_limited");
+    let slack =
+        Receiver::start(move |request| if request.number == 0 { limited.clone() } else { Response::ok() }).await;
+    let _service = notifying(&slack, 5).await;
+    let requests = slack.wait_for(6, TIMEOUT).await;
+    assert!(requests[1].at - requests[0].at >= Duration::from_secs(4));
+    // Requests can be delayed on their way, so only the whole series has a certain length.
+    assert!(requests[5].at - requests[0].at >= Duration::from_secs(8));
+    let subjects: std::collections::BTreeSet<_> =
+        requests[1..].iter().map(|it| it.json()["text"].to_string()).collect();
+    assert_eq!(subjects.len(), 5);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_notice_to_an_archived_channel_is_given_up_with_its_cause() {
+    let slack = Receiver::start(|_| Response::status(410).body("channel_is_archived")).await;
+    let service = notifying(&slack, 1).await;
+    let given_up = "recadero_notices_total{channel=\"slack\",outcome=\"given_up\"}";
+    until("the notice is given up", TIMEOUT, async || metric(&service.process, given_up).await == 1.0).await;
+    assert!(slack.count() == 1 && service.process.log().contains("HTTP 410, channel_is_archived"));
+    let test = service.call("POST", "/v1/workspaces/acme/notices/slack/test", Value::Null).await;
+    assert_eq!(test["detail"], "HTTP 410, channel_is_archived");
 }

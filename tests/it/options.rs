@@ -64,7 +64,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("timeout", &["5", "0s", "1h30m", "-5s"]),
     ("retry-delays", &["30", "30s;60s", "0s", ","]),
     ("retry-after-max", &["900", "25h"]),
-    ("success", &["201", "2XX"]),
+    ("success", &["201", "2xy"]),
     ("gone", &["delete"]),
     ("quota-limit", &["-1", "many"]),
     ("quota-window", &["0s", "8d"]),

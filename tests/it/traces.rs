@@ -211,17 +211,32 @@ async fn an_unavailable_collector_affects_neither_deliveries_nor_the_shutdown() 
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn an_invalid_opentelemetry_variable_is_reported_in_one_line_with_exit_status_2() {
-    let endpoint = ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://127.0.0.1:4318");
-    for invalid in [
+async fn the_variables_of_a_whole_cluster_are_understood_or_warned_of() {
+    let collector = Receiver::ok().await;
+    let ignored = [
         ("OTEL_EXPORTER_OTLP_PROTOCOL", "grpc"),
-        ("OTEL_TRACES_SAMPLER", "sometimes"),
         ("OTEL_EXPORTER_OTLP_HEADERS", "a b=sw0rdfish"),
-        ("OTEL_BSP_SCHEDULE_DELAY", "5s"),
-    ] {
-        let (status, printed) = run(&["serve"], &[("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN), endpoint, invalid]).await;
-        assert_eq!((status, printed.lines().count()), (2, 1), "{printed}");
-        assert!(printed.contains(invalid.0) && !printed.contains("sw0rdfish"), "{printed}");
-    }
+        ("OTEL_EXPORTER_OTLP_COMPRESSION", "zstd"),
+        ("OTEL_BSP_MAX_QUEUE_SIZE", "0"),
+    ];
+    let understood = [("OTEL_TRACES_SAMPLER", "ALWAYS_ON"), ("OTEL_EXPORTER_OTLP_TIMEOUT", "0")];
+    let mut variables = trace_variables(&collector.url());
+    variables.extend(ignored.iter().chain(&understood).map(|(name, value)| (*name, (*value).to_owned())));
+    let service = start_service(&variables).await;
+    service.connect("acme", &Receiver::ok().await.url()).await;
+    publish(&service, "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-00").await;
+    spans_until(&collector, 1).await;
+    let log = service.process.log();
+    assert!(ignored.iter().all(|(name, _)| log.contains(name)) && !log.contains("sw0rdfish"), "{log}");
+    assert!(!understood.iter().any(|(name, _)| log.contains(name)), "{log}");
+}
+
+#[tokio::test]
+async fn an_invalid_collector_is_reported_in_one_line_with_exit_status_2() {
+    let variables = [("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN), ("OTEL_EXPORTER_OTLP_ENDPOINT", "u:sw0rdfish@collector")];
+    let (status, printed) = run(&["serve"], &variables).await;
+    assert_eq!((status, printed.lines().count()), (2, 1), "{printed}");
+    assert!(printed.contains("OTEL_EXPORTER_OTLP_ENDPOINT") && !printed.contains("sw0rdfish"), "{printed}");
 }

@@ -54,6 +54,7 @@ fn tokens(url: &str, secret: &str) -> Arc<AccessTokens> {
         client_id: "recadero".to_owned(),
         client_secret: secret.to_owned(),
         scope: "events".to_owned(),
+        ..OAuth2Client::default()
     };
     Arc::new(AccessTokens::new(&client).unwrap())
 }

@@ -334,6 +334,12 @@ const PATCHES: &[Patch] = &[
         wrong: "probe.not_before_ms",
     },
     Patch {
+        bug: Bug::PauseContinues,
+        file: "crates/memory/src/store/state/health.rs",
+        correct: "!self.health.end_pause(now_ms)",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::GoneIgnored,
         file: "crates/core/src/decide/health.rs",
         correct: "gone == GoneRule::Disable",

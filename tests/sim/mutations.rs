@@ -93,6 +93,7 @@ bugs! {
     lanes_held_after_probe LanesHeldAfterProbe 4,
     probe_not_passed_on ProbeNotPassedOn 65,
     retry_after_ignored RetryAfterIgnored 10,
+    pause_continues PauseContinues 10,
     gone_ignored GoneIgnored 20,
     rate_ignored RateIgnored 2,
     abrupt_start AbruptStart 42,

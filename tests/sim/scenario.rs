@@ -157,6 +157,10 @@ pub enum Action {
     Skip {
         endpoint: usize,
     },
+    /// Retries such an event now.
+    Retry {
+        endpoint: usize,
+    },
     EraseContact {
         endpoint: usize,
         contact: u64,
@@ -250,6 +254,7 @@ impl Scenario {
         Generator(StdRng::seed_from_u64(seed | 1 << 62)).add_conditions(endpoints.len(), &mut actions);
         Generator(StdRng::seed_from_u64(seed | 1 << 61)).add_skips(endpoints.len(), &mut actions);
         Generator(StdRng::seed_from_u64(seed | 1 << 58)).add_unverified(workspaces, &mut actions);
+        Generator(StdRng::seed_from_u64(seed | 1 << 56)).add_impatient_owners(&mut actions);
         // Where endpoints can recover, more of them are disabled.
         let quota_limit_max = if recovery_s.is_empty() { 12 } else { 3 };
         actions.sort_by_key(|(at_ms, _)| *at_ms);
@@ -390,6 +395,19 @@ impl Generator {
         let count = self.pick(&[1, 1, 2, 3, 6]);
         let contacts = (0..count).map(|_| (!self.chance(8)).then(|| self.below(3) as u64)).collect();
         Action::Publish { workspace, contacts }
+    }
+
+    /// Owners who do not wait for the end of a pause that their receiver has asked for.
+    fn add_impatient_owners(&mut self, actions: &mut Vec<(u64, Action)>) {
+        for (start_ms, action) in actions.clone() {
+            let Action::SetBehaviour { endpoint, behaviour: Behaviour::Unavailable(_) } = action else { continue };
+            let action = match self.below(4) {
+                0 => Action::Retry { endpoint },
+                1 => Action::ChangeUrl { endpoint },
+                _ => continue,
+            };
+            actions.push(((start_ms + 8_000 + self.below(30_000) as u64).min(LENGTH_MS - 1), action));
+        }
     }
 
     fn add_skips(&mut self, endpoints: usize, actions: &mut Vec<(u64, Action)>) {

@@ -215,6 +215,7 @@ impl Simulation {
             Action::DeleteEndpoint { endpoint } => self.delete_endpoint(*endpoint).await,
             Action::Recover { endpoint } => self.recover(*endpoint).await,
             Action::Resend { endpoint, back } => self.resend(*endpoint, *back).await,
+            Action::Retry { endpoint } => self.retry(*endpoint).await,
             Action::Skip { endpoint } => self.skip(*endpoint).await,
             Action::EraseContact { endpoint, contact } => self.erase_contact(*endpoint, *contact).await,
             Action::DeleteWorkspace { workspace } => self.delete_workspace(*workspace).await,

@@ -108,6 +108,11 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// The owner ended the wait for a retry.
+    EventRetried {
+        endpoint: String,
+        event: String,
+    },
     /// The data of the event's contact was erased while it was waiting or in the dropped list.
     EventErased {
         endpoint: String,

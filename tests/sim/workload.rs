@@ -318,6 +318,16 @@ impl Simulation {
         }
     }
 
+    /// Retries that event now.
+    pub async fn retry(&self, number: usize) {
+        let Some(endpoint) = self.known_endpoint(number) else { return };
+        let retrying = self.store.memory.retrying(&endpoint.workspace_id(), &endpoint.id, 1).await.unwrap();
+        let Some(RetryingLane { lane, event, .. }) = retrying.into_iter().next() else { return };
+        if self.apply(Op::Unblock(lane, event.clone(), Unblock::Retry)).await.contains("true") {
+            self.trace.record(TraceEvent::EventRetried { endpoint: endpoint.id.to_string(), event: event.to_string() });
+        }
+    }
+
     /// Erases the data of a contact at an endpoint.
     pub async fn erase_contact(&self, number: usize, contact: u64) {
         let Some(endpoint) = self.known_endpoint(number) else { return };

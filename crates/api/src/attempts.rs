@@ -167,7 +167,7 @@ pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params)
     let limit = params.limit()?;
     let before = params.cursor(|text| text.parse().ok())?;
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = Filter::from_params(&params, &endpoint.config)?;
+    let filter = Filter::from_params(&params, &api.event_types, &endpoint.config)?;
     let rows = api.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
     let Page { data, next_cursor } = Page::of(rows, limit, |row| row.number.to_string(), AttemptView::from);
     let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?.into();

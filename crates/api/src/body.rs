@@ -4,12 +4,15 @@
 //! The media type is not checked. `curl -d` sends a different one, and the check would protect nothing: a form on
 //! another site cannot send a bearer token.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::marker::PhantomData;
 
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
+use recadero_core::decide::input::mistake::Mistake;
+use recadero_core::decide::input::{file, json};
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, Unexpected, Visitor};
 
@@ -34,33 +37,30 @@ impl<S: Send + Sync, T: DeserializeOwned> FromRequest<S> for Body<T> {
             }
             _ => Problem::new(Code::InvalidBody, "the request body ended too early; send it again"),
         })?;
-        parse(if bytes.is_empty() { b"{}" } else { &bytes }).map(Self)
+        parse(&bytes).map(Self)
     }
 }
 
-fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
-    // serde would also accept an array with the fields in their order.
-    if bytes.trim_ascii_start().first() != Some(&b'{') {
-        return Err(Problem::new(Code::InvalidBody, "the request body must be a JSON object"));
-    }
-    let mut json = serde_json::Deserializer::from_slice(bytes);
-    let value = serde_path_to_error::deserialize(&mut json).map_err(|error| {
-        let path = error.path().to_string();
-        let cause = error.inner();
-        // If the body is not valid JSON, the path is not that of a field.
-        if cause.is_data() && path != "." && path != "?" {
-            return Problem::with_field(Code::InvalidBody, &path, cause);
+/// The text of a body, whatever its encoding.
+pub(crate) fn text(bytes: &[u8]) -> Result<Cow<'_, str>, Problem> {
+    file::text(bytes).map_err(|cause| Problem::new(Code::InvalidBody, format!("the request body is not text: {cause}")))
+}
+
+pub(crate) fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+    let text = text(bytes)?;
+    let text = match text.trim_start().chars().next() {
+        None => "{}",
+        Some('{') => &text,
+        // serde would also accept an array with the fields in their order.
+        Some(_) => return Err(Problem::new(Code::InvalidBody, "the request body must be a JSON object")),
+    };
+    json::read(text).map_err(|Mistake { field, place, sentence }| {
+        if !field.is_empty() {
+            return Problem::with_field(Code::InvalidBody, &field, sentence);
         }
-        let text = cause.to_string();
-        match text.strip_prefix("missing field `").and_then(|text| text.split_once('`')) {
-            Some((field, _)) if path == "." => Problem::with_field(Code::InvalidBody, field, "is missing"),
-            _ => Problem::new(Code::InvalidBody, format!("the request body is invalid: {text}")),
-        }
-    })?;
-    json.end().map_err(|error| {
-        Problem::new(Code::InvalidBody, format!("the request body continues after the JSON object: {error}"))
-    })?;
-    Ok(value)
+        let place = place.map(|(line, column)| format!(" (line {line}, column {column})")).unwrap_or_default();
+        Problem::new(Code::InvalidBody, format!("the request body {sentence}{place}"))
+    })
 }
 
 /// For optional fields: `null` means the default value.

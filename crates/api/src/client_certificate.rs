@@ -2,6 +2,7 @@
 
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::decide::input::file;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::client_certificate::{CertificateProblem, PEM_CHARS_MAX, check};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -75,7 +76,11 @@ impl CertificateChange {
             }
         }
         // A certificate that was accepted before is no problem of this request, even if it has expired since.
-        if let Some(current) = current.filter(|it| it.chain == certificate && it.private_key == private_key) {
+        let normal = |pem: &str| file::pem(pem.as_bytes()).unwrap_or_default();
+        let (certificate, private_key) = (normal(&certificate), normal(&private_key));
+        if let Some(current) =
+            current.filter(|it| normal(&it.chain) == certificate && normal(&it.private_key) == private_key)
+        {
             return Ok(current.clone());
         }
         check(certificate, private_key, now_ms).map_err(|problem| {

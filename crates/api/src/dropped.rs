@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
+use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
@@ -110,7 +111,7 @@ pub async fn list(
 ) -> Result<Json<Page<DroppedView>>, Problem> {
     params.allow_only(&["limit", "cursor", "reason", "event_type", "event_id", "contact_id", "since", "until"])?;
     let limit = params.limit()?;
-    let filter = DroppedFilter::from_params(&params)?;
+    let filter = DroppedFilter::from_params(&params, &api.event_types)?;
     let after = params.cursor(|text| text.parse().ok())?;
     api.endpoint(&at.workspace, &at.endpoint).await?;
     let events = api.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
@@ -130,12 +131,12 @@ pub struct DroppedFilter<'a> {
 }
 
 impl<'a> DroppedFilter<'a> {
-    fn from_params(params: &'a Params) -> Result<Self, Problem> {
+    fn from_params(params: &'a Params, types: &'a EventTypes) -> Result<Self, Problem> {
         let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable());
         let (since_ms, until_ms) = time_span(params)?;
         Ok(Self {
             reason: params.one_of("reason", reasons, DropReason::as_str)?,
-            event_type: params.get("event_type"),
+            event_type: params.event_type(types),
             event_id: params.get("event_id"),
             contact: params.get("contact_id").map(ContactHash::of),
             span_ms: since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX),

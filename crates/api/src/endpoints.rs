@@ -20,6 +20,7 @@ use crate::path::{EndpointPath, WorkspacePath};
 use crate::{Api, Code, Problem, ProblemReason, audit, problem};
 
 pub mod across;
+pub mod check;
 pub mod create;
 pub mod health;
 pub mod matching;

@@ -52,6 +52,8 @@ pub struct ErasureReceipt {
 /// Where an erasure continues.
 pub struct Cursor {
     endpoint: EndpointId,
+    /// Which of the contacts that the id can mean.
+    spelling: usize,
     position: ErasurePosition,
 }
 
@@ -61,12 +63,12 @@ impl Cursor {
         let mut fields = text.split(' ');
         let endpoint = EndpointId::trusted(fields.next()?);
         let position = ErasurePosition { part: fields.next()?.parse().ok()?, after: fields.next()?.parse().ok()? };
-        Some(Self { endpoint, position })
+        Some(Self { endpoint, spelling: fields.next().map_or(Ok(0), str::parse).ok()?, position })
     }
 
     fn encode(&self) -> String {
         let ErasurePosition { part, after } = self.position;
-        URL_SAFE_NO_PAD.encode(format!("{} {part} {after}", self.endpoint))
+        URL_SAFE_NO_PAD.encode(format!("{} {part} {after} {}", self.endpoint, self.spelling))
     }
 }
 
@@ -110,19 +112,23 @@ impl Api {
         steps_max: usize,
     ) -> Result<ErasureReceipt, Problem> {
         let started_ms = self.now_ms();
-        let contact = ContactHash::of(contact);
+        let contacts = ContactHash::of_typed(contact);
         let mut endpoints = self.store.endpoints(workspace).await?;
         endpoints.sort_by(|one, other| one.id.cmp(&other.id));
-        if let Some(from) = &from {
-            endpoints.retain(|endpoint| endpoint.id >= from.endpoint);
-        }
+        let parts =
+            (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
+        let start = from.as_ref().map(|from| (&from.endpoint, from.spelling));
         let (mut erased, mut steps, mut next_cursor) = (ErasedData::default(), 0, None);
-        'endpoints: for endpoint in endpoints {
-            let started = from.as_ref().filter(|from| from.endpoint == endpoint.id);
+        'endpoints: for (endpoint, spelling) in parts {
+            let (contact, part) = (contacts[spelling], Some((&endpoint.id, spelling)));
+            if part < start {
+                continue;
+            }
+            let started = from.as_ref().filter(|_| part == start);
             let mut next = Some(started.map(|from| from.position).unwrap_or_default());
             while let Some(position) = next {
                 if steps == steps_max {
-                    next_cursor = Some(Cursor { endpoint: endpoint.id, position }.encode());
+                    next_cursor = Some(Cursor { endpoint: endpoint.id.clone(), spelling, position }.encode());
                     break 'endpoints;
                 }
                 let key = endpoint.config.contact_key;

@@ -100,25 +100,36 @@ pub async fn list(State(api): State<Arc<Api>>) -> Json<Page<EventTypeView>> {
 impl Api {
     /// Returns an error if the workspace's plan lacks one of the subscribed event types. An endpoint keeps the types that
     /// it already has, so that a form can send them again.
-    pub async fn require_event_types<'a>(
+    pub async fn require_event_types(
         &self,
         workspace: &WorkspaceId,
         endpoint: Option<&EndpointId>,
-        subscribed: impl IntoIterator<Item = &'a EventType>,
+        subscribed: &[EventType],
     ) -> Result<(), Problem> {
-        let described =
-            subscribed.into_iter().filter_map(|event_type| self.event_types.description(event_type.as_str()));
-        let mut missing: Vec<_> = described.filter(|description| !description.plans.is_empty()).collect();
-        if missing.is_empty() {
+        let mut described =
+            subscribed.iter().filter_map(|event_type| self.event_types.description(event_type.as_str()));
+        if described.all(|description| description.plans.is_empty()) {
             return Ok(());
         }
-        let plan = self.plan(workspace).await?;
-        missing.retain(|description| !description.is_in_plan(&plan));
-        if let Some(endpoint) = endpoint.filter(|_| !missing.is_empty()) {
-            let present = self.endpoint(workspace, endpoint).await?.config.events;
-            missing.retain(|description| !present.contains(&description.event_type));
-        }
-        let Some(Description { event_type, plans, .. }) = missing.first() else { return Ok(()) };
+        let present = match endpoint {
+            Some(endpoint) => self.endpoint(workspace, endpoint).await?.config.events,
+            None => Vec::new(),
+        };
+        self.check_event_types(&self.plan(workspace).await?, &present, subscribed)
+    }
+
+    /// Returns an error if a plan lacks one of the subscribed event types that are not present yet.
+    pub(crate) fn check_event_types(
+        &self,
+        plan: &str,
+        present: &[EventType],
+        subscribed: &[EventType],
+    ) -> Result<(), Problem> {
+        let new = subscribed.iter().filter(|event_type| !present.contains(event_type));
+        let mut described = new.filter_map(|event_type| self.event_types.description(event_type.as_str()));
+        let Some(Description { event_type, plans, .. }) = described.find(|it| !it.is_in_plan(plan)) else {
+            return Ok(());
+        };
         let plans = plans.join(", ");
         let sentence = format!("the workspace's plan, {plan}, does not include {event_type}; these plans do: {plans}");
         Err(Problem::with_field(Code::PlanRequired, "events", sentence)

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use recadero_core::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern, PatternError, PatternJson};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::EventType;
+use recadero_core::decide::input::typed::{self, clean};
 use recadero_core::decide::mail_address::is_mail_address;
 use recadero_core::decide::pace::Rate;
 use recadero_core::decide::policy::Plans;
@@ -53,8 +54,8 @@ pub fn text(field: &str, text: String, chars_max: usize) -> Result<String, Probl
 }
 
 /// Checks the name of a plan.
-pub fn plan(plan: String) -> Result<String, Problem> {
-    Plans::check_name(&plan).map_err(|problem| invalid("plan", problem))
+pub fn plan(plans: &Plans, plan: &str) -> Result<String, Problem> {
+    Plans::check_name(&clean(plan)).map(|plan| plans.spelling(plan)).map_err(|problem| invalid("plan", problem))
 }
 
 /// Checks the e-mail addresses that get notices, and removes duplicates.
@@ -63,15 +64,16 @@ pub fn notify(addresses: Vec<String>) -> Result<Vec<String>, Problem> {
         let count = addresses.len();
         return Err(invalid("notify", format!("has {count} addresses; the maximum is {NOTIFY_MAX}")));
     }
+    let addresses: Vec<_> = addresses.iter().map(|address| clean(address).into_owned()).collect();
     if let Some(invalid_address) = addresses.iter().find(|address| !is_mail_address(address)) {
-        return Err(invalid("notify", format!("{invalid_address:?} is not an e-mail address")));
+        return Err(invalid("notify", format!("{invalid_address:?} is not an e-mail address such as ops@example.com")));
     }
     Ok(without_duplicates(addresses))
 }
 
 /// Checks the language of notices.
 pub fn locale(locale: String) -> Result<String, Problem> {
-    if LOCALES.contains(&locale.as_str()) { Ok(locale) } else { Err(invalid("locale", "must be en or es")) }
+    typed::language(&locale, &LOCALES).map(str::to_owned).ok_or_else(|| invalid("locale", "must be en or es"))
 }
 
 /// Checks the maximum age of a workspace's logs.
@@ -89,6 +91,7 @@ pub fn url(guard: &Guard, text: &str) -> Result<String, Problem> {
 
 /// Checks and normalises the URL in a field.
 pub fn url_in(field: &str, guard: &Guard, text: &str) -> Result<String, Problem> {
+    let text = &*clean(text);
     // The parser would remove control characters without an error.
     if text.contains(char::is_control) {
         return Err(Problem::with_field(Code::InvalidUrl, field, "has control characters; remove them")
@@ -112,7 +115,8 @@ pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, 
         return Err(invalid("events", format!("has {} event types; the maximum is {EVENTS_MAX}", names.len()))
             .with_reason(ProblemReason::TooManyEventTypes { limit: EVENTS_MAX }));
     }
-    let names = without_duplicates(names);
+    let spelling = |name: &String| types.typed(name).map_or_else(|| clean(name).into_owned(), ToString::to_string);
+    let names = without_duplicates(names.iter().map(spelling).collect());
     if names.iter().any(|name| name == ALL_EVENTS) {
         return match names.len() {
             1 => Ok(vec![EventType::trusted(ALL_EVENTS)]),
@@ -124,7 +128,7 @@ pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, 
 
 /// Returns an accepted event type, or an error about the field that names it.
 pub fn known_event_type(types: &EventTypes, field: &str, name: &str) -> Result<EventType, Problem> {
-    types.get(name).cloned().ok_or_else(|| {
+    types.typed(name).cloned().ok_or_else(|| {
         let sentence = format!("{name:?} is not a known event type; GET /v1/event-types lists them");
         Problem::with_field(Code::InvalidEventType, field, sentence)
             .with_reason(ProblemReason::UnknownEventType { event_type: name.to_owned() })
@@ -155,7 +159,12 @@ pub fn conditions(
         Ok((event_type, pattern.map_err(|error| invalid_pattern(&format!("conditions.{name}"), &error))?))
     };
     let mut errors = Errors::default();
-    let checked = change.into_iter().filter_map(|change| errors.check(condition(change).map(Some))).collect();
+    let checked: ConditionChange =
+        change.into_iter().filter_map(|change| errors.check(condition(change).map(Some))).collect();
+    let mut seen = BTreeSet::new();
+    if let Some((twice, _)) = checked.iter().find(|(event_type, _)| !seen.insert(event_type)) {
+        errors.check::<()>(Err(invalid("conditions", format!("has two patterns for {twice}; remove one"))));
+    }
     errors.finish().map(|()| checked)
 }
 

@@ -1,5 +1,6 @@
 //! Refuses requests that would store what the previous release cannot read, while it may still run.
 
+use recadero_core::decide::receiver_auth::ReceiverAuth;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 
@@ -22,6 +23,15 @@ impl Api {
         // The release of format 3 fails every delivery to an endpoint that has it.
         if config.headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str()) {
             self.require_format(4, "headers", "an own X-Webhook-Sequence")?;
+        }
+        // It would send token requests without these.
+        if let Some(ReceiverAuth::OAuth2(client)) = &config.auth {
+            if !client.params.is_empty() {
+                self.require_format(4, "auth.params", "a further field of the token request")?;
+            }
+            if !client.client_auth.is_default() {
+                self.require_format(4, "auth.client_auth", client.client_auth.as_str())?;
+            }
         }
         // It cannot read an endpoint that has one of these operators.
         for (event_type, pattern) in config.conditions.iter() {

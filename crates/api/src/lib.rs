@@ -178,6 +178,7 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Api>> {
                 .layer(Extension(Arc::<publish::PublishLimiter>::default())),
         )
         .routes(routes!(endpoints::across::list))
+        .routes(routes!(endpoints::check::check))
         .routes(routes!(endpoints::create::create, endpoints::list))
         .routes(routes!(endpoints::get, endpoints::update::patch, endpoints::delete))
         .routes(routes!(endpoints::enable))

@@ -132,7 +132,7 @@ pub async fn delete(State(api): State<Arc<Api>>, at: NoticePath) -> Result<Statu
 pub async fn test(State(api): State<Arc<Api>>, at: NoticePath) -> Result<Json<NoticeTest>, Problem> {
     let (status, detail) = match api.send_test_notice(&at.workspace, at.channel).await? {
         Ok(status) => (Some(status), None),
-        Err(PostFailure { status, detail }) => (status, Some(detail)),
+        Err(PostFailure { status, detail, .. }) => (status, Some(detail)),
     };
     Ok(Json(NoticeTest { delivered: detail.is_none(), status, detail }))
 }

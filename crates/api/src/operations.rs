@@ -56,6 +56,7 @@ pub const OPERATIONS: &[Operation] = &[
     of("GET", "/v1/workspaces/{workspace}", READ, None),
     of("PUT", "/v1/workspaces/{workspace}", Access::Admin, Some(WorkspaceChanged)),
     of("DELETE", "/v1/workspaces/{workspace}", Access::Admin, Some(WorkspaceDeleted)),
+    of("POST", "/v1/workspaces/{workspace}/check", WRITE, None),
     of("GET", "/v1/workspaces/{workspace}/quota", READ, None),
     of("GET", "/v1/workspaces/{workspace}/notices", READ, None),
     of("PUT", "/v1/workspaces/{workspace}/notices/{channel}", WRITE, Some(WorkspaceChanged)),

@@ -6,6 +6,9 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
+use recadero_core::decide::input::typed;
 use recadero_core::store::PAGE_ROWS_MAX;
 use serde::Serialize;
 use utoipa::{IntoParams, ToSchema};
@@ -45,7 +48,7 @@ pub struct TimeSpanParams {
     until: Option<String>,
 }
 
-/// The query parameters of a request, each at most once.
+/// The query parameters of a request, each at most once and without white space or invisible characters around it.
 pub struct Params(BTreeMap<String, String>);
 
 impl<S: Send + Sync> FromRequestParts<S> for Params {
@@ -54,7 +57,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Params {
     async fn from_request_parts(parts: &mut Parts, _state: &S) -> Result<Self, Problem> {
         let mut params = BTreeMap::new();
         for (name, value) in url::form_urlencoded::parse(parts.uri.query().unwrap_or_default().as_bytes()) {
-            if params.insert(name.to_string(), value.to_string()).is_some() {
+            if params.insert(typed::clean(&name).to_ascii_lowercase(), typed::trim(&value).to_owned()).is_some() {
                 return Err(Problem::with_field(Code::InvalidQuery, &name, "is set more than once; set it once")
                     .with_reason(ProblemReason::InvalidAddress));
             }
@@ -88,10 +91,15 @@ impl Params {
         as_str: impl Fn(T) -> &'static str,
     ) -> Result<Option<T>, Problem> {
         let Some(text) = self.get(name) else { return Ok(None) };
-        let named = values.clone().into_iter().find(|value| as_str(*value) == text);
+        let named = typed::choice(text, values.clone(), |value| as_str(*value));
         let names = || values.into_iter().map(&as_str).collect::<Vec<_>>().join(", ");
         let invalid = || Problem::with_field(Code::InvalidQuery, name, format!("must be one of {}", names()));
         named.map(Some).ok_or_else(invalid)
+    }
+
+    /// The parameter `event_type`. A type that is not accepted any more can still be in a log.
+    pub fn event_type<'a>(&'a self, types: &'a EventTypes) -> Option<&'a str> {
+        self.get("event_type").map(|name| types.typed(name).map_or(name, EventType::as_str))
     }
 
     /// The number of items to return.

@@ -103,6 +103,11 @@ impl Problem {
         self.reason.as_deref()
     }
 
+    /// This error and all others, for a response that is not an error itself.
+    pub(crate) fn to_list(&self) -> Vec<FieldError> {
+        self.all().map(|it| FieldError { code: it.code, detail: it.detail.clone(), field: it.field.clone() }).collect()
+    }
+
     /// The English sentence, without the name of the field that it is about.
     pub fn sentence(&self) -> &str {
         let field = self.field.as_deref();
@@ -168,26 +173,25 @@ pub struct Body<'a> {
     /// All errors, if there are several. The fields above are those of the first one.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
-    errors: Vec<FieldError<'a>>,
+    errors: Vec<FieldError>,
 }
 
 /// One of several errors.
 #[derive(Serialize, ToSchema)]
-struct FieldError<'a> {
+pub(crate) struct FieldError {
     /// The error code.
     code: Code,
     /// What is wrong and what to do, in one sentence.
-    detail: &'a str,
+    detail: String,
     /// The field of the body that is wrong.
     #[serde(skip_serializing_if = "Option::is_none")]
-    field: Option<&'a str>,
+    field: Option<String>,
 }
 
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let status = self.status;
-        let errors = self.all().filter(|_| !self.others.is_empty());
-        let errors = errors.map(|it| FieldError { code: it.code, detail: &it.detail, field: it.field() }).collect();
+        let errors = if self.others.is_empty() { Vec::new() } else { self.to_list() };
         let body = Body {
             r#type: "about:blank",
             title: status.canonical_reason().unwrap_or_default(),

@@ -9,6 +9,7 @@
 
 mod limit;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -21,6 +22,7 @@ use recadero_core::decide::event::{
     Header, PublishedMessage, RejectReason, Rejection, decode, reject_invalid_json, reject_non_object,
 };
 use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::decide::input::file;
 use recadero_core::decide::json;
 use recadero_core::decide::json::Field;
 use recadero_core::decide::trace::Traceparent;
@@ -98,6 +100,11 @@ pub async fn publish(
         StatusCode::PAYLOAD_TOO_LARGE => too_large(api.event_bytes_max),
         _ => Problem::new(Code::InvalidBody, "the request body ended too early; send it again"),
     })?;
+    // What is not text has an error of its own, the same as over AMQP.
+    let body = match file::text(&body) {
+        Ok(Cow::Owned(text)) => text.into(),
+        _ => body,
+    };
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let (encoding, traceparent) = (text(CONTENT_ENCODING.as_str()), text(TRACEPARENT_HEADER));
     let event_id = api.publish(&limiter, &workspace, body, encoding, key.event_id(&workspace), traceparent).await?;

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::decide::input::typed;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::ephemeral::EphemeralKey;
@@ -177,7 +178,7 @@ impl FilterFields {
             event_types: event_types.collect::<Result<_, _>>()?,
             reason: self.reason,
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
-            contact: self.contact_id.map(|contact| ContactHash::of(&contact)),
+            contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
         })
     }
 }

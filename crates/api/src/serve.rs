@@ -15,9 +15,9 @@ use axum::Router;
 use axum::body::Body;
 use axum::http::Request;
 use hyper::body::Incoming;
+use hyper::server::conn::http1::Builder;
 use hyper::service::service_fn;
-use hyper_util::rt::{TokioExecutor, TokioIo, TokioTimer};
-use hyper_util::server::conn::auto::Builder;
+use hyper_util::rt::{TokioIo, TokioTimer};
 use hyper_util::server::graceful::GracefulShutdown;
 use tokio::net::{TcpListener, TcpStream};
 use tokio_io_timeout::TimeoutStream;
@@ -100,8 +100,9 @@ pub async fn serve(listener: TcpListener, routes: Router, options: Options, stop
         let connection = Arc::new(connection);
         let io = TokioIo::new(Observed::new(Box::pin(stream), Arc::clone(&connection)));
 
-        let mut builder = Builder::new(TokioExecutor::new()).http1_only();
-        builder.http1().timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX).max_buf_size(HEAD_BYTES_MAX);
+        let mut builder = Builder::new();
+        builder.timer(TokioTimer::new()).header_read_timeout(HEAD_TIME_MAX);
+        builder.max_buf_size(HEAD_BYTES_MAX).max_header_size(HEAD_BYTES_MAX);
         let (routes, proxies, service_connection) = (routes.clone(), Arc::clone(&proxies), Arc::clone(&connection));
         let service = service_fn(move |mut request: Request<Incoming>| {
             let active = service_connection.begin_request();
@@ -117,14 +118,14 @@ pub async fn serve(listener: TcpListener, routes: Router, options: Options, stop
                 Ok::<_, io::Error>(response.map(|body| with_guard(body, active)))
             }
         });
-        let serving = graceful.watch(builder.serve_connection(io, service).into_owned());
+        let serving = graceful.watch(builder.serve_connection(io, service));
         tokio::spawn(async move {
             tokio::select! {
                 biased;
                 () = connection.closed() => tracing::trace!(%peer, "connection closed to make room"),
                 // Clients may end their connections as they like.
                 ended = serving => if let Err(error) = ended {
-                    tracing::trace!(error, "connection ended");
+                    tracing::trace!(%error, "connection ended");
                 },
             }
         });

@@ -11,6 +11,7 @@ use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::pace::Rate;
+use recadero_core::decide::policy::Plans;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::records::{Retention, Workspace};
 use recadero_core::store::seek::Seek;
@@ -23,7 +24,7 @@ use crate::page::{Page, PageParams, Params};
 use crate::path::WorkspacePath;
 use crate::prefer::Prefer;
 use crate::rate::{RateChange, RateView};
-use crate::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
+use crate::{Api, Code, Errors, Problem, ProblemReason, audit, fields, schemas};
 
 /// How many workspaces of a page are read from the store at the same time.
 const RECORDS_AT_ONCE: usize = 16;
@@ -33,7 +34,7 @@ const RECORDS_AT_ONCE: usize = 16;
 #[schema(as = NewWorkspace)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
-    /// The plan of the workspace. It decides whether the workspace can use webhooks.
+    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter.
     #[schema(pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
     plan: String,
     /// The name of the workspace, for display.
@@ -54,6 +55,24 @@ pub struct Settings {
     #[schema(minimum = 1, maximum = 3650)]
     #[serde(default, deserialize_with = "integer_or_null")]
     log_days: Option<u16>,
+}
+
+impl Settings {
+    pub fn check(self, plans: &Plans) -> Result<Workspace, Problem> {
+        let mut errors = Errors::default();
+        let record = Workspace {
+            plan: errors.check(fields::plan(plans, &self.plan)),
+            name: errors.check(fields::text("name", self.name.unwrap_or_default(), fields::NAME_CHARS_MAX)),
+            notify: errors.check(fields::notify(self.notify.unwrap_or_default())),
+            locale: errors.check(fields::locale(self.locale.unwrap_or_else(default_locale))),
+            rate: errors.check(self.rate.map(|rate| rate.apply(None)).transpose()),
+            retention: Retention {
+                deletes_payloads: self.keep_payloads == Some(false),
+                log_days: errors.check(self.log_days.map(fields::log_days).transpose()),
+            },
+        };
+        errors.finish().map(|()| record)
+    }
 }
 
 /// A workspace.
@@ -169,17 +188,7 @@ pub async fn put(
     WorkspacePath(workspace): WorkspacePath,
     Body(settings): Body<Settings>,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let record = Workspace {
-        plan: fields::plan(settings.plan)?,
-        name: fields::text("name", settings.name.unwrap_or_default(), fields::NAME_CHARS_MAX)?,
-        notify: fields::notify(settings.notify.unwrap_or_default())?,
-        locale: fields::locale(settings.locale.unwrap_or_else(default_locale))?,
-        rate: settings.rate.map(|rate| rate.apply(None)).transpose()?,
-        retention: Retention {
-            deletes_payloads: settings.keep_payloads == Some(false),
-            log_days: settings.log_days.map(fields::log_days).transpose()?,
-        },
-    };
+    let record = settings.check(&api.policy.plans)?;
     let before = api.store.workspace(&workspace).await?.unwrap_or_default();
     audit::describe_workspace_change(&before, &record);
     api.store.put_workspace(&workspace, &record).await?;
@@ -294,12 +303,15 @@ impl Api {
 
     /// Returns an error unless the workspace's plan includes webhooks.
     pub async fn require_plan(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
-        let record = self.store.workspace(workspace).await?;
-        let plan = record.as_ref().map(|record| record.plan.as_str());
-        if self.policy.plans.includes_webhooks(plan) {
+        self.check_plan(&self.plan(workspace).await?)
+    }
+
+    /// Returns an error unless a plan includes webhooks.
+    pub(crate) fn check_plan(&self, plan: &str) -> Result<(), Problem> {
+        let plans = &self.policy.plans;
+        if plans.includes_webhooks(Some(plan)) {
             return Ok(());
         }
-        let (plans, plan) = (&self.policy.plans, plan.unwrap_or(&self.policy.plans.default));
         let detail = format!(
             "the workspace's plan, {plan}, does not include webhooks; these plans do: {}",
             plans.entitled.join(", ")

@@ -16,6 +16,7 @@ pub mod event;
 pub mod event_types;
 pub mod health;
 pub mod ids;
+pub mod input;
 pub mod json;
 pub mod mail_address;
 pub mod memory_pressure;

@@ -34,6 +34,9 @@ const ID_CHARS_MAX: usize = 128;
 /// The largest body in which the id of a rejected event is looked for, in bytes.
 const IDENTIFIED_BYTES_MAX: usize = 256 << 10;
 
+/// Up to this, a double has every integer.
+const EXACT_DOUBLE_MAX: f64 = ((1_u64 << f64::MANTISSA_DIGITS) - 1) as f64;
+
 /// AMQP's delivery tag: increases with each message of a subscription.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Tag(pub u64);
@@ -118,7 +121,7 @@ impl Message {
             let body = Some(&self.body).filter(|body| body.len() <= IDENTIFIED_BYTES_MAX)?;
             serde_json::from_slice::<Identified>(body).ok().map(|event| event.event_id)
         };
-        self.properties.message_id.clone().or_else(in_body).map(|id| one_line(&id, ID_CHARS_MAX))
+        in_body().or_else(|| self.properties.message_id.clone()).map(|id| one_line(&id, ID_CHARS_MAX))
     }
 
     /// Reads a header according to the contract.
@@ -132,6 +135,10 @@ impl Message {
             Some(FieldValue::Int32(n)) => Header::Integer(i64::from(*n)),
             Some(FieldValue::UInt32(n)) => Header::Integer(i64::from(*n)),
             Some(FieldValue::Int64(n)) => Header::Integer(*n),
+            // JavaScript has no other numbers, and amqplib sends large integers so.
+            Some(FieldValue::Double(n)) if n.fract() == 0.0 && n.abs() <= EXACT_DOUBLE_MAX => {
+                Header::Integer(*n as i64)
+            }
             Some(value) => value.as_text().map_or(Header::Other, Header::Text),
         }
     }

@@ -101,6 +101,8 @@ pub enum Bug {
     ProbeNotPassedOn,
     /// `Retry-After` does not delay the next attempt.
     RetryAfterIgnored,
+    /// The pause that a receiver has asked for continues after its owner has changed the URL or retried an event.
+    PauseContinues,
     /// The status 410 does not disable the endpoint.
     GoneIgnored,
     /// Events are sent faster than the configured rate.

@@ -86,3 +86,10 @@ pub trait Sender: Send + Sync {
         certificate: &ClientCertificate,
     ) -> Result<Arc<dyn Sender>, CertificateProblem>;
 }
+
+/// The status of a response with the code of its error, such as `invalid_client`. Any other text is left out, because it
+/// could come from an internal server.
+pub fn status_with_code(status: u16, code: &str) -> String {
+    let is_code = (1..=64).contains(&code.len()) && code.chars().all(|c| c.is_ascii_lowercase() || c == '_');
+    if is_code { format!("HTTP {status}, {code}") } else { format!("HTTP {status}") }
+}

@@ -10,6 +10,7 @@
 mod channel_backoff;
 pub mod mail;
 pub mod outcome;
+mod owner_pace;
 pub mod smtp;
 pub mod urls;
 
@@ -18,17 +19,16 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use channel_backoff::ChannelBackoff;
+use owner_pace::OwnerPace;
 use recadero_core::backoff::Backoff;
 use recadero_core::decide::attempt::Shortage;
-use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::decide::ids::Partition;
 use recadero_core::decide::notice::{Channel, Notice};
 use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
-use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::notice_status::NoticeStatus;
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
 use recadero_core::store::{Store, notice_status};
 use tokio::sync::Semaphore;
-use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 /// The pause between two polls of all partitions.
@@ -48,15 +48,20 @@ const BATCHES_PER_POLL_MAX: usize = 64;
 const START_MAX: Duration = Duration::from_secs(15);
 /// The time limit for sending one notice.
 const SEND_MAX: Duration = Duration::from_secs(15);
+/// The same two for e-mail. A server that scans a message can take long to confirm it.
+const MAIL_START_MAX: Duration = Duration::from_secs(5);
+const MAIL_SEND_MAX: Duration = Duration::from_secs(38);
 /// The time limit for recording that a notice was sent or given up, with all retries.
 const SETTLE_MAX: Duration = Duration::from_secs(15);
 /// The time limit for keeping the result for the platform's support.
 const KEEP_STATUS_MAX: Duration = Duration::from_secs(1);
 // A batch ends well within its leases, so no other notifier sends what this one is still sending.
-const _: () = assert!(
-    START_MAX.as_secs() + SEND_MAX.as_secs() + KEEP_STATUS_MAX.as_secs() + SETTLE_MAX.as_secs()
-        < NOTICE_LEASE.as_secs()
-);
+const _: () = {
+    let left = NOTICE_LEASE.as_secs() - KEEP_STATUS_MAX.as_secs() - SETTLE_MAX.as_secs();
+    assert!(
+        START_MAX.as_secs() + SEND_MAX.as_secs() < left && MAIL_START_MAX.as_secs() + MAIL_SEND_MAX.as_secs() < left
+    );
+};
 
 /// The time limit for recording any other result. Such a notice becomes due when its lease ends, even if nothing is
 /// recorded.
@@ -72,12 +77,6 @@ const RETRY_DELAY_MAX: Duration = Duration::from_secs(15 * 60);
 /// A notice to an owner that could not be sent for this long is given up.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The notices to its owner that one workspace may cause on each channel. The limit keeps a workspace with very many of them
-/// from delaying those of others, and from flooding mailboxes.
-const OWNER_RATE: Rate = Rate { per_second: 1, burst: 60 };
-/// How long a notice beyond [`OWNER_RATE`] is postponed.
-const OWNER_RATE_DELAY: Duration = Duration::from_secs(30);
-
 /// How long a notice is postponed if this process could not send its request.
 const SHORTAGE_DELAY: Duration = Duration::from_secs(5);
 
@@ -86,17 +85,23 @@ const SHORTAGE_DELAY: Duration = Duration::from_secs(5);
 pub trait NotificationChannel: Send + Sync {
     /// Sends a notice. `Ok` means that the mail server or broker has accepted it.
     ///
-    /// The caller stops waiting after 15 seconds and treats that as [`SendFailure::ChannelUnavailable`].
+    /// The caller stops waiting after 15 seconds, or 38 for e-mail, and treats that as [`SendFailure::ChannelUnavailable`].
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure>;
 }
 
 /// Why a notice was not sent, with one line for the log.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum SendFailure {
-    /// The channel refused this notice, for example because its recipients do not exist. The channel still works, so
-    /// the notices of other workspaces are not delayed.
+    /// The channel refused this notice, for example because a mailbox is full. The channel still works, so the notices of
+    /// other workspaces are not delayed.
     #[error("{0}")]
     NoticeRefused(String),
+    /// The same, and the receiver wants no notice of this workspace for this time.
+    #[error("{0}")]
+    Throttled(String, Duration),
+    /// The channel would refuse this notice again, for example because its recipients do not exist. It is given up.
+    #[error("{0}")]
+    Undeliverable(String),
     /// The channel does not work, so any other notice would fail as well.
     #[error("{0}")]
     ChannelUnavailable(String),
@@ -138,7 +143,7 @@ impl NotificationChannels {
 /// Sends the notices of all partitions until `stop` is cancelled. Several processes may do so at the same time.
 ///
 /// After `stop` it finishes the notices that are being sent, records their results and returns the other leased
-/// notices. This takes about 45 seconds at worst, if the store hangs.
+/// notices. This takes about 55 seconds at worst, if the store hangs.
 pub async fn run(
     partitions: u16,
     store: Arc<dyn Store>,
@@ -151,8 +156,7 @@ pub async fn run(
         channels,
         telemetry,
         backoff: ChannelBackoff::default(),
-        owner_limiter: RateLimiter::new(OWNER_RATE),
-        started: Instant::now(),
+        owner_pace: OwnerPace::new(),
         stop: stop.clone(),
     };
     // Each partition has a loop of its own, so one with a slow URL does not delay the others.
@@ -175,8 +179,7 @@ struct Notifier {
     channels: NotificationChannels,
     telemetry: Telemetry,
     backoff: ChannelBackoff,
-    owner_limiter: RateLimiter<(WorkspaceId, Channel)>,
-    started: Instant,
+    owner_pace: OwnerPace,
     stop: CancellationToken,
 }
 
@@ -197,34 +200,33 @@ impl Notifier {
         }
     }
 
-    /// Sends and settles leased notices. A URL can take long to answer, so the notices for URLs are sent at the same time,
-    /// and delay no others.
+    /// Sends and settles leased notices. URLs and mail servers can take long to answer, so the channels are served at the
+    /// same time, and so is each notice for a URL.
     async fn send_batch(&self, partition: Partition, batch: Vec<LeasedNotice>) {
         let (to_urls, others): (Vec<_>, _) =
             batch.into_iter().partition(|leased| Channel::WITH_URL.contains(&leased.channel));
-        let to_urls = to_urls.into_iter().map(|leased| self.send_in_turn(partition, vec![leased]));
-        futures_util::future::join(self.send_in_turn(partition, others), futures_util::future::join_all(to_urls)).await;
+        let (mails, outcomes) = others.into_iter().partition(|leased| leased.channel == Channel::Mail);
+        let to_urls = to_urls.into_iter().map(|leased| (vec![leased], START_MAX));
+        let series = [(outcomes, START_MAX), (mails, MAIL_START_MAX)].into_iter().chain(to_urls);
+        let sending = series.map(|(notices, start_max)| self.send_in_turn(partition, notices, start_max));
+        futures_util::future::join_all(sending).await;
     }
 
     /// Sends and settles notices one after the other. Those of an unavailable channel are postponed without an attempt.
-    async fn send_in_turn(&self, partition: Partition, notices: Vec<LeasedNotice>) {
-        let mut start_limit = std::pin::pin!(tokio::time::sleep(START_MAX));
+    async fn send_in_turn(&self, partition: Partition, notices: Vec<LeasedNotice>, start_max: Duration) {
+        let mut start_limit = std::pin::pin!(tokio::time::sleep(start_max));
         for leased in notices {
             let is_late = self.stop.is_cancelled() || futures_util::poll!(&mut start_limit).is_ready();
             let result = match self.backoff.remaining(leased.channel) {
                 _ if is_late => NoticeResult::Postponed(Duration::ZERO),
                 Some(pause) => NoticeResult::Postponed(pause),
-                None if !self.is_within_rate(&leased) => NoticeResult::Postponed(OWNER_RATE_DELAY),
-                None => self.send(&leased).await,
+                None => match self.owner_pace.admit(&leased.notice.workspace, leased.channel) {
+                    Ok(()) => self.send(&leased).await,
+                    Err(wait) => NoticeResult::Postponed(wait),
+                },
             };
             self.settle(partition, &leased, result).await;
         }
-    }
-
-    fn is_within_rate(&self, LeasedNotice { notice, channel, .. }: &LeasedNotice) -> bool {
-        let elapsed = self.started.elapsed();
-        let key = (notice.workspace.clone(), *channel);
-        *channel == Channel::Amqp || self.owner_limiter.try_consume(key, 1, elapsed).is_ok()
     }
 
     /// Records the result for a notice. It retries, because a short outage of the store must not repeat a notice that
@@ -248,9 +250,10 @@ impl Notifier {
 
     async fn send(&self, leased: &LeasedNotice) -> NoticeResult {
         let LeasedNotice { notice, channel, tries } = leased;
+        let send_max = if *channel == Channel::Mail { MAIL_SEND_MAX } else { SEND_MAX };
         let result = match self.channels.get(*channel) {
-            Some(sender) => tokio::time::timeout(SEND_MAX, sender.send(notice)).await.unwrap_or_else(|_| {
-                let detail = format!("timed out after {} s", SEND_MAX.as_secs());
+            Some(sender) => tokio::time::timeout(send_max, sender.send(notice)).await.unwrap_or_else(|_| {
+                let detail = format!("timed out after {} s", send_max.as_secs());
                 Err(match Channel::WITH_URL.contains(channel) {
                     // Only this URL is slow.
                     true => SendFailure::NoticeRefused(detail),
@@ -270,10 +273,15 @@ impl Notifier {
         let _ = tokio::time::timeout(KEEP_STATUS_MAX, recording).await;
         match &result {
             Ok(SendResult::NoRecipients) | Err(SendFailure::Postponed(_)) => {}
-            Ok(SendResult::Sent) | Err(SendFailure::NoticeRefused(_)) => self.backoff.record_available(*channel),
+            Ok(SendResult::Sent) | Err(SendFailure::NoticeRefused(_) | SendFailure::Undeliverable(_)) => {
+                self.backoff.record_available(*channel);
+            }
+            Err(SendFailure::Throttled(_, wait)) => {
+                self.owner_pace.pause(&notice.workspace, *channel, RETRY_DELAY_MAX.min(*wait));
+            }
             Err(SendFailure::ChannelUnavailable(_)) => self.backoff.record_unavailable(*channel),
         }
-        conclude(notice, *channel, *tries, result.map_err(|failure| failure.to_string()), &self.telemetry)
+        conclude(notice, *channel, *tries, result, &self.telemetry)
     }
 }
 
@@ -282,7 +290,7 @@ fn conclude(
     notice: &Notice,
     channel: Channel,
     tries: u32,
-    result: Result<SendResult, String>,
+    result: Result<SendResult, SendFailure>,
     telemetry: &Telemetry,
 ) -> NoticeResult {
     let emit = |outcome, detail| {
@@ -300,16 +308,16 @@ fn conclude(
             emit(NoticeOutcome::Sent, None);
             NoticeResult::Done
         }
-        Err(detail) => match retry_delay(channel, tries) {
-            Some(delay) => {
-                emit(NoticeOutcome::Failed, Some(&detail));
-                NoticeResult::Retry(delay)
-            }
-            None => {
-                emit(NoticeOutcome::GivenUp, Some(&detail));
-                NoticeResult::Done
-            }
-        },
+        Err(failure) => {
+            let delay = retry_delay(channel, tries).and_then(|delay| match &failure {
+                SendFailure::Undeliverable(_) => None,
+                SendFailure::Throttled(_, wait) => Some(delay.max(RETRY_DELAY_MAX.min(*wait))),
+                _ => Some(delay),
+            });
+            let outcome = if delay.is_some() { NoticeOutcome::Failed } else { NoticeOutcome::GivenUp };
+            emit(outcome, Some(&failure.to_string()));
+            delay.map_or(NoticeResult::Done, NoticeResult::Retry)
+        }
     }
 }
 

@@ -1,13 +1,18 @@
 //! Sends e-mails to an SMTP server.
 
 mod message;
+mod progress;
 mod relay;
+mod transaction;
 
 use async_trait::async_trait;
 use recadero_core::decide::notice::Notice;
+use recadero_core::store::StoreError;
 
 pub use self::message::Sender;
+use self::progress::Progress;
 pub use self::relay::SmtpRelay;
+use self::transaction::{Refusal, Submission};
 use crate::mail::EmailWriter;
 use crate::{NotificationChannel, SendFailure, SendResult};
 
@@ -26,13 +31,40 @@ impl NotificationChannel for EmailChannel {
     async fn send(&self, notice: &Notice) -> Result<SendResult, SendFailure> {
         let written = self.writer.write(notice).await.map_err(SendFailure::ChannelUnavailable)?;
         let Some((to, body)) = written else { return Ok(SendResult::NoRecipients) };
-        let to: Vec<_> = to.iter().filter_map(|address| message::address(address)).collect();
-        let write = |accepted: &[_]| message::write(notice, &self.from, accepted, &body);
-        let refusals = self.relay.send(self.from.address(), &to, write).await?;
-        for error in refusals {
-            let Notice { id, workspace, endpoint, .. } = notice;
-            tracing::warn!(%workspace, %endpoint, notice = id, error, "recipient refused; e-mail sent to the others");
+        let mut to: Vec<_> = to.iter().filter_map(|address| message::address(address)).collect();
+        let progress = Progress { store: &*self.writer.store, notice };
+        let unavailable = |error: StoreError| SendFailure::ChannelUnavailable(error.to_string());
+        let had_accepted = progress.remove_finished(&mut to).await.map_err(unavailable)?;
+        if had_accepted && to.is_empty() {
+            return Ok(SendResult::Sent);
         }
-        Ok(SendResult::Sent)
+        let write = |accepted: &[_]| message::write(notice, &self.from, accepted, &body);
+        let Submission { accepted, refused, is_unconfirmed } =
+            self.relay.submit(self.from.address(), &to, write).await?;
+        let (lasting, passing): (Vec<_>, Vec<_>) = refused.into_iter().partition(|refusal| refusal.is_final);
+        if is_unconfirmed {
+            let detail = format!("{} got the message, but did not confirm it in time", self.relay.address());
+            // A server that is always this slow would deliver a copy for each try.
+            if !progress.count_unconfirmed().await.map_err(unavailable)? {
+                return Err(SendFailure::ChannelUnavailable(detail));
+            }
+            if passing.is_empty() {
+                let detail = format!("{detail}; it was probably delivered, and is not sent a third time");
+                return Err(SendFailure::Undeliverable(detail));
+            }
+        }
+        let has_accepted = had_accepted || !accepted.is_empty();
+        for Refusal { detail, .. } in lasting.iter().filter(|_| has_accepted || !passing.is_empty()) {
+            let Notice { id, workspace, endpoint, .. } = notice;
+            tracing::warn!(%workspace, %endpoint, notice = id, error = detail, "recipient refused; e-mail sent to the others");
+        }
+        if let Some(Refusal { detail, .. }) = passing.first() {
+            let finished = accepted.iter().map(|it| (it, true)).chain(lasting.iter().map(|it| (&it.address, false)));
+            let recording = finished.map(|(address, is_accepted)| progress.finish(address, is_accepted));
+            futures_util::future::try_join_all(recording).await.map_err(unavailable)?;
+            return Err(SendFailure::NoticeRefused(detail.clone()));
+        }
+        let detail = || lasting.last().map_or("no valid recipient address", |refusal| &refusal.detail).to_owned();
+        if has_accepted { Ok(SendResult::Sent) } else { Err(SendFailure::Undeliverable(detail())) }
     }
 }

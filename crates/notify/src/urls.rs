@@ -7,7 +7,7 @@ use async_trait::async_trait;
 use recadero_core::clock::Clock;
 use recadero_core::decide::notice::{Channel, Notice};
 use recadero_core::webhook::Sender;
-use recadero_core::webhook::notice_post::NoticePost;
+use recadero_core::webhook::notice_post::{NoticePost, PostFailure};
 
 use crate::mail::EmailWriter;
 use crate::{NotificationChannel, SendFailure, SendResult, outcome};
@@ -57,6 +57,10 @@ impl NotificationChannel for UrlChannel {
         // Each workspace has a URL of its own, so a failure says nothing about the notices of others.
         let sent = post.try_send(&*self.sender, &self.clock, &notice.workspace, self.channel, target).await;
         let sent = sent.map_err(|postponed| SendFailure::Postponed(postponed.0))?;
-        sent.map(|_| SendResult::Sent).map_err(|failure| SendFailure::NoticeRefused(failure.to_string()))
+        sent.map(|_| SendResult::Sent).map_err(|PostFailure { detail, retry_after, is_final, .. }| match retry_after {
+            _ if is_final => SendFailure::Undeliverable(detail),
+            Some(wait) => SendFailure::Throttled(detail, wait),
+            None => SendFailure::NoticeRefused(detail),
+        })
     }
 }

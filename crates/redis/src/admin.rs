@@ -22,6 +22,7 @@ use crate::append::read_routing;
 use crate::connection::ScriptCall;
 use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
 use crate::reply::{array_of, bytes, number, string};
+use crate::routing_text::RoutingText;
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, scripts, stored_config};
@@ -179,11 +180,10 @@ impl RedisStore {
         endpoint: &EndpointId,
         config: &Config,
     ) -> Result<Option<PutResult>> {
-        let RoutingToChange { mut routing, stored, next_version } = self.routing_to_change(workspace).await?;
+        let (stored, now_ms) = self.stored_routing(workspace).await?;
+        let routing = RoutingText::parse(&stored)?;
         let generations = self.generations(workspace, endpoint).await?;
         let generation = generation_for(&generations, config.lanes);
-        let read_version = routing.version;
-        routing.version = next_version;
         let route = Route {
             endpoint: endpoint.clone(),
             events: config.events.clone(),
@@ -191,19 +191,17 @@ impl RedisStore {
             lanes: generation.lanes,
             conditions: config.conditions.clone(),
         };
-        match routing.routes.iter_mut().find(|route| route.endpoint == *endpoint) {
-            Some(previous) => *previous = route,
-            None => routing.routes.push(route),
-        }
-        if !config.conditions.is_empty() && routing.conditions_size() > WORKSPACE_CONDITIONS_BYTES_MAX {
+        if !config.conditions.is_empty()
+            && config.conditions.size() + routing.conditions_size_without(&route)? > WORKSPACE_CONDITIONS_BYTES_MAX
+        {
             return Ok(Some(PutResult::ConditionsLimit));
         }
         let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
-        call.arg(read_version.to_string())
-            .arg(routing.version.to_string())
-            .arg(to_json_over(&routing, stored.as_bytes()));
+        let next_version = next_routing_version(routing.version(), now_ms);
+        call.arg(routing.version().to_string()).arg(next_version.to_string()).arg(routing.with(&route, next_version));
         let previous = if config.version > 1 { self.stored_config(workspace, endpoint).await? } else { None };
-        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config, &previous.unwrap_or_default()));
+        let previous = previous.unwrap_or_default();
+        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config, &previous));
         call.arg(config.version.to_string());
         call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
         call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
@@ -212,6 +210,8 @@ impl RedisStore {
         let certificate =
             certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
         call.arg(certificate.map(|it| it.text()).unwrap_or_default());
+        let previous = stored_config::decode(&self.encryption, workspace, endpoint, &previous);
+        call.arg(flag(previous.is_ok_and(|previous| previous.url != config.url)));
         Ok(Some(match string(self.connections.run(&call).await?)?.as_str() {
             "changed" => return Ok(None),
             "done" => PutResult::Done,
@@ -252,13 +252,18 @@ impl RedisStore {
         Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
     }
 
-    async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<RoutingToChange> {
+    /// The JSON of a routing, and the time of the store.
+    async fn stored_routing(&self, workspace: &WorkspaceId) -> Result<(String, u64)> {
         let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
         let call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
         let [routing, now_ms] = array_of(self.connections.run(&call).await?)?;
-        let stored = string(routing)?;
+        Ok((string(routing)?, number(now_ms)?))
+    }
+
+    async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<RoutingToChange> {
+        let (stored, now_ms) = self.stored_routing(workspace).await?;
         let routing = read_routing(&stored)?;
-        let next_version = next_routing_version(routing.version, number(now_ms)?);
+        let next_version = next_routing_version(routing.version, now_ms);
         Ok(RoutingToChange { routing, stored, next_version })
     }
 

@@ -50,6 +50,7 @@ mod reencrypt;
 mod replays;
 mod replication;
 mod reply;
+mod routing_text;
 mod schema;
 mod scripts;
 mod stored_config;

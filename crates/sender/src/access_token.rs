@@ -16,9 +16,9 @@ use http::{HeaderValue, Response};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
 use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Transport};
-use recadero_core::webhook::Request;
+use recadero_core::decide::input::file;
 use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken, TOKEN_SERVER};
-use serde::Deserialize;
+use recadero_core::webhook::{Request, status_with_code};
 use serde_json::Value;
 use tokio::time::{Sleep, sleep};
 
@@ -43,16 +43,8 @@ const RENEWED: &str = "the request was sent again with a new access token";
 /// An access token, or why there is none, for the owner of the endpoint.
 type TokenResult = Result<HeaderValue, String>;
 
-/// The response of a token server (RFC 6749, sections 5.1 and 5.2).
-#[derive(Default, Deserialize)]
-#[serde(default)]
-struct TokenResponse {
-    access_token: String,
-    token_type: String,
-    /// Seconds. Some servers send a string.
-    expires_in: Value,
-    error: String,
-}
+/// Types of tokens that need a proof with each request. Servers have many names for bearer tokens, or give none.
+const BOUND_TOKEN_TYPES: [&str; 3] = ["mac", "dpop", "pop"];
 
 impl HttpSender {
     /// Sends a request with an access token.
@@ -186,22 +178,30 @@ async fn read(response: Response<Incoming>, timer: Pin<&mut Sleep>) -> Vec<u8> {
     }
 }
 
+/// The fields of a response (RFC 6749, sections 5.1 and 5.2), in JSON or as a form.
+fn fields(body: &[u8]) -> Value {
+    let text = file::text(body).unwrap_or_default();
+    let form = || url::form_urlencoded::parse(text.trim().as_bytes()).into_owned().collect();
+    serde_json::from_str(&text).unwrap_or_else(|_| form())
+}
+
 fn parse(status: u16, body: &[u8], now: Duration) -> Result<AccessToken, String> {
-    let response: TokenResponse = serde_json::from_slice(body).unwrap_or_default();
-    if status != 200 {
-        // The codes of the standard and of most servers. Anything else could be text of an internal server.
-        let is_code = |c: char| c.is_ascii_lowercase() || c == '_';
-        let has_code = (1..=64).contains(&response.error.len()) && response.error.chars().all(is_code);
-        return Err(if has_code { format!("HTTP {status}, {}", response.error) } else { format!("HTTP {status}") });
+    let response = fields(body);
+    let [token, kind, error] =
+        ["access_token", "token_type", "error"].map(|name| response[name].as_str().unwrap_or_default());
+    let is_success = (200..300).contains(&status);
+    if !is_success || token.is_empty() && !error.is_empty() {
+        return Err(status_with_code(status, error));
     }
-    if response.access_token.is_empty() || !response.token_type.eq_ignore_ascii_case("bearer") {
+    if token.is_empty() || BOUND_TOKEN_TYPES.iter().any(|bound| bound.eq_ignore_ascii_case(kind)) {
         return Err("the response has no bearer token".to_owned());
     }
-    let authorization = HeaderValue::try_from(format!("Bearer {}", response.access_token));
+    let authorization = HeaderValue::try_from(format!("Bearer {}", token.strip_prefix("Bearer ").unwrap_or(token)));
     let mut authorization = authorization.map_err(|_| "the access token has invalid characters".to_owned())?;
     authorization.set_sensitive(true);
-    let seconds = response.expires_in.as_u64().or_else(|| response.expires_in.as_str()?.parse().ok());
-    let lifetime = seconds.map_or(DEFAULT_LIFETIME, Duration::from_secs).min(LIFETIME_MAX);
+    let seconds = &response["expires_in"];
+    let seconds = seconds.as_f64().or_else(|| seconds.as_str()?.parse().ok()).filter(|seconds| *seconds >= 0.0);
+    let lifetime = seconds.map_or(DEFAULT_LIFETIME, |seconds| Duration::from_secs(seconds as u64)).min(LIFETIME_MAX);
     let renew_at = now + lifetime - RENEW_BEFORE.min(lifetime / 2);
     Ok(AccessToken { authorization, renew_at })
 }
@@ -229,11 +229,26 @@ mod tests {
     }
 
     #[test]
+    fn a_token_is_used_however_the_server_writes_its_response() {
+        for body in [
+            r#"{"access_token":"t0ken","token_type":"Bearer","error":null,"expires_in":60.0}"#,
+            r#"{"access_token":"t0ken","token_type":"BearerToken","expires_in":"60"}"#,
+            r#"{"access_token":"t0ken","token_type":null,"error":{},"expires_in":60}"#,
+            "\u{feff}{\"access_token\":\"Bearer t0ken\",\"expires_in\":60}",
+            "access_token=t0ken&expires_in=60\n",
+        ] {
+            let token = parse(201, body.as_bytes(), NOW).map_err(|detail| format!("{body}: {detail}")).unwrap();
+            assert_eq!((token.authorization.to_str().unwrap(), (token.renew_at - NOW).as_secs()), ("Bearer t0ken", 30));
+        }
+    }
+
+    #[test]
     fn a_response_without_a_token_is_explained_without_its_text() {
         for (status, body, expected) in [
             (401, r#"{"error":"invalid_client","error_description":"secret"}"#, "HTTP 401, invalid_client"),
             (500, r#"{"error":"Secret text"}"#, "HTTP 500"),
             (302, "secret", "HTTP 302"),
+            (200, r#"{"error":"invalid_scope"}"#, "HTTP 200, invalid_scope"),
             (200, "secret", "the response has no bearer token"),
             (200, r#"{"access_token":"secret","token_type":"mac"}"#, "the response has no bearer token"),
             (200, r#"{"access_token":"a\nb","token_type":"Bearer"}"#, "the access token has invalid characters"),

@@ -22,6 +22,12 @@ use crate::excerpt::clean;
 /// The longest detail. Receivers control parts of it, such as the names in a certificate.
 const DETAIL_BYTES_MAX: usize = 300;
 
+/// What to change on a server that has only older TLS.
+const ENABLE_TLS: &str = "enable TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
+
+/// rustls has neither renegotiation nor authentication after the handshake.
+const FOR_WHOLE_HOST: &str = "and require it for the whole host, not for one path (Apache: not in <Location>)";
+
 /// The reason for an error, and a description in one line.
 pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, String) {
     let (reason, detail) = classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, root_cause(error)));
@@ -81,6 +87,7 @@ fn describe_tls(error: &rustls::Error) -> String {
         }
         rustls::Error::InvalidCertificate(cause) => format!("invalid server certificate: {cause}"),
         rustls::Error::AlertReceived(alert) => describe_alert(*alert),
+        rustls::Error::PeerIncompatible(_) => format!("the server has no TLS in common with Recadero; {ENABLE_TLS}"),
         other => format!("TLS error: {other}"),
     }
 }
@@ -100,8 +107,23 @@ pub fn describe_alert(alert: AlertDescription) -> String {
         | AlertDescription::DecryptError => {
             format!("the server refused the client certificate, or requires one: {alert:?}")
         }
+        AlertDescription::ProtocolVersion | AlertDescription::InsufficientSecurity => {
+            format!("the server has no TLS in common with Recadero ({alert:?}); {ENABLE_TLS}")
+        }
+        // It has both causes, and the alert does not say which.
+        AlertDescription::HandshakeFailure => format!(
+            "the server refused the TLS handshake ({alert:?}); {ENABLE_TLS}. If it requires a client certificate, set one, \
+             {FOR_WHOLE_HOST}"
+        ),
         _ => format!("the server refused the TLS connection: {alert:?}"),
     }
+}
+
+/// Explains a response of Apache that asks for a client certificate for one path, in TLS 1.3.
+pub fn explain_response(status: u16, excerpt: &str) -> Option<String> {
+    let asks_late = status == 403 && excerpt.contains("Post-Handshake Authentication");
+    asks_late
+        .then(|| format!("the server asks for a client certificate after the handshake; set one, {FOR_WHOLE_HOST}"))
 }
 
 /// Distinguishes a failed TLS handshake from a failed connection. hyper-util wraps TCP and proxy errors in its own

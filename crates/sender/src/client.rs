@@ -66,6 +66,10 @@ impl Client {
             .pool_max_idle_per_host(IDLE_PER_HOST_MAX)
             .http1_max_buf_size(HTTP1_BUFFER_BYTES_MAX)
             .http1_title_case_headers(true)
+            // As curl does. Otherwise one odd header would hide all others, and the body.
+            .http1_allow_obsolete_multiline_headers_in_responses(true)
+            .http1_allow_spaces_after_header_name_in_responses(true)
+            .http1_ignore_invalid_headers_in_responses(true)
             .http2_initial_stream_window_size(HTTP2_WINDOW_BYTES)
             .http2_initial_connection_window_size(HTTP2_WINDOW_BYTES)
             .http2_max_header_list_size(HTTP2_HEADER_BYTES_MAX)

@@ -33,7 +33,7 @@ use recadero_core::clock::Clock;
 use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage, Transport};
 use recadero_core::decide::client_certificate::ClientCertificate;
 use recadero_core::decide::retry_after;
-use recadero_core::webhook::challenge::WEBHOOK_CHALLENGE;
+use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
 use recadero_core::webhook::{Request, Sender};
@@ -171,25 +171,36 @@ impl HttpSender {
             result = self.send_request(&request, Connections::New, &mut limit, &mut transport, |_| {}).await?;
         }
         let duration = self.clock.monotonic().saturating_sub(limit.started_at);
-        let (mut retry_after, mut response_headers, mut challenge) = (None, String::new(), None);
+        let (mut retry_after, mut response_headers) = (None, String::new());
+        let (mut challenge, mut challenge_response) = (None, None);
         let result = match result {
             RequestResult::Answered(response) => {
                 let status = response.status().as_u16();
                 let hint = response.headers().get(RETRY_AFTER).filter(|_| retry_after::applies_to(status));
                 retry_after = hint.and_then(|hint| retry_after::parse(hint.to_str().ok()?, self.clock.unix()));
-                let header = response.headers().get(WEBHOOK_CHALLENGE);
-                challenge = header.and_then(|header| Some(header.to_str().ok()?.to_owned()));
+                let header = |name| Some(response.headers().get(name)?.to_str().ok()?.to_owned());
+                (challenge, challenge_response) = (header(WEBHOOK_CHALLENGE), header(WEBHOOK_CHALLENGE_RESPONSE));
                 if status != 200 {
                     response_headers = response_headers::text(response.headers());
                 }
-                AttemptResult::Response { status, excerpt: excerpt::read(response, limit.timer).await }
+                let excerpt = excerpt::read(response, limit.timer).await;
+                transport.notes.extend(classify::explain_response(status, &excerpt));
+                AttemptResult::Response { status, excerpt }
             }
             RequestResult::Status(status) => AttemptResult::Response { status, excerpt: String::new() },
             RequestResult::Failed(reason, detail) | RequestResult::Unanswered(_, reason, detail) => {
                 AttemptResult::Failed { reason, detail }
             }
         };
-        Ok(FinishedAttempt { result, transport, duration, response_headers, retry_after, challenge })
+        Ok(FinishedAttempt {
+            result,
+            transport,
+            duration,
+            response_headers,
+            retry_after,
+            challenge,
+            challenge_response,
+        })
     }
 
     /// Sends the request over one connection and waits for the head of the response. Time spent waiting for resources

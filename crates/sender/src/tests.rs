@@ -79,6 +79,7 @@ async fn share_a_token(names: Names, delay: Duration) -> [Result<Option<FailureR
         client_id: "id".to_owned(),
         client_secret: "secret".to_owned(),
         scope: String::new(),
+        ..OAuth2Client::default()
     };
     let (sender, tokens) = (sender(names, Virtual(Instant::now())), Arc::new(AccessTokens::new(&client).unwrap()));
     let send_after = async |delay| {

@@ -9,7 +9,7 @@
 {{- $url := trim . -}}
 {{- $scheme := regexFind "^[a-z-]+" $url -}}
 {{- $default := get $ports $scheme -}}
-{{- if and (eq $scheme "smtp") (contains "?tls=" $url) }}{{ $default = 587 }}{{ end -}}
+{{- if and (eq $scheme "smtp") (contains "?tls=" $url) (not (contains "?tls=none" $url)) }}{{ $default = 587 }}{{ end -}}
 {{- $authority := regexReplaceAll "[/?#].*$" (regexReplaceAll "^[a-z-]+://" $url "") "" -}}
 {{- range splitList ";" (regexReplaceAll "^.*@" $authority "") -}}
 {{- $port := regexFind ":[0-9]+$" . | trimPrefix ":" | default $default | int -}}

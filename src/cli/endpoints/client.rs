@@ -3,13 +3,16 @@
 use std::time::Duration;
 
 use anyhow::{Context, anyhow, bail};
+use futures_util::{StreamExt, TryStreamExt, stream};
 use reqwest::Method;
 use serde_json::Value;
 use url::Url;
 
 use super::file::{Endpoint, Workspace};
+use super::progress::Progress;
 use super::response;
 use crate::cli::unreachable::unreachable;
+use crate::input::flags::ApiToken;
 
 /// The timeout of a request. It is longer than the API's own, so the API's error arrives first.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -17,29 +20,24 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 /// The number of items per page of a list.
 const PAGE_SIZE: usize = 200;
 
+/// The number of workspaces that are read at the same time.
+pub const WORKSPACES_AT_ONCE: usize = 8;
+
 /// A client of the HTTP API.
 pub struct Client {
     http: reqwest::Client,
     base: Url,
-    token: String,
-}
-
-/// A successful response.
-pub struct Response {
-    /// The body, or `null` if it is empty.
-    pub body: Value,
-    /// The `ETag` header: the version of the resource.
-    pub etag: Option<String>,
+    token: ApiToken,
 }
 
 impl Client {
     /// Creates a client for the API at `base`.
-    pub fn new(base: Url, token: String) -> anyhow::Result<Self> {
+    pub fn new(base: Url, token: ApiToken) -> anyhow::Result<Self> {
         Ok(Self { http: reqwest::Client::builder().timeout(TIMEOUT).build()?, base, token })
     }
 
-    /// Sends a request. Every status other than 2xx is an error.
-    pub async fn request(&self, method: Method, path: &str, body: Option<&Value>) -> anyhow::Result<Response> {
+    /// Sends a request, and returns the body of the response, or `null`. Every status other than 2xx is an error.
+    pub async fn request(&self, method: Method, path: &str, body: Option<&Value>) -> anyhow::Result<Value> {
         match self.request_optional(method.clone(), path, body).await? {
             Some(response) => Ok(response),
             None => bail!("{method} {path}: not found"),
@@ -47,26 +45,29 @@ impl Client {
     }
 
     /// Like [`Client::request`], but returns `None` for the status 404.
-    async fn request_optional(
+    pub async fn request_optional(
         &self,
         method: Method,
         path: &str,
         body: Option<&Value>,
-    ) -> anyhow::Result<Option<Response>> {
+    ) -> anyhow::Result<Option<Value>> {
         let url = format!("{}{path}", self.base.as_str().trim_end_matches('/'));
-        let mut request = self.http.request(method.clone(), url).bearer_auth(&self.token);
+        let mut request = self.http.request(method.clone(), url).bearer_auth(self.token.as_str());
         if let Some(body) = body {
             request = request.header("content-type", "application/json").body(body.to_string());
         }
         let response = request.send().await.map_err(|error| anyhow!("{}", unreachable(&self.base, &error)))?;
         let status = response.status();
-        let etag = response.headers().get("etag").and_then(|etag| etag.to_str().ok()).map(str::to_owned);
         let bytes = response.bytes().await.with_context(|| format!("{method} {path}"))?;
         let body = response::body(&bytes).unwrap_or_default();
         match status.as_u16() {
-            200..300 => Ok(Some(Response { body, etag })),
+            200..300 => Ok(Some(body)),
             404 => Ok(None),
-            _ => bail!("{method} {path}: {status}: {}", body["detail"].as_str().unwrap_or("no detail")),
+            code => bail!(
+                "{method} {path}: {status}: {}{}",
+                body["detail"].as_str().unwrap_or("no detail"),
+                self.token.advice(code)
+            ),
         }
     }
 
@@ -74,16 +75,15 @@ impl Client {
     pub async fn workspace(&self, id: &str) -> anyhow::Result<Option<Workspace>> {
         let path = format!("/v1/workspaces/{id}");
         let Some(response) = self.request_optional(Method::GET, &path, None).await? else { return Ok(None) };
-        self.with_endpoints(response.body).await.map(Some)
+        self.with_endpoints(response).await.map(Some)
     }
 
     /// Fetches all workspaces with their endpoints.
     pub async fn workspaces(&self) -> anyhow::Result<Vec<Workspace>> {
-        let mut workspaces = Vec::new();
-        for workspace in self.list("/v1/workspaces").await? {
-            workspaces.push(self.with_endpoints(workspace).await?);
-        }
-        Ok(workspaces)
+        let workspaces = self.list("/v1/workspaces").await?;
+        let mut progress = Progress::new("read", workspaces.len());
+        let complete = stream::iter(workspaces).map(|workspace| self.with_endpoints(workspace));
+        complete.buffered(WORKSPACES_AT_ONCE).inspect(|_| progress.add()).try_collect().await
     }
 
     async fn with_endpoints(&self, workspace: Value) -> anyhow::Result<Workspace> {
@@ -101,7 +101,7 @@ impl Client {
         let mut cursor = String::new();
         loop {
             let page = format!("{path}?limit={PAGE_SIZE}&cursor={cursor}");
-            let Value::Object(mut page) = self.request(Method::GET, &page, None).await?.body else {
+            let Value::Object(mut page) = self.request(Method::GET, &page, None).await? else {
                 bail!("GET {path}: the response is not a list");
             };
             if let Some(Value::Array(data)) = page.remove("data") {

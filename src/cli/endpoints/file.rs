@@ -3,18 +3,63 @@
 //! Responses of the API are valid files: read-only fields are ignored, and a header without a value keeps its current
 //! value. Unknown fields are errors.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
 
 use recadero_core::decide::conditions::PatternJson;
-use serde::de::IgnoredAny;
+use recadero_core::decide::ids::{WORKSPACE_RULE, WorkspaceId};
+use recadero_core::decide::input::typed::clean;
+use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
+use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::{Map, Value};
+use serde_json::Value;
+
+use crate::input::yaml;
 
 #[derive(Clone, PartialEq, Debug, Default, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct File {
     /// The workspaces to manage. Others do not change.
     pub workspaces: Vec<Workspace>,
+}
+
+/// Why a file cannot be applied.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Fault {
+    /// The path of the field, such as `endpoints[2].lanes`.
+    pub field: String,
+    pub sentence: String,
+}
+
+impl Fault {
+    pub fn new(field: impl Into<String>, sentence: impl Into<String>) -> Self {
+        Self { field: field.into(), sentence: sentence.into() }
+    }
+
+    /// The same fault, seen from outside of a field.
+    pub fn inside(self, outer: &str) -> Self {
+        Self { field: if self.field.is_empty() { outer.to_owned() } else { format!("{outer}.{}", self.field) }, ..self }
+    }
+}
+
+impl File {
+    /// Cleans the ids, and checks what the API cannot.
+    pub fn check(&mut self) -> Vec<Fault> {
+        let (mut faults, mut ids) = (Vec::new(), BTreeSet::new());
+        for (index, workspace) in self.workspaces.iter_mut().enumerate() {
+            workspace.id = clean(&workspace.id).into_owned();
+            for id in workspace.endpoints.iter_mut().flatten().filter_map(|endpoint| endpoint.id.as_mut()) {
+                *id = clean(id).into_owned();
+            }
+            let field = format!("workspaces[{index}].id");
+            if WorkspaceId::parse(&workspace.id).is_none() {
+                faults.push(Fault::new(field, WORKSPACE_RULE));
+            } else if !ids.insert(workspace.id.clone()) {
+                faults.push(Fault::new(field, format!("duplicate workspace {}; join the two", workspace.id)));
+            }
+        }
+        faults
+    }
 }
 
 /// The desired state of a workspace.
@@ -61,8 +106,8 @@ pub struct Endpoint {
     /// The subscribed event types.
     pub events: Vec<String>,
     /// Conditions on the content of events, by event type.
-    #[serde(default, deserialize_with = "conditions", skip_serializing_if = "Map::is_empty")]
-    pub conditions: Map<String, Value>,
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "BTreeMap::is_empty")]
+    pub conditions: BTreeMap<String, Pattern>,
     #[serde(default, deserialize_with = "or_default")]
     pub description: String,
     /// The number of lanes. Events of different lanes are delivered concurrently.
@@ -73,10 +118,10 @@ pub struct Endpoint {
     pub headers: Headers,
     /// The credentials for the receiver. Without its secret part, it keeps the current one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub auth: Option<Map<String, Value>>,
+    pub auth: Option<Auth>,
     /// The client certificate and its private key. What the API shows of a certificate keeps the current one.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub client_certificate: Option<Map<String, Value>>,
+    pub client_certificate: Option<Certificate>,
     /// Whether events are also signed with Ed25519.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub ed25519: bool,
@@ -104,6 +149,47 @@ pub struct Endpoint {
     updated_at: ReadOnly,
 }
 
+/// The credentials for a receiver, with the fields of all types.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Auth {
+    r#type: String,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    username: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub password: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    token_url: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_id: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub client_secret: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    scope: Option<String>,
+    #[serde(default, deserialize_with = "texts", skip_serializing_if = "BTreeMap::is_empty")]
+    params: BTreeMap<String, String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    client_auth: Option<String>,
+}
+
+/// A new client certificate, or what the API shows of the current one.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Certificate {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub certificate: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    private_key: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    subject: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    issuer: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<String>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    fingerprint: Option<String>,
+}
+
 /// A rate: so many events in a period, after a burst.
 #[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -116,7 +202,7 @@ pub struct Rate {
 }
 
 /// The custom headers of an endpoint.
-#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Debug, Serialize)]
 #[serde(untagged)]
 pub enum Headers {
     /// Names only: the headers keep their current values.
@@ -166,29 +252,79 @@ fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserial
     Option::<T>::deserialize(deserializer).map(Option::unwrap_or_default)
 }
 
-/// Gives a pattern in a string the form that it has in a response, so that they can be compared.
-fn conditions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Map<String, Value>, D::Error> {
-    let mut conditions: Map<String, Value> = or_default(deserializer)?;
-    for (event_type, pattern) in conditions.iter_mut().filter(|(_, pattern)| pattern.is_string()) {
-        let invalid = |error| serde::de::Error::custom(format!("the pattern for {event_type} is not JSON: {error}"));
-        *pattern = PatternJson::parse(&pattern.to_string()).map_err(invalid)?.to_value();
+/// A pattern in the form that it has in a response, so that they can be compared. It is a string that contains JSON if a
+/// number would lose digits otherwise.
+#[derive(Clone, PartialEq, Debug, Serialize)]
+#[serde(transparent)]
+pub struct Pattern(Value);
+
+impl<'de> Deserialize<'de> for Pattern {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct PatternVisitor;
+        impl<'de> Visitor<'de> for PatternVisitor {
+            type Value = Value;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("a pattern")
+            }
+
+            /// That of a file.
+            fn visit_str<E: de::Error>(self, json: &str) -> Result<Value, E> {
+                let invalid =
+                    |_| E::custom("is text that is not valid JSON; write the pattern as YAML, or mend the JSON");
+                PatternJson::parse(json).map(|pattern| pattern.to_value()).map_err(invalid)
+            }
+
+            /// That of a response.
+            fn visit_newtype_struct<D: Deserializer<'de>>(self, deserializer: D) -> Result<Value, D::Error> {
+                Value::deserialize(deserializer)
+            }
+        }
+        deserializer.deserialize_newtype_struct(yaml::PATTERN, PatternVisitor).map(Self)
     }
-    Ok(conditions)
 }
 
-/// A number of a pattern that may have lost digits, because it was read as a float.
-pub fn rounded_number(pattern: &Value) -> Option<&Value> {
-    let digits =
-        |float: f64| format!("{float:e}").bytes().take_while(|byte| *byte != b'e').filter(u8::is_ascii_digit).count();
-    match pattern {
-        Value::Object(members) => members.values().find_map(rounded_number),
-        Value::Array(elements) => elements.iter().find_map(rounded_number),
-        Value::Number(number) if number.is_f64() => {
-            let float = number.as_f64()?;
-            (float.abs() >= 2_f64.powi(53) || digits(float) > f64::DIGITS as usize).then_some(pattern)
+impl<'de> Deserialize<'de> for Headers {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        struct HeadersVisitor;
+        impl<'de> Visitor<'de> for HeadersVisitor {
+            type Value = Headers;
+
+            fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+                f.write_str("names with values such as {X-Api-Key: secret}, or a list of names")
+            }
+
+            fn visit_seq<A: SeqAccess<'de>>(self, names: A) -> Result<Headers, A::Error> {
+                Vec::deserialize(SeqAccessDeserializer::new(names)).map(Headers::Names)
+            }
+
+            fn visit_map<A: MapAccess<'de>>(self, values: A) -> Result<Headers, A::Error> {
+                with_values(BTreeMap::deserialize(MapAccessDeserializer::new(values))?).map(Headers::Values)
+            }
         }
-        _ => None,
+        let headers = deserializer.deserialize_any(HeadersVisitor)?;
+        // Other errors repeat the name, and this one may contain the value.
+        if headers.names().iter().any(|name| http::HeaderName::try_from(name).is_err()) {
+            return Err(de::Error::custom(
+                "a name is not that of a header; write Name: value, with a space after the colon",
+            ));
+        }
+        Ok(headers)
     }
+}
+
+fn texts<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<String, String>, D::Error> {
+    with_values(or_default(deserializer)?)
+}
+
+/// The error does not repeat a name without a value, which may be a part of a secret.
+fn with_values<E: de::Error>(texts: BTreeMap<String, Option<String>>) -> Result<BTreeMap<String, String>, E> {
+    let advice = "a name has no value; write a space after each colon, and put text with a comma in single quotes";
+    texts
+        .into_iter()
+        .map(|(name, text)| Some((name, text?)))
+        .collect::<Option<_>>()
+        .ok_or_else(|| de::Error::custom(advice))
 }
 
 fn yes() -> bool {

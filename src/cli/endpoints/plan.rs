@@ -1,11 +1,13 @@
 //! Computes the steps that make the current state match the file, without any requests.
 
+use std::collections::{HashMap, HashSet, VecDeque};
 use std::fmt;
 
+use recadero_core::decide::input::typed::{choice, clean};
 use serde_json::{Map, Value, json};
 use url::Url;
 
-use super::file::{Endpoint, Headers, Workspace};
+use super::file::{Auth, Endpoint, Fault, Headers, Workspace};
 
 /// A change to make. Its `Display` output is a line for the user.
 #[derive(Clone, PartialEq, Debug)]
@@ -25,11 +27,14 @@ pub enum PlannedStep {
     Change {
         workspace: String,
         id: String,
+        /// The position in the workspace's list.
+        index: usize,
         body: Value,
         changes: Vec<String>,
     },
     Create {
         workspace: String,
+        index: usize,
         body: Value,
         url: String,
     },
@@ -49,41 +54,51 @@ impl fmt::Display for PlannedStep {
 /// Computes the steps for one workspace. `current` is `None` if the workspace does not exist.
 ///
 /// Deletions come last. If the API rejects an earlier step, no endpoint and none of its waiting events are lost.
-pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> Result<Vec<PlannedStep>, String> {
+pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> (Vec<PlannedStep>, Vec<Fault>) {
     let workspace = &desired.id;
     let mut steps: Vec<_> = set_workspace(desired, current).into_iter().collect();
-    let Some(endpoints) = &desired.endpoints else { return Ok(steps) };
-    let mut unmatched: Vec<&Endpoint> =
-        current.and_then(|current| current.endpoints.as_ref()).into_iter().flatten().collect();
-    let by_id = |desired: &Endpoint| take(&mut unmatched, |current| current.id.is_some() && current.id == desired.id);
-    // Match all ids before the first URL. Otherwise an endpoint without an id could match one that another entry names.
-    let matches: Vec<_> = endpoints.iter().map(by_id).collect();
-    let by_url = |(desired, current): (_, Option<_>)| {
-        let desired: &Endpoint = desired;
-        let has_url = |current: &Endpoint| normalized(&current.url) == normalized(&desired.url);
-        (desired, current.or_else(|| take(&mut unmatched, has_url)))
-    };
-    let matches: Vec<_> = endpoints.iter().zip(matches).map(by_url).collect();
-    for (desired, current) in &matches {
-        if let Some(current) = current {
-            steps.extend(change_endpoint(workspace, desired, current)?);
+    let Some(endpoints) = &desired.endpoints else { return (steps, Vec::new()) };
+    let stored = current.and_then(|current| current.endpoints.as_deref()).unwrap_or_default();
+    let matches = match_endpoints(endpoints, stored);
+    let entries = || endpoints.iter().zip(&matches).enumerate();
+    let changed = entries().filter_map(|(index, (desired, at))| {
+        Some((index, change_endpoint(workspace, index, desired, &stored[(*at)?]).transpose()?))
+    });
+    let new = entries().filter(|(_, (_, at))| at.is_none());
+    let created = new.map(|(index, (desired, _))| (index, create_endpoint(workspace, index, desired)));
+    let mut faults = Vec::new();
+    for (index, step) in changed.chain(created) {
+        match step {
+            Ok(step) => steps.push(step),
+            Err(fault) => faults.push(fault.inside(&format!("endpoints[{index}]"))),
         }
     }
-    for (desired, _) in matches.iter().filter(|(_, current)| current.is_none()) {
-        steps.push(create_endpoint(workspace, desired)?);
-    }
-    steps.extend(unmatched.into_iter().map(|current| PlannedStep::Delete {
-        workspace: workspace.clone(),
-        id: current.id.clone().unwrap_or_default(),
-        url: current.url.clone(),
+    let kept: HashSet<_> = matches.into_iter().flatten().collect();
+    steps.extend(stored.iter().enumerate().filter(|(at, _)| !kept.contains(at)).map(|(_, current)| {
+        PlannedStep::Delete {
+            workspace: workspace.clone(),
+            id: current.id.clone().unwrap_or_default(),
+            url: current.url.clone(),
+        }
     }));
-    Ok(steps)
+    (steps, faults)
 }
 
-/// Removes and returns the first matching endpoint.
-fn take<'a>(endpoints: &mut Vec<&'a Endpoint>, is_match: impl Fn(&Endpoint) -> bool) -> Option<&'a Endpoint> {
-    let index = endpoints.iter().position(|endpoint| is_match(endpoint))?;
-    Some(endpoints.remove(index))
+/// The position of each desired endpoint among the stored ones.
+fn match_endpoints(desired: &[Endpoint], stored: &[Endpoint]) -> Vec<Option<usize>> {
+    let mut by_id: HashMap<_, _> = stored.iter().zip(0..).filter_map(|(it, at)| Some((it.id.as_ref()?, at))).collect();
+    // Match all ids before the first URL. Otherwise an endpoint without an id could match one that another entry names.
+    let matches: Vec<_> = desired.iter().map(|endpoint| by_id.remove(endpoint.id.as_ref()?)).collect();
+    let taken: HashSet<_> = matches.iter().flatten().copied().collect();
+    let mut by_url: HashMap<_, VecDeque<_>> = HashMap::new();
+    for (at, endpoint) in stored.iter().enumerate().filter(|(at, _)| !taken.contains(at)) {
+        by_url.entry(normalized(&endpoint.url)).or_default().push_back(at);
+    }
+    let mut take = |url: &str| by_url.get_mut(url)?.pop_front();
+    // Earlier releases stored an invisible character of a URL in percent-encoding.
+    let mut with_url =
+        |Endpoint { url, .. }: &Endpoint| take(&normalized(url)).or_else(|| take(Url::parse(url).ok()?.as_str()));
+    desired.iter().zip(matches).map(|(endpoint, at)| at.or_else(|| with_url(endpoint))).collect()
 }
 
 fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<PlannedStep> {
@@ -103,7 +118,12 @@ fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<Pla
     (!changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body: body(desired), changes })
 }
 
-fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> Result<Option<PlannedStep>, String> {
+fn change_endpoint(
+    workspace: &str,
+    index: usize,
+    desired: &Endpoint,
+    current: &Endpoint,
+) -> Result<Option<PlannedStep>, Fault> {
     let fields = |endpoint: &Endpoint| {
         let mut events = endpoint.events.clone();
         events.sort();
@@ -126,16 +146,29 @@ fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> R
     let changed = desired_fields.as_object().into_iter().flat_map(Map::keys).filter(is_changed);
     let mut body: Map<_, _> = changed.map(|name| (name.clone(), desired_fields[name.as_str()].clone())).collect();
     if let Some(Value::Object(conditions)) = body.get_mut("conditions") {
-        let removed = current.conditions.keys().filter(|event_type| !desired.conditions.contains_key(*event_type));
+        let is_kept = |name: &str| {
+            desired
+                .conditions
+                .keys()
+                .any(|kept| choice(kept, current.conditions.keys(), |it| it).is_some_and(|it| it == name))
+        };
+        let removed = current.conditions.keys().filter(|event_type| !is_kept(event_type));
         conditions.extend(removed.map(|event_type| (event_type.clone(), Value::Null)));
     }
 
     if desired.auth != current.auth {
         changes.push(format!("auth: {}", if desired.auth.is_some() { "set" } else { "removed" }));
-        body.insert("auth".to_owned(), json!(desired.auth));
+        let (mut auth, current) = (json!(desired.auth), json!(current.auth));
+        // The API keeps these unless they are null.
+        for name in ["params", "client_auth"] {
+            if current.get(name).is_some() && auth.get("token_url").is_some() && auth.get(name).is_none() {
+                auth[name] = Value::Null;
+            }
+        }
+        body.insert("auth".to_owned(), auth);
     }
     if desired.client_certificate != current.client_certificate {
-        require_certificate(workspace, desired)?;
+        require_certificate(desired)?;
         let change = if desired.client_certificate.is_some() { "set" } else { "removed" };
         changes.push(format!("client_certificate: {change}"));
         body.insert("client_certificate".to_owned(), json!(desired.client_certificate));
@@ -147,7 +180,7 @@ fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> R
     match &desired.headers {
         Headers::Names(_) => {
             if let Some(name) = names.iter().find(|name| !current_names.contains(name)) {
-                return Err(format!("{workspace}: {}: the new header {name} needs a value", desired.url));
+                return Err(Fault::new("headers", format!("the new header {name} needs a value")));
             }
         }
         Headers::Values(values) => {
@@ -161,13 +194,18 @@ fn change_endpoint(workspace: &str, desired: &Endpoint, current: &Endpoint) -> R
         body.insert("headers".to_owned(), headers.into());
     }
     let id = current.id.clone().unwrap_or_default();
-    let step =
-        || PlannedStep::Change { workspace: workspace.to_owned(), id, body: body.into(), changes: changes.clone() };
+    let step = || PlannedStep::Change {
+        workspace: workspace.to_owned(),
+        id,
+        index,
+        body: body.into(),
+        changes: changes.clone(),
+    };
     Ok((!changes.is_empty()).then(step))
 }
 
-fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<PlannedStep, String> {
-    require_certificate(workspace, desired)?;
+fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<PlannedStep, Fault> {
+    require_certificate(desired)?;
     let Endpoint { url, events, conditions, description, lanes, auth, client_certificate, .. } = desired;
     let Endpoint { ed25519, rate, recover, .. } = desired;
     let headers = match &desired.headers {
@@ -175,12 +213,12 @@ fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<PlannedStep, S
         names if names.is_empty() => Default::default(),
         names => {
             let names = names.names().join(", ");
-            return Err(format!("{workspace}: the headers of the new endpoint {url} need values: {names}"));
+            return Err(Fault::new("headers", format!("the headers of a new endpoint need values: {names}")));
         }
     };
-    let has_secret = |auth: &Map<String, Value>| auth.contains_key("password") || auth.contains_key("client_secret");
+    let has_secret = |auth: &Auth| auth.password.is_some() || auth.client_secret.is_some();
     if auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
-        return Err(format!("{workspace}: the auth of the new endpoint {url} needs its password or client_secret"));
+        return Err(Fault::new("auth", "that of a new endpoint needs its password or client_secret"));
     }
     let body = json!({
         "url": url,
@@ -195,14 +233,14 @@ fn create_endpoint(workspace: &str, desired: &Endpoint) -> Result<PlannedStep, S
         "rate": rate,
         "recover": recover,
     });
-    Ok(PlannedStep::Create { workspace: workspace.to_owned(), body, url: url.clone() })
+    Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body, url: clean(url).into_owned() })
 }
 
 /// Checks that a new client certificate is not just what the API shows of one.
-fn require_certificate(workspace: &str, desired: &Endpoint) -> Result<(), String> {
+fn require_certificate(desired: &Endpoint) -> Result<(), Fault> {
     match &desired.client_certificate {
-        Some(certificate) if !certificate.contains_key("certificate") => {
-            Err(format!("{workspace}: the client_certificate of {} needs its certificate and private_key", desired.url))
+        Some(certificate) if certificate.certificate.is_none() => {
+            Err(Fault::new("client_certificate", "a new one needs its certificate and private_key"))
         }
         _ => Ok(()),
     }
@@ -223,17 +261,24 @@ fn differences(desired: &Value, current: Option<&Value>) -> Vec<String> {
 
 /// Normalizes a URL like the API does. An invalid URL is unchanged, and the API will reject it.
 fn normalized(url: &str) -> String {
-    Url::parse(url).map_or_else(|_| url.to_owned(), String::from)
+    Url::parse(&clean(url)).map_or_else(|_| url.to_owned(), String::from)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
     use crate::cli::endpoints::file::File;
+    use crate::input::yaml::Document;
 
     fn workspace(yaml: &str) -> Workspace {
-        let mut file: File = serde_saphyr::from_str(yaml).expect("a valid file");
+        let mut file: File = Document::parse(yaml).and_then(|file| file.read()).expect("a valid file");
         file.workspaces.remove(0)
+    }
+
+    /// The steps, or the first fault.
+    fn plan(desired: &Workspace, current: Option<&Workspace>) -> Result<Vec<PlannedStep>, String> {
+        let (steps, faults) = super::plan(desired, current);
+        faults.first().map_or(Ok(steps), |Fault { field, sentence }| Err(format!("{field}: {sentence}")))
     }
 
     const CURRENT: &str = "
@@ -247,6 +292,16 @@ workspaces:
 
     fn steps(yaml: &str) -> Result<Vec<String>, String> {
         Ok(plan(&workspace(yaml), Some(&workspace(CURRENT)))?.iter().map(ToString::to_string).collect())
+    }
+
+    #[test]
+    fn a_url_that_was_stored_with_an_invisible_character_is_corrected_in_its_endpoint() {
+        let file =
+            |url: &str| format!("workspaces: [{{id: acme, plan: p, endpoints: [{{url: '{url}', events: ['*']}}]}}]");
+        let stored = "https://a.example/hook%E2%80%8B";
+        let pasted = percent_encoding::percent_decode_str(stored).decode_utf8_lossy();
+        let [desired, current] = [&*pasted, stored].map(|url| workspace(&file(url)).endpoints.expect("endpoints"));
+        assert_eq!(match_endpoints(&desired, &current), [Some(0)]);
     }
 
     #[test]
@@ -284,7 +339,7 @@ workspaces:
         ];
         assert_eq!(steps(changed), Ok(expected.map(str::to_owned).to_vec()));
         let error = plan(&workspace(CURRENT), None).unwrap_err();
-        assert_eq!(error, "acme: the headers of the new endpoint https://a.example/ need values: x-a, x-b");
+        assert_eq!(error, "endpoints[0].headers: the headers of a new endpoint need values: x-a, x-b");
     }
 
     #[test]
@@ -316,7 +371,7 @@ workspaces:
 ";
         assert!(steps(new_header).unwrap_err().contains("the new header x-c needs a value"));
         for invalid in ["workspaces: [{id: a, plan: b, plans: c}]", "workspace: []", "workspaces: [{id: a}]"] {
-            assert!(serde_saphyr::from_str::<File>(invalid).is_err(), "{invalid}");
+            assert!(Document::parse(invalid).unwrap().read::<File>().is_err(), "{invalid}");
         }
     }
 }

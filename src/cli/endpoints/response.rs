@@ -14,12 +14,6 @@ use serde_json::{Error, Map, Value};
 
 use super::file::{Endpoint, Workspace};
 
-/// What the API shows of the credentials for a receiver.
-const AUTH_FIELDS: [&str; 5] = ["type", "username", "token_url", "client_id", "scope"];
-
-/// What the API shows of a client certificate.
-const CERTIFICATE_FIELDS: [&str; 4] = ["subject", "issuer", "expires_at", "fingerprint"];
-
 /// Parses a response. A pattern with a number that a [`Value`] would round becomes a string.
 pub fn body(json: &[u8]) -> Result<Value, Error> {
     let Ok(members) = serde_json::from_slice::<BTreeMap<String, &RawValue>>(json) else {
@@ -44,15 +38,7 @@ pub fn workspace(response: Value) -> Result<Workspace, Error> {
 
 /// Reads an endpoint.
 pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
-    let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
-    // These are compared with the file as a whole, so an unknown field would look like a change.
-    if let Some(auth) = &mut endpoint.auth {
-        auth.retain(|name, _| AUTH_FIELDS.contains(&name.as_str()));
-    }
-    if let Some(certificate) = &mut endpoint.client_certificate {
-        certificate.retain(|name, _| CERTIFICATE_FIELDS.contains(&name.as_str()));
-    }
-    Ok(endpoint)
+    Endpoint::deserialize(KnownFields(response))
 }
 
 /// A value that gives a struct, and the structs in its fields, only the fields that they have.

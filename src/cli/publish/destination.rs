@@ -14,6 +14,7 @@ use url::Url;
 use super::source::Event;
 use crate::cli::unreachable::unreachable;
 use crate::config::Amqp;
+use crate::input::flags::ApiToken;
 
 /// The timeout of a request to the API. It is longer than the API's own, so the API's error arrives first.
 const TIMEOUT: Duration = Duration::from_secs(30);
@@ -32,7 +33,7 @@ pub enum Destination {
         /// The URL of the API.
         url: Url,
         /// The bearer token.
-        token: String,
+        token: ApiToken,
     },
 }
 
@@ -43,9 +44,9 @@ impl Destination {
     }
 
     /// Publishes over HTTP.
-    pub fn api(url: &Url, token: &str) -> anyhow::Result<Self> {
+    pub fn api(url: &Url, token: ApiToken) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder().timeout(TIMEOUT).build()?;
-        Ok(Self::Api { http, url: url.clone(), token: token.to_owned() })
+        Ok(Self::Api { http, url: url.clone(), token })
     }
 
     /// Publishes events in order. Calls `confirmed` with the number of events that were confirmed since the last call.
@@ -106,10 +107,10 @@ impl From<reqwest::Error> for PostError {
 }
 
 /// Publishes an event. If the workspace publishes too fast, it waits as long as the API says.
-async fn post(http: &reqwest::Client, url: &str, token: &str, event: &Event) -> Result<(), PostError> {
+async fn post(http: &reqwest::Client, url: &str, token: &ApiToken, event: &Event) -> Result<(), PostError> {
     loop {
         // If the body has no id, the API derives it from the key.
-        let request = http.post(url).bearer_auth(token).header("idempotency-key", event.id.as_str());
+        let request = http.post(url).bearer_auth(token.as_str()).header("idempotency-key", event.id.as_str());
         let response = request.header(CONTENT_TYPE, "application/json").body(event.body.clone()).send().await?;
         let status = response.status();
         if status.is_success() {
@@ -122,6 +123,6 @@ async fn post(http: &reqwest::Client, url: &str, token: &str, event: &Event) -> 
         }
         let body: Value = serde_json::from_slice(&response.bytes().await?).unwrap_or_default();
         let detail = body["detail"].as_str().unwrap_or("no detail");
-        return Err(PostError::Refused(format!("HTTP {}: {detail}", status.as_u16())));
+        return Err(PostError::Refused(format!("HTTP {}: {detail}{}", status.as_u16(), token.advice(status.as_u16()))));
     }
 }

@@ -1,20 +1,19 @@
-//! The events to publish: samples, or the lines of a file.
+//! The events to publish: samples, or those of a file.
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
-use futures_util::FutureExt;
 use recadero_core::decide::event::reject_non_object;
 use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
 use recadero_core::decide::ids::{EventId, EventType};
+use recadero_core::decide::input::file::Decoder;
 use recadero_core::decide::json;
 use recadero_core::decide::json::Field;
-use tokio::io::{AsyncBufRead, AsyncBufReadExt, AsyncReadExt, BufReader};
+use tokio::io::{AsyncRead, AsyncReadExt};
 use uuid::Uuid;
 
 use super::Options;
+use super::splitter::{Splitter, Value};
 
-/// The maximum length of a line of NDJSON.
-const LINE_BYTES_MAX: u64 = 16 << 20;
 /// The size of the read buffer. It usually holds at least one batch.
 const BUFFER_BYTES: usize = 1 << 20;
 
@@ -34,7 +33,7 @@ pub struct Source {
 
 enum SourceKind {
     Samples { types: Vec<usize>, next: usize },
-    Lines { reader: Box<dyn AsyncBufRead + Unpin>, line_number: u64 },
+    File(Box<File>),
 }
 
 impl Source {
@@ -48,13 +47,12 @@ impl Source {
             let remaining = options.count.unwrap_or(types.len() as u64);
             return Ok(Self { kind: SourceKind::Samples { types, next: 0 }, remaining });
         };
-        let reader: Box<dyn AsyncBufRead + Unpin> = if file.as_os_str() == "-" {
-            Box::new(BufReader::with_capacity(BUFFER_BYTES, tokio::io::stdin()))
+        let reader: Box<dyn AsyncRead + Unpin> = if file.as_os_str() == "-" {
+            Box::new(tokio::io::stdin())
         } else {
-            let file = tokio::fs::File::open(file).await.with_context(|| format!("--file {}", file.display()))?;
-            Box::new(BufReader::with_capacity(BUFFER_BYTES, file))
+            Box::new(tokio::fs::File::open(file).await.with_context(|| format!("--file {}", file.display()))?)
         };
-        Ok(Self { kind: SourceKind::Lines { reader, line_number: 0 }, remaining: options.count.unwrap_or(u64::MAX) })
+        Ok(Self { kind: SourceKind::File(Box::new(File::new(reader))), remaining: options.count.unwrap_or(u64::MAX) })
     }
 
     /// Waits for one event and adds those that are available at once, up to `max_events`. It does not wait for more,
@@ -77,18 +75,15 @@ impl Source {
     pub fn line_number(&self) -> Option<u64> {
         match &self.kind {
             SourceKind::Samples { .. } => None,
-            SourceKind::Lines { line_number, .. } => Some(*line_number),
+            SourceKind::File(file) => Some(file.line),
         }
     }
 
     /// Whether the next event is available without waiting.
-    fn has_buffered_event(&mut self) -> bool {
-        match &mut self.kind {
+    fn has_buffered_event(&self) -> bool {
+        match &self.kind {
             SourceKind::Samples { .. } => true,
-            SourceKind::Lines { reader, .. } => {
-                let buffer = reader.fill_buf().now_or_never();
-                buffer.is_some_and(|buffer| buffer.is_ok_and(|bytes| bytes.contains(&b'\n')))
-            }
+            SourceKind::File(file) => !file.splitter.values.is_empty(),
         }
     }
 
@@ -106,41 +101,59 @@ impl Source {
                 let body = Bytes::from(known.with_id(&id));
                 Ok(Some(Event { event_type: EventType::trusted(known.event_type), id, body }))
             }
-            SourceKind::Lines { reader, line_number } => read_event(reader, line_number).await,
+            SourceKind::File(file) => file.next().await,
         }
     }
 }
 
-async fn read_event(reader: &mut (dyn AsyncBufRead + Unpin), line_number: &mut u64) -> anyhow::Result<Option<Event>> {
-    loop {
-        *line_number += 1;
-        let mut line = Vec::new();
-        (&mut *reader).take(LINE_BYTES_MAX).read_until(b'\n', &mut line).await.context("--file")?;
-        if line.is_empty() {
-            return Ok(None);
+/// The events of a file.
+struct File {
+    reader: Box<dyn AsyncRead + Unpin>,
+    decoder: Decoder,
+    splitter: Splitter,
+    /// How the file has ended. It is reported after the events before it.
+    end: Option<anyhow::Result<()>>,
+    /// The line of the last event.
+    line: u64,
+}
+
+impl File {
+    fn new(reader: Box<dyn AsyncRead + Unpin>) -> Self {
+        Self { reader, decoder: Decoder::default(), splitter: Splitter::default(), end: None, line: 0 }
+    }
+
+    async fn next(&mut self) -> anyhow::Result<Option<Event>> {
+        while self.splitter.values.is_empty() && self.end.is_none() {
+            self.end = self.read().await.map(|is_last| is_last.then_some(())).transpose();
         }
-        if line.len() as u64 == LINE_BYTES_MAX {
-            bail!("line {line_number} is longer than {LINE_BYTES_MAX} bytes");
-        }
-        let line = line.trim_ascii();
-        if line.is_empty() {
-            continue;
-        }
-        let (event_type, id) = type_and_id(line).with_context(|| format!("line {line_number}"))?;
-        return Ok(Some(Event { event_type, id, body: Bytes::copy_from_slice(line) }));
+        let Some(Value { line, json }) = self.splitter.values.pop_front() else {
+            return self.end.replace(Ok(())).unwrap_or(Ok(())).map(|()| None);
+        };
+        self.line = line;
+        event(json).map(Some).with_context(|| format!("line {line}"))
+    }
+
+    /// Reads a piece. Returns whether it was the last.
+    async fn read(&mut self) -> anyhow::Result<bool> {
+        let (mut bytes, mut text) = (Vec::with_capacity(BUFFER_BYTES), String::new());
+        let is_last = self.reader.read_buf(&mut bytes).await.context("--file")? == 0;
+        let decoded = self.decoder.push(&bytes, is_last, &mut text);
+        self.splitter.push(&text)?;
+        decoded.context("--file")?;
+        if is_last { self.splitter.finish().map(|()| true) } else { Ok(false) }
     }
 }
 
-/// Parses the event type and the id. An event without an id gets a new one.
-fn type_and_id(line: &[u8]) -> anyhow::Result<(EventType, EventId)> {
-    let document = json::compact(line)?;
+/// Parses an event. One without an id gets a new one.
+fn event(json: Vec<u8>) -> anyhow::Result<Event> {
+    let document = json::compact(&json)?;
     if !document.is_object() {
         bail!("{}", reject_non_object(&document).detail);
     }
     let event_type = match document.event_type() {
         Field::Text(text) => EventType::parse(&text)
             .with_context(|| format!("event_type {text:?} must be 1 to 128 characters of A-Z a-z 0-9 . _ -"))?,
-        Field::Absent => bail!("missing field `event_type`"),
+        Field::Absent => bail!("event_type is missing"),
         _ => bail!("event_type must be a string"),
     };
     let id = match document.event_id() {
@@ -151,7 +164,9 @@ fn type_and_id(line: &[u8]) -> anyhow::Result<(EventType, EventId)> {
             bail!("event_id must be a string of visible ASCII")
         }
     };
-    Ok((event_type, id))
+    // Indentation would count towards the limit on the size.
+    let body = if json.contains(&b'\n') { document.as_str().to_owned().into() } else { json.into() };
+    Ok(Event { event_type, id, body })
 }
 
 fn fresh_id() -> EventId {
@@ -165,14 +180,13 @@ mod tests {
     #[tokio::test]
     async fn events_keep_their_ids_and_bytes_and_errors_name_the_line() {
         let lines: &[u8] = b"{\"event_type\":\"a.b\",\"event_id\":\"1\", \"n\": 1.0}\n\n{\"event_type\":\"a.b\",\"\\ud83d\":\"\\uDE00\"}\n{\n";
-        let mut reader: Box<dyn AsyncBufRead + Unpin> = Box::new(lines);
-        let mut line_number = 0;
-        let first = read_event(&mut *reader, &mut line_number).await.unwrap().unwrap();
+        let mut file = File::new(Box::new(lines));
+        let first = file.next().await.unwrap().unwrap();
         assert_eq!((first.id.as_str(), &first.body[..]), ("1", &lines[..45]));
-        let second = read_event(&mut *reader, &mut line_number).await.unwrap().unwrap();
+        let second = file.next().await.unwrap().unwrap();
         assert_eq!(second.id.as_str().len(), 36, "a new id");
         assert!(second.body.ends_with(br#""\ud83d":"\uDE00"}"#), "halves of surrogate pairs");
-        let error = read_event(&mut *reader, &mut line_number).await.err().unwrap();
+        let error = file.next().await.err().unwrap();
         assert_eq!(format!("{error:#}"), "line 4: the body is cut off at byte 1");
     }
 }

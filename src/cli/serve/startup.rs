@@ -5,7 +5,7 @@ use recadero_api::serve::{CONNECTIONS_MAX, OPS_CONNECTIONS_MAX};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use crate::cli::unknown_variables::{UnknownVariable, unknown_variables};
-use crate::config::{ServeOptions, Settings};
+use crate::config::{ConfigError, ServeOptions, Settings};
 
 /// File descriptors for everything except attempts: the maximum number of client connections, and the connections to
 /// Redis and RabbitMQ, idle connections to endpoints and the log.
@@ -82,6 +82,9 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
     }
     for UnknownVariable { name, nearest } in unknown_variables() {
         tracing::warn!(variable = name, nearest, "unknown environment variable; it has no effect");
+    }
+    for ConfigError { option, problem } in options.warnings() {
+        tracing::warn!(option, detail = problem, "doubtful value of an option");
     }
     if settings.public_url.is_none() && (settings.roles.api || settings.mail.is_some()) {
         tracing::warn!(

@@ -86,5 +86,5 @@ fn an_error_is_one_line_that_names_the_event_type_and_the_reason() {
     let path = directory.path().join("types.json");
     std::fs::write(&path, "{}").expect("written");
     let path = path.to_str().expect("UTF-8");
-    assert_eq!(read(path), Err(format!("{path:?}: missing field `event_types` at line 1 column 2")));
+    assert_eq!(read(path), Err(format!("{path:?}: line 1 column 2: event_types: is missing")));
 }

@@ -7,7 +7,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("roles", &["router", "api,notifier", " deliverer , router "], &["routers", "router;api", ","]),
     ("shutdown-grace", &["0s", "20s"], &["20", "2h"]),
     ("log", &["off", "debug", "info,recadero=trace"], &["warning", "recadero=loud", "a=b=c"]),
-    ("log-format", &["json", "text"], &["xml", "JSON"]),
+    ("log-format", &["json", "text", "JSON"], &["xml"]),
     ("otel-exporter-otlp-endpoint", &["http://otel:4318"], &["otel:4318", "http://"]),
     (
         "amqp-url",
@@ -72,8 +72,8 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("console-back-url", &["https://app.example.com/"], &["app"]),
     (
         "timeout",
-        &["1ms", "5s", "5m", "5 s", "1m 30s"],
-        &["5", "0s", "6m", "1h30m", "-5s", "5S", "s", "٥s", "99999999999999999h"],
+        &["1ms", "5s", "5m", "5 s", "1m 30s", "5S", "250MS"],
+        &["5", "0s", "6m", "1h30m", "-5s", "5M", "s", "٥s", "99999999999999999h"],
     ),
     (
         "retry-delays",
@@ -81,7 +81,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
         &["30", "30s;60s", "0s", "25h", ",", "1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s"],
     ),
     ("retry-after-max", &["0s", "15m", "24h"], &["900", "25h"]),
-    ("success", &["200", "2xx"], &["201", "2XX"]),
+    ("success", &["200", "2xx", "2XX"], &["201"]),
     ("gone", &["disable", "fail"], &["delete"]),
     ("quota-limit", &["0", "30"], &["-1", "many"]),
     ("quota-window", &["250ms", "30m"], &["0s", "0ms", "8d"]),

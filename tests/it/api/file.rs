@@ -1,5 +1,7 @@
 //! The commands `recadero endpoints` and `recadero health`.
 
+mod checked;
+
 use std::fs;
 
 use serde_json::{Value, json};
@@ -18,7 +20,7 @@ async fn all_workspaces(service: &Service) -> Value {
     json!({"workspaces": workspaces})
 }
 
-async fn apply(service: &Service, file: &str, options: &[&str]) -> (i32, String) {
+async fn apply(service: &Service, file: impl AsRef<[u8]>, options: &[&str]) -> (i32, String) {
     let directory = tempfile::tempdir().unwrap();
     let path = directory.path().join("endpoints.yaml");
     fs::write(&path, file).unwrap();
@@ -210,19 +212,14 @@ async fn applying_again_changes_only_what_differs() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn a_refused_file_deletes_nothing_and_an_invalid_file_changes_nothing() {
+async fn a_refused_or_invalid_file_changes_nothing() {
     let service = start_with_file_applied().await;
     let after = all_workspaces(&service).await;
     let invalid_url = "workspaces: [{id: acme, plan: advanced, endpoints: [{url: 'http://10.0.0.1/', events: ['*']}]}]";
     let (status, output) = apply(&service, invalid_url, &[]).await;
     assert!(status == 1 && output.contains("url: "), "{output}");
     let refused = all_workspaces(&service).await;
-    let endpoints = |all: &Value| all["workspaces"][0]["endpoints"].clone();
-    assert_eq!(
-        endpoints(&refused),
-        endpoints(&after),
-        "endpoints are deleted only after all other changes have succeeded"
-    );
+    assert_eq!(refused, after);
     let (status, output) = apply(&service, "workspaces: [{id: acme, plan: free, endpoint: []}]", &[]).await;
     assert!(status == 1 && output.contains("endpoint") && output.matches('\n').count() == 1, "{output}");
     assert!(output.contains("line 1 column"), "{output}");
@@ -283,6 +280,6 @@ async fn a_long_number_survives_export_and_apply_and_doubtful_conditions_are_war
     let (_, exported) = run(&["endpoints", "export"], &variables).await;
     assert!(exported.contains("[123456789012345678901]"), "{exported}");
     assert_eq!(apply(&service, &exported, &[]).await, (0, "no changes\n".to_owned()));
-    let (_, output) = apply(&service, &file("{contact.id: [123456789012345678901]}"), &["--dry-run"]).await;
-    assert!(output.contains("write the pattern as JSON in single quotes"), "{output}");
+    let in_yaml = file("{contact.ID: [123456789012345678901]}");
+    assert_eq!(apply(&service, &in_yaml, &[]).await, (0, "no changes\n".to_owned()));
 }

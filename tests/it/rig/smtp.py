@@ -1,6 +1,6 @@
 """An SMTP server (aiosmtpd) that stores the messages it accepts, and can be made to fail.
 
-    smtp.py DIRECTORY PORT [--tls starttls|wrapped] [--auth USER PASSWORD]
+    smtp.py DIRECTORY PORT [--tls starttls|offered|wrapped] [--auth USER PASSWORD]
 
 An accepted message is stored as DIRECTORY/mail-<number>.json, with the fields from, to, options, tls, user and message.
 TLS uses DIRECTORY/cert.pem and DIRECTORY/key.pem.
@@ -9,6 +9,7 @@ DIRECTORY/faults lists the steps that fail. It is read at each step. A line cons
 
     550 no      any SMTP reply
     hang        no reply
+    slow        success, after 16 seconds
     drop        the connection is closed
 
 The steps are:
@@ -29,7 +30,7 @@ from aiosmtpd.smtp import SMTP, AuthResult
 arguments = argparse.ArgumentParser()
 arguments.add_argument("directory")
 arguments.add_argument("port", type=int)
-arguments.add_argument("--tls", choices=["starttls", "wrapped"])
+arguments.add_argument("--tls", choices=["starttls", "offered", "wrapped"])
 arguments.add_argument("--auth", nargs=2)
 arguments = arguments.parse_args()
 
@@ -45,6 +46,8 @@ async def fail(server, *steps):
     fault = next((faults[step] for step in steps if step in faults), None)
     if fault == "hang":
         await asyncio.sleep(3600)
+    if fault == "slow":
+        return await asyncio.sleep(16)
     if fault == "drop":
         server.transport.abort()
         return "421 connection dropped"
@@ -90,7 +93,7 @@ def authenticate(server, session, envelope, mechanism, data):
 
 
 def protocol():
-    tls = context if arguments.tls == "starttls" else None
+    tls = context if arguments.tls in ("starttls", "offered") else None
     auth = {"auth_required": True, "authenticator": authenticate} if arguments.auth else {}
     # aiosmtpd recognises TLS only if it was started by STARTTLS.
     auth["auth_require_tls"] = arguments.tls == "starttls"
@@ -99,7 +102,7 @@ def protocol():
         hostname="mail.test",
         enable_SMTPUTF8=True,
         tls_context=tls,
-        require_starttls=tls is not None,
+        require_starttls=arguments.tls == "starttls",
         loop=asyncio.get_running_loop(),
         **auth,
     )

@@ -14,7 +14,7 @@ use super::python::python;
 /// The settings of a server.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Options {
-    /// TLS: `starttls`, which is then required, or `wrapped`.
+    /// TLS: `starttls`, which is then required, `offered`, or `wrapped`.
     pub tls: Option<&'static str>,
     /// The user and the password that clients must send.
     pub auth: Option<[&'static str; 2]>,

@@ -113,6 +113,23 @@ impl Endpoint {
         }
     }
 
+    /// Ends a pause that the receiver has asked for: the prober's event is due now, and no other waits for its retry.
+    pub fn end_pause(&mut self, now_ms: u64) {
+        let is_enabled = self.disabled.is_none();
+        let Some(probe) = self.health.probe.as_mut().filter(|it| is_enabled && it.not_before_ms > now_ms) else {
+            return;
+        };
+        probe.not_before_ms = now_ms;
+        let is_waiting = |event: &&DeliveryKey| self.deliveries[*event].state == DeliveryState::Pending;
+        let prober = probe.event.as_ref().filter(is_waiting).filter(|_| !probe.may_be_over);
+        for (event, delivery) in &mut self.deliveries {
+            match prober {
+                Some(prober) if prober == event => delivery.due_ms = delivery.due_ms.min(now_ms),
+                _ => delivery.due_ms = 0,
+            }
+        }
+    }
+
     /// Determines when a disabled endpoint is attempted, if at all.
     pub fn schedule_recovery(&mut self, settings: &Settings, now_ms: u64) {
         let (health, waits_s) = (&mut self.health, &settings.recovery_s);

@@ -117,7 +117,16 @@ impl Model {
                 let created = Endpoint { disabled, ..Endpoint::new(workspace, url, *lanes, at) };
                 self.endpoints.insert(endpoint.clone(), created);
             }
-            TraceEvent::UrlChanged { endpoint, url } => self.endpoint(endpoint).url.clone_from(url),
+            TraceEvent::UrlChanged { endpoint, url } => {
+                self.endpoint(endpoint).url.clone_from(url);
+                self.endpoint(endpoint).end_pause(entry.at_ms);
+            }
+            TraceEvent::EventRetried { endpoint, event } => {
+                let endpoint = self.endpoint(endpoint);
+                let copies = endpoint.deliveries.iter_mut().filter(|((copy, _), _)| copy == event);
+                copies.for_each(|(_, delivery)| delivery.due_ms = delivery.due_ms.min(entry.at_ms));
+                endpoint.end_pause(entry.at_ms);
+            }
             TraceEvent::SubscriptionChanged { endpoint, events } => {
                 let endpoint = self.endpoint(endpoint);
                 (endpoint.subscription, endpoint.routing_ended) = ((events.clone(), at), Some(at));

@@ -1,6 +1,7 @@
 //! Selects rows of an endpoint's log.
 
 use recadero_core::decide::attempt::FailureReason;
+use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::ContactHash;
 use recadero_core::decide::subscription::SkipReason;
 use recadero_core::store::records::{Attempt, Config};
@@ -46,7 +47,7 @@ pub enum StatusFilter {
 impl StatusFilter {
     /// Parses `404` or `4xx`.
     pub fn parse(text: &str) -> Option<Self> {
-        let class = text.strip_suffix("xx").filter(|class| class.len() == 1);
+        let class = text.strip_suffix("xx").or(text.strip_suffix("XX")).filter(|class| class.len() == 1);
         let (digits, filter): (_, fn(u16) -> Self) = match class {
             Some(class) => (class, Self::Class),
             None => (text, Self::Code),
@@ -66,12 +67,10 @@ impl StatusFilter {
 
 impl<'a> Filter<'a> {
     /// Reads the filter from the parameters of a request. `config` is that of the endpoint.
-    pub fn from_params(params: &'a Params, config: &Config) -> Result<Self, Problem> {
+    pub fn from_params(params: &'a Params, types: &'a EventTypes, config: &Config) -> Result<Self, Problem> {
         let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
-        let outcome = params.get("outcome");
-        if outcome.is_some_and(|outcome| !OUTCOMES.contains(&outcome)) {
-            return Err(invalid("outcome", "must be delivered, failed or skipped"));
-        }
+        let outcome = params.one_of("outcome", OUTCOMES, |outcome| outcome);
+        let outcome = outcome.map_err(|_| invalid("outcome", "must be delivered, failed or skipped"))?;
         let status = params.get("status").map(|status| {
             StatusFilter::parse(status)
                 .ok_or_else(|| invalid("status", "must be a status such as 404, or a class such as 4xx"))
@@ -83,7 +82,7 @@ impl<'a> Filter<'a> {
             outcome,
             status: status.transpose()?,
             reason: params.one_of("reason", reasons, |reason| reason)?,
-            event_type: params.get("event_type"),
+            event_type: params.event_type(types),
             event_id: params.get("event_id"),
             contact: params.get("contact_id").map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
             since_ms,
@@ -115,10 +114,8 @@ impl<'a> Filter<'a> {
 /// Reads `since` and `until`, in Unix milliseconds.
 pub fn time_span(params: &Params) -> Result<(Option<u64>, Option<u64>), Problem> {
     let time = |name| {
-        let parse = |text: &str| {
-            let sentence = format!("{text:?} is not a time; write it like 2026-01-31T08:00:00Z");
-            time::unix_ms(name, text).map_err(|_| Problem::with_field(Code::InvalidQuery, name, sentence))
-        };
+        let parse =
+            |text| time::parse(text).map_err(|sentence| Problem::with_field(Code::InvalidQuery, name, sentence));
         params.get(name).map(parse).transpose()
     };
     Ok((time("since")?, time("until")?))
@@ -132,7 +129,7 @@ mod tests {
     fn a_status_is_a_code_or_a_class() {
         assert_eq!(StatusFilter::parse("404"), Some(StatusFilter::Code(404)));
         assert_eq!(StatusFilter::parse("5xx"), Some(StatusFilter::Class(5)));
-        for invalid in ["", "xx", "6xx", "0xx", "40x", "99", "600", "4XX", "+404"] {
+        for invalid in ["", "xx", "6xx", "0xx", "40x", "99", "600", "+404"] {
             assert_eq!(StatusFilter::parse(invalid), None, "{invalid}");
         }
     }

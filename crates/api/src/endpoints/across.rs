@@ -72,13 +72,13 @@ enum Order {
 pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Result<Json<Page<FoundEndpoint>>, Problem> {
     params.allow_only(&["limit", "sort", "status", "query"])?;
     let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
-    let order = match params.get("sort") {
+    let order = match params.get("sort").map(str::to_ascii_lowercase).as_deref() {
         None | Some("failing") => Order::Failing,
         Some("backlog") => Order::Backlog,
         Some("oldest") => Order::Oldest,
         Some(_) => return Err(invalid("sort", "must be failing, backlog or oldest")),
     };
-    let status = match params.get("status") {
+    let status = match params.get("status").map(str::to_ascii_lowercase).as_deref() {
         None => None,
         Some("enabled") => Some(EndpointStatus::Enabled),
         Some("disabled") => Some(EndpointStatus::Disabled),

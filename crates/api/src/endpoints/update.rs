@@ -151,40 +151,50 @@ impl Api {
         known: &IfMatch,
         patch: Patch,
     ) -> Result<Endpoint, Problem> {
-        let Parsed { url, events, description, lanes, conditions } = self.parse_patch(&patch)?;
-        self.require_event_types(workspace, Some(id), events.iter().flatten()).await?;
-        let edit = |config: &mut Config, now_ms| {
-            let current = config.clone();
-            config.change_url(url.clone().unwrap_or(current.url.clone()));
-            match &conditions {
-                None => {}
-                Some(None) => config.conditions = Conditions::default(),
-                Some(Some(change)) => config.conditions = fields::merge_conditions(&current.conditions, change)?,
-            }
-            config.events = events.clone().unwrap_or(current.events.clone());
-            config.description = description.clone().unwrap_or(current.description.clone());
-            config.lanes = lanes.unwrap_or(current.lanes);
-            match patch.headers.clone() {
-                None => {}
-                Some(None) => config.headers.clear(),
-                Some(Some(change)) => config.headers = fields::merge_headers(&current.headers, change)?,
-            }
-            if let Some(auth) = patch.auth.clone() {
-                config.auth = auth.map(|auth| auth.apply(&self.guard, current.auth.as_ref())).transpose()?;
-            }
-            receiver_auth::check_headers(config)?;
-            client_certificate::change(config, patch.client_certificate.clone(), now_ms)?;
-            if let Some(is_on) = patch.ed25519 {
-                public_key::set_ed25519(config, is_on, current.version + 1);
-            }
-            if let Some(rate) = patch.rate {
-                config.rate = rate.map(|rate| rate.apply(current.rate)).transpose()?;
-            }
-            config.recover = patch.recover.unwrap_or(current.recover);
-            Ok(())
-        };
-        self.update_config(workspace, id, known, edit).await?;
+        let parsed = self.parse_patch(&patch)?;
+        self.require_event_types(workspace, Some(id), parsed.events.as_deref().unwrap_or_default()).await?;
+        self.update_config(workspace, id, known, |config, now_ms| self.apply_patch(config, &patch, &parsed, now_ms))
+            .await?;
         // Read again, because the change can affect the endpoint's health.
         self.endpoint(workspace, id).await
+    }
+
+    /// Changes a configuration, and checks the result.
+    pub(super) fn apply_patch(
+        &self,
+        config: &mut Config,
+        patch: &Patch,
+        parsed: &Parsed,
+        now_ms: u64,
+    ) -> Result<(), Problem> {
+        let Parsed { url, events, description, lanes, conditions } = parsed;
+        let current = config.clone();
+        config.change_url(url.clone().unwrap_or(current.url.clone()));
+        match conditions {
+            None => {}
+            Some(None) => config.conditions = Conditions::default(),
+            Some(Some(change)) => config.conditions = fields::merge_conditions(&current.conditions, change)?,
+        }
+        config.events = events.clone().unwrap_or(current.events.clone());
+        config.description = description.clone().unwrap_or(current.description.clone());
+        config.lanes = lanes.unwrap_or(current.lanes);
+        match patch.headers.clone() {
+            None => {}
+            Some(None) => config.headers.clear(),
+            Some(Some(change)) => config.headers = fields::merge_headers(&current.headers, change)?,
+        }
+        if let Some(auth) = patch.auth.clone() {
+            config.auth = auth.map(|auth| auth.apply(&self.guard, current.auth.as_ref())).transpose()?;
+        }
+        receiver_auth::check_headers(config)?;
+        client_certificate::change(config, patch.client_certificate.clone(), now_ms)?;
+        if let Some(is_on) = patch.ed25519 {
+            public_key::set_ed25519(config, is_on, current.version + 1);
+        }
+        if let Some(rate) = patch.rate {
+            config.rate = rate.map(|rate| rate.apply(current.rate)).transpose()?;
+        }
+        config.recover = patch.recover.unwrap_or(current.recover);
+        Ok(())
     }
 }

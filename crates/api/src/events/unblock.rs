@@ -14,8 +14,8 @@ use crate::{Api, Caller, Code, Problem, ProblemReason, problem};
 
 /// Retry an event now
 ///
-/// Makes the next attempt for an event without waiting until it is due. The endpoint's rate still applies, and a pause that
-/// the receiver has asked for.
+/// Makes the next attempt for an event without waiting until it is due. It also ends a pause that the receiver has asked
+/// for. The endpoint's rate still applies.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/retry",

@@ -133,6 +133,13 @@ pub enum ProblemReason {
     DuplicateHeader,
     /// A user name for basic authentication is empty or has a colon.
     InvalidUsername,
+    /// The id of an OAuth client is empty.
+    MissingClientId,
+    /// The further fields of a token request are invalid.
+    InvalidTokenParameters {
+        /// The maximum number of fields.
+        limit: usize,
+    },
     /// The current client secret is for another token URL.
     ClientSecretNeeded,
     InvalidCertificate(CertificateProblem),

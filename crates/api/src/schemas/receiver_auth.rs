@@ -1,8 +1,8 @@
 //! The JSON schema of the credentials for a receiver.
 
-use recadero_core::decide::receiver_auth::CREDENTIAL_CHARS_MAX;
+use recadero_core::decide::receiver_auth::{CREDENTIAL_CHARS_MAX, OWN_TOKEN_PARAMS, TOKEN_PARAMS_MAX};
 use serde_json::json;
-use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder};
+use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder, SchemaType};
 use utoipa::openapi::{Object, Schema, Type};
 
 use super::{TEXT_PATTERN, string, url};
@@ -42,13 +42,40 @@ fn oauth2() -> Object {
         .description(Some("Access tokens of a token server (OAuth 2, client credentials)."))
         .property("type", string().enum_values(Some(["oauth2"])).build())
         .property("token_url", url())
-        .property("client_id", text("The client's id.", NAME_PATTERN))
+        .property("client_id", ObjectBuilder::from(text("The client's id.", TEXT_PATTERN)).min_length(Some(1)))
         .property("client_secret", text("The client's secret.", TEXT_PATTERN))
         .property("scope", text("The requested scope.", TEXT_PATTERN))
+        .property("params", params())
+        .property("client_auth", client_auth())
         .required("type")
         .required("token_url")
         .required("client_id")
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
+        .build()
+}
+
+fn params() -> Object {
+    let name = format!("^(?!({})$){}", OWN_TOKEN_PARAMS.join("|"), TEXT_PATTERN.trim_start_matches('^'));
+    ObjectBuilder::new()
+        .schema_type(SchemaType::from_iter([Type::Object, Type::Null]))
+        .description(Some(
+            "Further fields of the token request. They are not secret. In a change, they stay if left out.",
+        ))
+        .property_names(Some(ObjectBuilder::from(text("The name of a field.", &name)).min_length(Some(1)).build()))
+        .additional_properties(Some(ObjectBuilder::from(text("Its value.", TEXT_PATTERN))))
+        .max_properties(Some(TOKEN_PARAMS_MAX))
+        .examples([json!({"audience": "https://api.example.com"})])
+        .build()
+}
+
+fn client_auth() -> Object {
+    ObjectBuilder::new()
+        .schema_type(SchemaType::from_iter([Type::String, Type::Null]))
+        .description(Some(
+            "Where the client's credentials are sent: in a header (`basic`, the default) or in the body (`post`). In a change, it \
+             stays if left out.",
+        ))
+        .enum_values(Some([json!("basic"), json!("post"), json!(null)]))
         .build()
 }
 

@@ -8,6 +8,7 @@ use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
 use recadero_api::body::FORM_BYTES_MAX;
 use recadero_api::{Code, Problem, ProblemReason};
+use recadero_core::decide::input::typed;
 use url::Url;
 
 use crate::frame::problem;
@@ -27,8 +28,13 @@ impl FormData {
         Ok(Self(url::form_urlencoded::parse(&bytes).map(|(name, value)| (name.into(), value.into())).collect()))
     }
 
-    /// The trimmed value of a field, or an empty string.
+    /// The value of a field without white space and invisible characters around it, or an empty string.
     pub fn get(&self, name: &str) -> &str {
+        typed::trim(self.secret(name))
+    }
+
+    /// The value of a field that may begin or end with any character other than white space.
+    pub fn secret(&self, name: &str) -> &str {
         let field = self.0.iter().find(|(field, _)| field == name);
         field.map_or("", |(_, value)| value.trim())
     }

@@ -10,6 +10,7 @@ use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Api, Caller, ConsoleOptions, Problem};
+use recadero_core::decide::input::typed;
 use url::Url;
 
 use super::accept_language::preferred_locale;
@@ -60,7 +61,7 @@ fn referring_page(request: &Request) -> Option<String> {
 fn requested_language(uri: &Uri) -> Option<&'static str> {
     let mut query = url::form_urlencoded::parse(uri.query().unwrap_or_default().as_bytes());
     let (_, language) = query.find(|(name, _)| name == "lang")?;
-    ["en", "es"].into_iter().find(|known| *known == language)
+    typed::language(&language, &["en", "es"])
 }
 
 impl RequestContext {

@@ -2,15 +2,18 @@
 //!
 //! The form has the fields of all types. The style sheet shows those of the selected one.
 
+use std::collections::BTreeMap;
+
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
-use recadero_api::Problem;
 use recadero_api::receiver_auth::AuthChange;
-use recadero_core::decide::receiver_auth::{OAuth2Client, ReceiverAuth};
+use recadero_api::{Code, Problem, ProblemReason};
+use recadero_core::decide::input::typed::trim;
+use recadero_core::decide::receiver_auth::{ClientAuth, OAuth2Client, ReceiverAuth, TOKEN_PARAMS_MAX};
 
 use crate::access::form::FormData;
 use crate::frame::page::Page;
-use crate::frame::problem::explain;
+use crate::frame::problem::{self, explain};
 use crate::texts::{Text, Texts};
 
 /// The values of the fields as they were entered.
@@ -24,6 +27,9 @@ pub struct AuthValues {
     client_id: String,
     client_secret: String,
     scope: String,
+    /// One per line: a name, an equals sign and a value.
+    params: String,
+    client_auth: ClientAuth,
 }
 
 impl AuthValues {
@@ -32,11 +38,13 @@ impl AuthValues {
         Self {
             kind: value("auth_type"),
             username: value("auth_username"),
-            password: value("auth_password"),
+            password: form.secret("auth_password").to_owned(),
             token_url: value("auth_token_url"),
             client_id: value("auth_client_id"),
-            client_secret: value("auth_client_secret"),
+            client_secret: form.secret("auth_client_secret").to_owned(),
             scope: value("auth_scope"),
+            params: value("auth_params"),
+            client_auth: if form.get("auth_client_auth") == "post" { ClientAuth::Post } else { ClientAuth::Basic },
         }
     }
 
@@ -46,8 +54,10 @@ impl AuthValues {
             Some(ReceiverAuth::Basic { username, .. }) => {
                 Self { kind: "basic".to_owned(), username, ..Self::default() }
             }
-            Some(ReceiverAuth::OAuth2(OAuth2Client { token_url, client_id, scope, .. })) => {
-                Self { kind: "oauth2".to_owned(), token_url, client_id, scope, ..Self::default() }
+            Some(ReceiverAuth::OAuth2(OAuth2Client { token_url, client_id, scope, params, client_auth, .. })) => {
+                let params =
+                    params.iter().map(|(name, value)| format!("{name}={value}")).collect::<Vec<_>>().join("\n");
+                Self { kind: "oauth2".to_owned(), token_url, client_id, scope, params, client_auth, ..Self::default() }
             }
         }
     }
@@ -57,16 +67,33 @@ impl AuthValues {
     }
 
     /// Returns `None` if there are no credentials. An empty secret keeps the current one.
-    pub fn to_change(&self) -> Option<AuthChange> {
-        let secret = |value: &String| (!value.is_empty()).then(|| value.clone());
-        match &*self.kind {
-            "basic" => Some(AuthChange::basic(self.username.clone(), secret(&self.password))),
-            "oauth2" => {
-                let (token_url, client_id) = (self.token_url.clone(), self.client_id.clone());
-                Some(AuthChange::oauth2(token_url, client_id, secret(&self.client_secret), self.scope.clone()))
-            }
+    pub fn to_change(&self) -> Result<Option<AuthChange>, Problem> {
+        let password = Some(self.password.clone()).filter(|password| !password.is_empty());
+        Ok(match &*self.kind {
+            "basic" => Some(AuthChange::basic(self.username.clone(), password)),
+            "oauth2" => Some(AuthChange::oauth2(OAuth2Client {
+                token_url: self.token_url.clone(),
+                client_id: self.client_id.clone(),
+                client_secret: self.client_secret.clone(),
+                scope: self.scope.clone(),
+                params: self.parse_params()?,
+                client_auth: self.client_auth,
+            })),
             _ => None,
+        })
+    }
+
+    fn parse_params(&self) -> Result<BTreeMap<String, String>, Problem> {
+        let reason = ProblemReason::InvalidTokenParameters { limit: TOKEN_PARAMS_MAX };
+        let invalid = || problem::with_field(Code::InvalidBody, "auth.params", reason.clone());
+        let mut params = BTreeMap::new();
+        for line in self.params.lines().map(trim).filter(|line| !line.is_empty()) {
+            let (name, value) = line.split_once('=').ok_or_else(invalid)?;
+            if params.insert(trim(name).to_owned(), trim(value).to_owned()).is_some() {
+                return Err(invalid());
+            }
         }
+        Ok(params)
     }
 }
 
@@ -76,7 +103,8 @@ impl AuthValues {
 pub struct AuthFields {
     texts: &'static Texts,
     kind: String,
-    inputs: [Input; 6],
+    inputs: [Input; 7],
+    is_post: bool,
 }
 
 /// The template escapes its values.
@@ -106,7 +134,8 @@ impl AuthFields {
             input("oauth2", "auth_client_id", "text", texts.auth.client_id, &values.client_id),
             input("oauth2", "auth_client_secret", "password", texts.auth.client_secret, &values.client_secret),
             input("oauth2", "auth_scope", "text", texts.auth.scope, &values.scope),
+            input("oauth2", "auth_params", "lines", texts.auth.params, &values.params),
         ];
-        Self { texts, kind: values.kind.clone(), inputs }
+        Self { texts, kind: values.kind.clone(), inputs, is_post: values.client_auth == ClientAuth::Post }
     }
 }

@@ -15,6 +15,10 @@ pub struct Auth {
     pub client_id: Text,
     pub client_secret: Text,
     pub scope: Text,
+    pub params: Text,
+    pub client_auth: Text,
+    pub in_header: Text,
+    pub in_body: Text,
 }
 
 /// The client certificate for the receiver.

@@ -25,7 +25,8 @@ pub struct Choice {
 impl Choice {
     /// The plans that include the type, if this one does not.
     pub fn plans_instead_of(&self, plan: &str) -> Option<String> {
-        let is_included = self.plans.is_empty() || self.plans.iter().any(|included| included == plan);
+        let is_included =
+            self.plans.is_empty() || self.plans.iter().any(|included| included.eq_ignore_ascii_case(plan));
         (!is_included).then(|| self.plans.join(", "))
     }
 }

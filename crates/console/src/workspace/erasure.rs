@@ -77,7 +77,7 @@ async fn erase(
     let page = page.in_workspace(&api, &workspace).await?;
     let texts = page.texts;
     let path = format!("/workspaces/{workspace}/erase");
-    let contact = form.get("contact_id").to_owned();
+    let contact = form.secret("contact_id").to_owned();
     if contact.is_empty() {
         return Ok(show_form(page, path, true));
     }

@@ -145,6 +145,8 @@ pub struct FinishedAttempt {
     pub retry_after: Option<Duration>,
     /// The response's header `webhook-challenge`, which can confirm a new URL.
     pub challenge: Option<String>,
+    /// The response's header `webhook-challenge-response`, which can do the same.
+    pub challenge_response: Option<String>,
 }
 
 impl FinishedAttempt {
@@ -157,6 +159,7 @@ impl FinishedAttempt {
             response_headers: String::new(),
             retry_after: None,
             challenge: None,
+            challenge_response: None,
         }
     }
 

@@ -24,6 +24,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::content::Content;
+pub(crate) use self::decimal::Decimal;
 pub use self::paths::UnknownPath;
 pub use self::pattern::Pattern;
 pub use self::pattern_json::PatternJson;

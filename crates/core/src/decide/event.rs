@@ -13,8 +13,8 @@
 //! - An `event_type` that is not a string, `null` included, is `event_type_mismatch`.
 //! - A header `workspace_id` that is empty, or neither text nor an integer, is `invalid_workspace_id`.
 //! - The contact only affects the order of deliveries, so it never causes a rejection. If the header `contact_id` is
-//!   empty or has another type, the body is used. An id in the body that is neither text nor a number is ignored. `1`
-//!   and `"1"` are the same contact.
+//!   empty or has another type, the body is used. An id in the body that is neither text nor a number is ignored. `1`,
+//!   `1.0` and `"1"` are the same contact.
 //! - A string with a lone surrogate is delivered unchanged, but is not a valid name. In `event_id` it is
 //!   `invalid_event_id`, in `event_type` it is `event_type_mismatch`. In a contact's id, the escape is part of the id.
 //! - `content_encoding` never causes a rejection, because some clients set `gzip` or `binary` for plain text. If the
@@ -62,7 +62,7 @@ pub enum Header<'a> {
     Text(&'a str),
     /// An integer. It is equivalent to its decimal string.
     Integer(i64),
-    /// Any other type, such as a table, a float or bytes that are not UTF-8.
+    /// Any other type, such as a table, a fraction or bytes that are not UTF-8.
     Other,
 }
 
@@ -108,7 +108,7 @@ pub enum RejectReason {
     InvalidWorkspaceId,
     /// There is neither a property `message_id` nor an `event_id` in the body.
     MissingEventId,
-    /// The property `message_id` and the `event_id` in the body differ.
+    /// The property `message_id` and the `event_id` in the body differ. Only earlier releases reject such messages.
     EventIdMismatch,
     /// The event id has invalid characters or an invalid length.
     InvalidEventId,
@@ -254,16 +254,10 @@ fn event_id(message_id: Option<&str>, in_body: Field<'_>) -> Result<EventId, Rej
             return Err(RejectReason::InvalidEventId.with_detail("the body's event_id is not a string"));
         }
     };
-    let id = match (message_id.filter(|text| !text.is_empty()), in_body) {
-        (None, None) => {
-            let detail = "there is neither a property message_id nor an event_id in the body";
-            return Err(RejectReason::MissingEventId.with_detail(detail));
-        }
-        (Some(property), Some(id)) if property != id => {
-            let detail = format!("the property message_id is {}, the body's event_id {}", quoted(property), quoted(id));
-            return Err(RejectReason::EventIdMismatch.with_detail(detail));
-        }
-        (_, Some(id)) | (Some(id), None) => id,
+    // The body comes first, because some clients invent a `message_id`.
+    let Some(id) = in_body.or(message_id.filter(|text| !text.is_empty())) else {
+        let detail = "there is neither a property message_id nor an event_id in the body";
+        return Err(RejectReason::MissingEventId.with_detail(detail));
     };
     EventId::parse(id).ok_or_else(|| {
         let rule = "an event id has 1 to 128 visible ASCII characters other than '.'";
@@ -296,7 +290,7 @@ fn contact(header: Header<'_>, document: &Document) -> Option<ContactHash> {
         Header::Absent | Header::Text(_) | Header::Other => match document.contact_id() {
             Field::Text(text) if !text.is_empty() => Some(ContactHash::of(&text)),
             Field::LoneSurrogate(json) => Some(ContactHash::of(&json)),
-            Field::Number(number) => Some(ContactHash::of(number)),
+            Field::Number(number) => Some(ContactHash::of_number(number)),
             _ => None,
         },
     }

@@ -57,7 +57,7 @@ impl Translations {
 impl Description {
     /// Whether a plan that includes webhooks includes this type, too.
     pub fn is_in_plan(&self, plan: &str) -> bool {
-        self.plans.is_empty() || self.plans.iter().any(|included| included == plan)
+        self.plans.is_empty() || self.plans.iter().any(|included| included.eq_ignore_ascii_case(plan))
     }
 
     /// The sample with another event id.
@@ -132,6 +132,11 @@ impl EventTypes {
     pub fn get(&self, event_type: &str) -> Option<&EventType> {
         let index = self.accepted.binary_search_by(|accepted| accepted.as_str().cmp(event_type));
         index.ok().map(|index| &self.accepted[index])
+    }
+
+    /// The accepted type that a person means by a name.
+    pub fn typed(&self, name: &str) -> Option<&EventType> {
+        self.get(name).or_else(|| super::input::typed::choice(name, &self.accepted, |it| it.as_str()))
     }
 
     /// All accepted types, sorted by name.

@@ -121,6 +121,13 @@ impl Health {
         self.probe.is_some_and(|probe| probe.lane == Some(lane))
     }
 
+    /// Ends a pause that the receiver has asked for, because its owner has changed the URL or wants an attempt now.
+    /// Returns whether there was one.
+    pub fn end_pause(&mut self, now_ms: u64) -> bool {
+        let paused = self.probe.as_mut().filter(|probe| probe.not_before_ms > now_ms);
+        paused.map(|probe| probe.not_before_ms = 0).is_some()
+    }
+
     /// Records that the endpoint is failing, as an attempt of `lane` has shown. If it was failing already, the prober stays.
     /// `not_before_ms` is what the receiver asked for, or 0.
     pub fn start_probing(&mut self, lane: LaneNumber, not_before_ms: u64) {

@@ -8,6 +8,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::conditions::Decimal;
+use super::input::typed;
 use crate::sha256;
 
 /// Maximum length of a workspace id or event id, in bytes (contract, section 2).
@@ -156,6 +158,23 @@ impl ContactHash {
     /// Hashes a contact's id. A number is hashed as its decimal string.
     pub fn of(contact: &str) -> Self {
         Self(fnv1a(contact.as_bytes()))
+    }
+
+    /// Hashes an id that is a valid JSON number. `42.0` and `4.2e1` are the contact `42`.
+    pub(crate) fn of_number(json: &str) -> Self {
+        let whole = json.contains(['.', 'e', 'E']).then(|| Decimal::parse(json).whole(ID_BYTES_MAX)).flatten();
+        Self::of(whole.as_deref().unwrap_or(json))
+    }
+
+    /// The contacts that a person can mean by an id: as it was typed, without margins, and `42` for `42.0`.
+    pub fn of_typed(contact: &str) -> Vec<Self> {
+        let trimmed = typed::trim(contact);
+        // `42e1` is more likely a hexadecimal id than a number.
+        let is_number = trimmed.contains(['.', '+']) && trimmed.parse::<serde_json::Number>().is_ok();
+        let mut hashes = vec![Self::of(contact), Self::of(trimmed)];
+        hashes.extend(is_number.then(|| Self::of_number(trimmed)));
+        hashes.dedup();
+        hashes
     }
 
     /// The hash of this hash and a key. Without the key, nobody can find out by trying which contact it stands for.

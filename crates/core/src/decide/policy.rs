@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use super::attempt::SuccessRule;
+use super::input::typed;
 use super::text::check_name;
 
 /// All configurable rules.
@@ -82,10 +83,15 @@ impl Plans {
         check_name(text, PLAN_BYTES_MAX, "._-").map(str::to_owned)
     }
 
-    /// Whether a plan includes webhooks. `None` stands for a plan that was never set.
+    /// Whether a plan includes webhooks, in any letter case. `None` stands for a plan that was never set.
     pub fn includes_webhooks(&self, plan: Option<&str>) -> bool {
         let plan = plan.unwrap_or(&self.default);
-        self.entitled.iter().any(|entitled| entitled == plan)
+        self.entitled.iter().any(|entitled| entitled.eq_ignore_ascii_case(plan))
+    }
+
+    /// A plan as the operator spells it, which is how earlier releases recognise it.
+    pub fn spelling(&self, plan: String) -> String {
+        typed::choice(&plan, &self.entitled, |entitled| entitled).cloned().unwrap_or(plan)
     }
 }
 

@@ -1,11 +1,18 @@
 //! How Recadero authenticates itself to an endpoint's receiver, in addition to the signatures (contract, section 3).
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
 /// The longest user name, password, client id, client secret or scope, in characters.
 pub const CREDENTIAL_CHARS_MAX: usize = 500;
+
+/// The maximum number of further fields of a token request.
+pub const TOKEN_PARAMS_MAX: usize = 10;
+
+/// The fields of a token request that Recadero sets.
+pub const OWN_TOKEN_PARAMS: [&str; 4] = ["grant_type", "scope", "client_id", "client_secret"];
 
 /// The credentials for a receiver. They are secrets, so `Debug` shows only their kind.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,7 +30,7 @@ pub enum ReceiverAuth {
 }
 
 /// A client of a token server, which gets access tokens with its own credentials (RFC 6749, section 4.4).
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct OAuth2Client {
     /// The URL of the token server.
@@ -32,6 +39,40 @@ pub struct OAuth2Client {
     pub client_secret: String,
     /// The requested scope, which may be empty.
     pub scope: String,
+    /// Further fields of the token request, such as `audience`.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub params: BTreeMap<String, String>,
+    #[serde(default, skip_serializing_if = "ClientAuth::is_default")]
+    pub client_auth: ClientAuth,
+}
+
+/// Where a client puts its credentials in a token request (RFC 6749, section 2.3.1).
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum ClientAuth {
+    /// In the header `Authorization`.
+    #[default]
+    Basic,
+    /// In the body.
+    Post,
+}
+
+impl ClientAuth {
+    /// All values.
+    pub const ALL: [Self; 2] = [Self::Basic, Self::Post];
+
+    /// The name in the API.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Basic => "basic",
+            Self::Post => "post",
+        }
+    }
+
+    /// Whether it is `basic`.
+    pub fn is_default(&self) -> bool {
+        *self == Self::default()
+    }
 }
 
 impl fmt::Debug for ReceiverAuth {

@@ -3,6 +3,9 @@
 
 use std::borrow::Cow;
 
+/// Editors of Windows write it at the beginning of a file.
+pub const BYTE_ORDER_MARK: char = '\u{feff}';
+
 /// Checks that a name has 1 to `max` characters, all of them `A-Z a-z 0-9` or in `others`.
 pub fn check_name<'a>(text: &'a str, max: usize, others: &str) -> Result<&'a str, String> {
     let is_valid = text.chars().all(|c| c.is_ascii_alphanumeric() || others.contains(c));
@@ -53,6 +56,11 @@ pub fn unicode_escape(c: char) -> String {
 /// such as line breaks and tabs are not included either, because callers treat them differently.
 pub fn is_invisible(c: char) -> bool {
     is_bidi_control(c) || matches!(c, '\u{200b}' | '\u{2028}' | '\u{2029}' | '\u{2060}'..='\u{2065}' | '\u{feff}')
+}
+
+/// Whether a character is invisible at the end of a text. That includes the joiners and the soft hyphen.
+pub fn is_invisible_outside_words(c: char) -> bool {
+    is_invisible(c) || matches!(c, '\u{ad}' | '\u{200c}' | '\u{200d}')
 }
 
 /// Whether a character has Unicode's property `Bidi_Control`, which changes the direction of the text after it.

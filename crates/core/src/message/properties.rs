@@ -83,10 +83,10 @@ impl FieldValue {
         size_of::<Self>() + on_heap
     }
 
-    /// The text, if the value is one in UTF-8.
+    /// The text, if the value is one in UTF-8. Some clients send it as bytes.
     pub fn as_text(&self) -> Option<&str> {
         match self {
-            Self::Text(bytes) => std::str::from_utf8(bytes).ok(),
+            Self::Text(bytes) | Self::Bytes(bytes) => std::str::from_utf8(bytes).ok(),
             _ => None,
         }
     }

@@ -13,7 +13,7 @@ use url::{ParseError, Url};
 
 use super::authorization;
 use crate::decide::attempt::Shortage;
-use crate::decide::receiver_auth::OAuth2Client;
+use crate::decide::receiver_auth::{ClientAuth, OAuth2Client};
 
 /// What the detail of a failed attempt begins with if there was no token.
 pub const TOKEN_SERVER: &str = "token server: ";
@@ -24,7 +24,7 @@ pub const TOKEN_SERVER: &str = "token server: ";
 pub struct AccessTokens {
     /// The URL of the token server.
     pub url: Arc<Url>,
-    /// The headers of a token request, with the client's credentials.
+    /// The headers of a token request.
     pub headers: HeaderMap,
     /// The body of a token request.
     pub body: Bytes,
@@ -59,21 +59,29 @@ impl AccessTokens {
     ///
     /// If the URL is invalid.
     pub fn new(client: &OAuth2Client) -> Result<Self, ParseError> {
-        let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
-        let credentials = authorization::basic(&encode(&client.client_id), &encode(&client.client_secret));
-        let headers = [
-            (AUTHORIZATION, credentials),
+        let mut headers = HeaderMap::from_iter([
             (CONTENT_TYPE, HeaderValue::from_static("application/x-www-form-urlencoded")),
             (ACCEPT, HeaderValue::from_static("application/json")),
-        ];
+        ]);
         let mut body = Serializer::new(String::new());
         body.append_pair("grant_type", "client_credentials");
         if !client.scope.is_empty() {
             body.append_pair("scope", &client.scope);
         }
+        body.extend_pairs(&client.params);
+        match client.client_auth {
+            ClientAuth::Basic => {
+                let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
+                let credentials = authorization::basic(&encode(&client.client_id), &encode(&client.client_secret));
+                headers.insert(AUTHORIZATION, credentials);
+            }
+            ClientAuth::Post => {
+                body.append_pair("client_id", &client.client_id).append_pair("client_secret", &client.client_secret);
+            }
+        }
         Ok(Self {
             url: Arc::new(Url::parse(&client.token_url)?),
-            headers: headers.into_iter().collect(),
+            headers,
             body: body.finish().into(),
             last: Mutex::new(None),
             shortage: std::sync::Mutex::default(),

@@ -3,18 +3,25 @@
 //!
 //! The receiver gets a signed request with a random text, and returns that text. The answer must have nothing else, so a
 //! server that sends back every request confirms nothing.
+//!
+//! The libraries of Standard Webhooks sign the request's header `webhook-challenge` instead. That header has another random
+//! text, because a server that sends back the headers would return it.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use http::HeaderName;
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use http::{HeaderName, HeaderValue};
 use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 
+use super::sign::{KeyPair, Secret};
 use super::{Sender, for_owner, probe};
 use crate::clock::millis;
 use crate::decide::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::decide::ids::{EventId, EventType, LaneId};
+use crate::store::lease::Lease;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::Endpoint;
 
@@ -23,6 +30,9 @@ pub const EVENT_TYPE: &str = "endpoint.verification";
 
 /// The header in which a receiver can return the challenge, instead of in the body.
 pub const WEBHOOK_CHALLENGE: HeaderName = HeaderName::from_static("webhook-challenge");
+
+/// The header in which a receiver can return its signature of the request's `webhook-challenge`.
+pub const WEBHOOK_CHALLENGE_RESPONSE: HeaderName = HeaderName::from_static("webhook-challenge-response");
 
 /// How much of an unexpected response is shown, in characters.
 const BODY_CHARS_SHOWN: usize = 100;
@@ -54,8 +64,11 @@ pub async fn send(
 ) -> Result<Result<(), Unconfirmed>, Postponed> {
     let challenge = format!("{:032x}", rand::random::<u128>());
     let lease = probe::lease(lane, endpoint, event(&challenge, millis(at)));
-    let attempted = probe::send(sender, &lease, at, begin_by).await?;
-    let confirmed = check(&challenge, &attempted, success);
+    let to_sign = STANDARD.encode(rand::random::<[u8; 32]>());
+    let header = (WEBHOOK_CHALLENGE, HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
+    let attempted = probe::send(sender, &lease, Some(header), at, begin_by).await?;
+    let is_signed = has_signed(&to_sign, &attempted, &lease, millis(at));
+    let confirmed = if is_signed { Ok(()) } else { check(&challenge, &attempted, success) };
     if let Err(Unconfirmed { status, .. }) = &confirmed {
         let (LaneId { workspace, endpoint, .. }, detail) = (&lease.lane, attempted.detail());
         tracing::info!(%workspace, %endpoint, status, detail, "URL not verified");
@@ -84,6 +97,16 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
     }
 }
 
+/// Whether the response has any 2xx status and a signature with one of the endpoint's active keys.
+fn has_signed(to_sign: &str, attempted: &FinishedAttempt, Lease { lane, config, .. }: &Lease, at_ms: u64) -> bool {
+    let is_success = attempted.status().is_some_and(|status| SuccessRule::Any2xx.accepts(status));
+    let Some(response) = attempted.challenge_response.as_ref().filter(|_| is_success) else { return false };
+    let secrets = config.secrets.signing(at_ms).iter().filter_map(|secret| Secret::parse(&secret.text).ok());
+    let pair = config.signing_key.iter().filter_map(|key| KeyPair::parse(lane.endpoint.clone(), &key.private_key).ok());
+    let of_secrets = secrets.filter_map(|secret| secret.challenge_response(to_sign));
+    of_secrets.chain(pair.map(|pair| pair.challenge_response(to_sign))).any(|expected| is_equal(&expected, response))
+}
+
 fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> Result<(), Unconfirmed> {
     let (outcome, detail) = for_owner(attempted.result.outcome(success), attempted);
     let (status, body) = (attempted.status(), attempted.excerpt());
@@ -97,6 +120,11 @@ fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> 
     let body: String = body.chars().take(BODY_CHARS_SHOWN).collect();
     let detail = match status {
         None => detail,
+        Some(status @ 200..300) if attempted.challenge_response.is_some() => {
+            format!(
+                "HTTP {status} with a {WEBHOOK_CHALLENGE_RESPONSE} that was not made with the secret of this endpoint"
+            )
+        }
         Some(status) if body.is_empty() => format!("HTTP {status} without a body"),
         Some(status) => format!("HTTP {status} with the body {body:?}"),
     };

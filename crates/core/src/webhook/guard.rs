@@ -66,6 +66,9 @@ pub enum UrlProblem {
     /// The scheme is neither `https` nor `http`.
     #[error("the URL must begin with https:// or http://")]
     NotHttp,
+    /// A whole URL was pasted behind a scheme.
+    #[error("the URL begins with http:// or https:// twice; remove one")]
+    SchemeTwice,
     /// The URL has no host.
     #[error("the URL has no host; use one like https://example.com/webhooks")]
     NoHost,
@@ -76,7 +79,7 @@ pub enum UrlProblem {
     #[error("the URL's host is not a valid host name; use letters, digits, hyphens and dots")]
     NotAHost,
     /// The URL contains `user:password@`.
-    #[error("the URL must not contain a user name or password; put credentials in a custom header")]
+    #[error("the URL must not contain a user name or password; put them in the field `auth`")]
     Credentials,
     /// The URL contains `#…`.
     #[error("the URL must not contain a fragment (`#…`), which is never sent to a server")]
@@ -109,7 +112,7 @@ fn describe_parse_error(error: url::ParseError) -> String {
         url::ParseError::InvalidPort => "the URL's port is not a number from 1 to 65535".to_owned(),
         url::ParseError::InvalidIpv4Address => "the URL's host ends in a number, but is not an IPv4 address".to_owned(),
         url::ParseError::InvalidIpv6Address => "the URL's host is not an IPv6 address in brackets".to_owned(),
-        other => format!("this is not a URL ({other}); use one like https://example.com/webhooks"),
+        _ => "this is not a URL; use one like https://example.com/webhooks".to_owned(),
     }
 }
 
@@ -152,6 +155,10 @@ impl Guard {
             return Err(UrlProblem::TooLong);
         }
         let url = Url::parse(text).map_err(|error| self.not_a_url(text, error))?;
+        // `https://https://example.com` has the host `https`.
+        if matches!(url.host_str(), Some("http" | "https")) && url.path().starts_with("//") {
+            return Err(UrlProblem::SchemeTwice);
+        }
         self.check(&url)?;
         Ok(url)
     }

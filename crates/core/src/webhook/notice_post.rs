@@ -4,6 +4,7 @@
 //! plain text: Slack and Teams would turn the text of a receiver's response into links and mentions otherwise.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use serde_json::{Value, json};
@@ -12,9 +13,9 @@ use url::Url;
 use super::custom_headers::CustomHeaders;
 use super::headers::{HeaderInput, build};
 use super::sign::Secret;
-use super::{BEGIN_WITHIN, Request, Sender, for_owner};
+use super::{BEGIN_WITHIN, Request, Sender, for_owner, status_with_code};
 use crate::clock::Clock;
-use crate::decide::attempt::{Postponed, SuccessRule};
+use crate::decide::attempt::{FinishedAttempt, Postponed, SuccessRule};
 use crate::decide::ids::{EventId, EventType, WorkspaceId};
 use crate::decide::notice::Channel;
 use crate::store::notice_urls::NoticeUrl;
@@ -47,6 +48,25 @@ pub struct PostFailure {
     pub status: Option<u16>,
     /// One line for the owner and for the log.
     pub detail: String,
+    /// How long the receiver asks to wait.
+    pub retry_after: Option<Duration>,
+    /// Whether the receiver would refuse the notice again.
+    pub is_final: bool,
+}
+
+impl PostFailure {
+    fn without_response(detail: String) -> Self {
+        Self { status: None, detail, retry_after: None, is_final: false }
+    }
+
+    /// Slack names its errors in the body, such as `channel_is_archived`. Those with a status of 4xx need a person.
+    fn of_response(channel: Channel, status: u16, attempted: &FinishedAttempt) -> Self {
+        let code = if channel == Channel::Slack { attempted.excerpt().trim() } else { "" };
+        let detail = status_with_code(status, code);
+        let is_named = !code.is_empty() && detail.ends_with(code);
+        let is_final = status == 410 || is_named && matches!(status, 400 | 403 | 404);
+        Self { status: Some(status), detail, retry_after: attempted.retry_after, is_final }
+    }
 }
 
 impl NoticePost {
@@ -68,7 +88,7 @@ impl NoticePost {
                 true => "the service cannot send requests at the moment; the URL is not at fault",
                 false => "the service has too many requests in progress",
             };
-            Err(PostFailure { status: None, detail: detail.to_owned() })
+            Err(PostFailure::without_response(detail.to_owned()))
         })
     }
 
@@ -85,8 +105,8 @@ impl NoticePost {
         channel: Channel,
         target: &NoticeUrl,
     ) -> Result<Result<u16, PostFailure>, Postponed> {
-        let failure = |status, detail| PostFailure { status, detail };
-        let Ok(url) = Url::parse(&target.url) else { return Ok(Err(failure(None, "the URL is not valid".to_owned()))) };
+        let failure = PostFailure::without_response;
+        let Ok(url) = Url::parse(&target.url) else { return Ok(Err(failure("the URL is not valid".to_owned()))) };
         let body = self.body(channel);
         let secret = Secret::parse(&target.secret).ok().filter(|_| channel == Channel::Webhook);
         let headers = build(&HeaderInput {
@@ -109,8 +129,8 @@ impl NoticePost {
         let attempted = sender.send(request).await?;
         Ok(match attempted.status() {
             Some(status) if SuccessRule::Any2xx.accepts(status) => Ok(status),
-            Some(status) => Err(failure(Some(status), format!("HTTP {status}"))),
-            None => Err(failure(None, for_owner(attempted.result.outcome(SuccessRule::Any2xx), &attempted).1)),
+            Some(status) => Err(PostFailure::of_response(channel, status, &attempted)),
+            None => Err(failure(for_owner(attempted.result.outcome(SuccessRule::Any2xx), &attempted).1)),
         })
     }
 

@@ -7,6 +7,7 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use http::{HeaderName, HeaderValue};
 use lru::LruCache;
 use url::Url;
 
@@ -73,6 +74,17 @@ impl PreparedEndpoints {
     ///
     /// If the resource was not available by then.
     pub async fn send(&self, lease: &Lease, at: Duration, begin_by: Duration) -> Result<FinishedAttempt, Postponed> {
+        self.send_with(lease, None, at, begin_by).await
+    }
+
+    /// The same with one more header.
+    pub(super) async fn send_with(
+        &self,
+        lease: &Lease,
+        header: Option<(HeaderName, HeaderValue)>,
+        at: Duration,
+        begin_by: Duration,
+    ) -> Result<FinishedAttempt, Postponed> {
         let endpoint = match self.prepared(lease) {
             Ok(endpoint) => endpoint,
             // Configurations are checked when they are saved, so this one comes from another release.
@@ -85,7 +97,7 @@ impl PreparedEndpoints {
         let traceparent = event.traceparent.as_deref().and_then(Traceparent::parse);
         let span = |trace: Traceparent| trace.attempt(&lease.lane.endpoint, &event.id, lease.attempt, at);
         let secrets = endpoint.signing_secrets(at);
-        let headers = headers::build(&HeaderInput {
+        let mut headers = headers::build(&HeaderInput {
             event: &event.id,
             event_type: &event.event_type,
             seq: lease.seq,
@@ -99,6 +111,9 @@ impl PreparedEndpoints {
             custom_headers: &endpoint.custom_headers,
             resend: event.resend,
         });
+        if let Some((name, value)) = header {
+            headers.insert(name, value);
+        }
         let workspace = lease.lane.workspace.clone();
         let (url, body, tokens) = (endpoint.url.clone(), event.body.clone(), endpoint.tokens.clone());
         let request = Request { workspace, begin_by, url, body, headers, tokens };

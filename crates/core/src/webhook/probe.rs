@@ -7,6 +7,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use http::{HeaderName, HeaderValue};
+
 use super::{PreparedEndpoints, Sender, attempt_row};
 use crate::decide::attempt::{FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::decide::ids::LaneId;
@@ -30,7 +32,7 @@ pub async fn probe(
     begin_by: Duration,
 ) -> Result<AttemptRow, Postponed> {
     let lease = lease(lane, endpoint, event);
-    let attempted = send(sender, &lease, at, begin_by).await?;
+    let attempted = send(sender, &lease, None, at, begin_by).await?;
     let outcome = attempted.result.outcome(success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;
@@ -61,8 +63,9 @@ pub(super) fn lease(lane: LaneId, endpoint: Endpoint, event: QueuedEvent) -> Lea
 pub(super) async fn send(
     sender: Arc<dyn Sender>,
     lease: &Lease,
+    header: Option<(HeaderName, HeaderValue)>,
     at: Duration,
     begin_by: Duration,
 ) -> Result<FinishedAttempt, Postponed> {
-    PreparedEndpoints::new(sender).send(lease, at, begin_by).await
+    PreparedEndpoints::new(sender).send_with(lease, header, at, begin_by).await
 }

@@ -112,10 +112,20 @@ impl Secret {
         Some(Signature::of(mac))
     }
 
+    /// What a receiver with this secret answers to a challenge, in `webhook-challenge-response`.
+    pub fn challenge_response(&self, challenge: &str) -> Option<String> {
+        Some(format!("v1,{}", sign_challenge(self.standard_key.as_ref()?, challenge)))
+    }
+
     fn with_key(text: Arc<str>, standard_key: Option<&[u8]>) -> Self {
         let body_key = HmacKey::new(text.as_bytes());
         Self { text, body_key, standard_key: standard_key.map(HmacKey::new) }
     }
+}
+
+/// Signs a challenge as Standard Webhooks' endpoint verification does: with a key that signs nothing else.
+fn sign_challenge(endpoint_key: &HmacKey, challenge: &str) -> String {
+    STANDARD.encode(HmacKey::new(&endpoint_key.sign(&[b"wev-v1"])).sign(&[challenge.as_bytes()]))
 }
 
 impl PartialEq for Secret {

@@ -84,7 +84,11 @@ impl AdminStore for MemoryStore {
                 return Ok(PutResult::Draining);
             }
             endpoint.end_empty_generations(&mut operation);
+            let has_new_url = endpoint.config.url != config.url;
             endpoint.configure(config, default_rate, &mut operation);
+            if has_new_url {
+                endpoint.end_pause(now_ms);
+            }
             // A lane does not wait for an attempt of an event that will be skipped.
             endpoint.release_lanes(&mut operation, |lane| {
                 let waits = lane.is_waiting(now_ms) && !lane.has_token;
@@ -197,8 +201,8 @@ impl AdminStore for MemoryStore {
                 if !has_failed(current) {
                     return Ok(false);
                 }
-                current.retry_ms = None;
-                lane.make_ready(now_ms);
+                lane.retry_now(now_ms);
+                endpoint.end_pause(now_ms);
             }
             Unblock::Skip => {
                 let Some(skipped) = lane.current.take_if(has_failed) else { return Ok(false) };

@@ -7,29 +7,31 @@
 //! everyone else. It also waits for replies without a time limit.
 
 use std::fmt;
+use std::net::IpAddr;
 use std::time::Duration;
 
 use lettre::Address;
-use lettre::transport::smtp::Error;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
 use lettre::transport::smtp::client::{AsyncSmtpConnection, CertificateStore, TlsParameters};
-use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
-use lettre::transport::smtp::extension::{ClientId, Extension, MailBodyParameter, MailParameter};
+use lettre::transport::smtp::extension::ClientId;
 use percent_encoding::percent_decode_str;
-use recadero_core::decide::text;
+use tokio::time::{Instant, timeout, timeout_at};
 use url::{Host, Url};
 
+use super::transaction::{Submission, one_line};
 use crate::SendFailure;
 
-/// The time limit for sending a message. Together with [`QUIT_MAX`] it is shorter than the notifier's limit of 15
-/// seconds, which must not expire after the server has accepted the message.
+/// The time limit until the server waits for the message.
 const SEND_MAX: Duration = Duration::from_secs(13);
+
+/// The time limit until its final reply, from the beginning. The notifier's own limit must not expire after the server has
+/// accepted the message.
+const CONFIRM_MAX: Duration = Duration::from_secs(crate::MAIL_SEND_MAX.as_secs() - 3);
 
 /// The time limit for the `QUIT` command.
 const QUIT_MAX: Duration = Duration::from_secs(1);
 
-/// The maximum length of an error in the log, in characters.
-const ERROR_CHARS_MAX: usize = 300;
+const WITHOUT_TLS: &str = "if the network is safe, add ?tls=none to RECADERO_SMTP_URL";
 
 /// An SMTP server: `RECADERO_SMTP_URL`, which has the same form as the URLs of lettre. `Debug` does not show the
 /// credentials.
@@ -44,6 +46,9 @@ pub struct SmtpRelay {
 
 #[derive(Clone)]
 enum Security {
+    /// The URL does not say: STARTTLS if it works, and without it no password for another machine. A host name that no
+    /// certificate can have has no parameters.
+    Unstated(Option<TlsParameters>),
     /// No TLS, for a server on the same machine or in a private network.
     None,
     /// STARTTLS if the server supports it.
@@ -61,7 +66,9 @@ pub enum SmtpUrlError {
     #[error("is not an SMTP URL; write smtp://user:password@host:587?tls=required or smtps://host")]
     Form,
     /// Another value of `tls`, or another parameter.
-    #[error("has an invalid parameter: smtp:// accepts tls=required or tls=opportunistic, smtps:// accepts none")]
+    #[error(
+        "has an invalid parameter: smtp:// accepts tls=required, tls=opportunistic or tls=none, smtps:// accepts none"
+    )]
     Parameter,
     /// A user without a password, the reverse, or invalid percent-encoding.
     #[error("needs both a user and a password, percent-encoded, or neither")]
@@ -72,7 +79,7 @@ pub enum SmtpUrlError {
 }
 
 impl SmtpRelay {
-    /// Parses `smtp[s]://[user:password@]host[:port][/ehlo-name][?tls=required|opportunistic]`.
+    /// Parses `smtp[s]://[user:password@]host[:port][/ehlo-name][?tls=required|opportunistic|none]`.
     pub fn parse(text: &str) -> Result<Self, SmtpUrlError> {
         let url = Url::parse(text).map_err(|_| SmtpUrlError::Form)?;
         let host = match url.host().ok_or(SmtpUrlError::Form)? {
@@ -81,10 +88,12 @@ impl SmtpRelay {
             Host::Ipv4(address) => address.to_string(),
             Host::Ipv6(address) => address.to_string(),
         };
-        let parameters: Vec<_> = url.query_pairs().collect();
+        let query = url.query().unwrap_or_default().to_ascii_lowercase();
+        let parameters: Vec<_> = url::form_urlencoded::parse(query.as_bytes()).collect();
         let parameters: Vec<_> = parameters.iter().map(|(name, value)| (name.as_ref(), value.as_ref())).collect();
         let (security, port) = match (url.scheme(), parameters.as_slice()) {
-            ("smtp", []) => (Security::None, 25),
+            ("smtp", []) => (Security::Unstated(tls(&host).ok()), 25),
+            ("smtp", [("tls", "none")]) => (Security::None, 25),
             ("smtp", [("tls", "required")]) => (Security::Required(tls(&host)?), 587),
             ("smtp", [("tls", "opportunistic")]) => (Security::Opportunistic(tls(&host)?), 587),
             ("smtps", []) => (Security::Wrapped(tls(&host)?), 465),
@@ -116,10 +125,9 @@ impl SmtpRelay {
     /// # Errors
     /// Returns what failed, in one line.
     pub async fn check(&self) -> Result<(), String> {
-        let connecting = tokio::time::timeout(SEND_MAX, self.connect()).await;
-        let mut connection =
-            connecting.map_err(|_| format!("no reply within {} s", SEND_MAX.as_secs()))?.map_err(one_line)?;
-        let _ = tokio::time::timeout(QUIT_MAX, connection.quit()).await;
+        let connecting = timeout(SEND_MAX, self.connect()).await;
+        let mut connection = connecting.map_err(|_| format!("no reply within {} s", SEND_MAX.as_secs()))??;
+        let _ = timeout(QUIT_MAX, connection.quit()).await;
         Ok(())
     }
 
@@ -139,37 +147,88 @@ impl SmtpRelay {
         to: &[Address],
         write: impl FnOnce(&[Address]) -> Vec<u8>,
     ) -> Result<Vec<String>, SendFailure> {
-        let sending = async {
-            let mut connection = self.connect().await.map_err(unavailable)?;
-            let refusals = transact(&mut connection, from, to, write).await?;
-            Ok::<_, SendFailure>((connection, refusals))
-        };
-        let timed_out = |_| {
-            let detail = format!("{}:{} did not accept the message within {SEND_MAX:?}", self.host, self.port);
-            SendFailure::ChannelUnavailable(detail)
-        };
-        let (mut connection, refusals) = tokio::time::timeout(SEND_MAX, sending).await.map_err(timed_out)??;
-        // The server has accepted the message. An error must not repeat it now.
-        let _ = tokio::time::timeout(QUIT_MAX, connection.quit()).await;
-        Ok(refusals)
+        let Submission { accepted, refused, is_unconfirmed } = self.submit(from, to, write).await?;
+        let details: Vec<_> = refused.into_iter().map(|refusal| refusal.detail).collect();
+        match accepted.as_slice() {
+            _ if is_unconfirmed => Err(self.timed_out(CONFIRM_MAX)),
+            [] => Err(SendFailure::NoticeRefused(details.join("; "))),
+            _ => Ok(details),
+        }
     }
 
-    async fn connect(&self) -> Result<AsyncSmtpConnection, Error> {
-        let address = (self.host.as_str(), self.port);
-        let wrapper = if let Security::Wrapped(tls) = &self.security { Some(tls.clone()) } else { None };
-        let mut connection =
-            AsyncSmtpConnection::connect_tokio1(address, Some(SEND_MAX), &self.client_id, wrapper, None).await?;
+    /// The same, with what became of each recipient.
+    pub(super) async fn submit(
+        &self,
+        from: &Address,
+        to: &[Address],
+        write: impl FnOnce(&[Address]) -> Vec<u8>,
+    ) -> Result<Submission, SendFailure> {
+        let confirm_by = Instant::now() + CONFIRM_MAX;
+        let beginning = async {
+            let mut connection = self.connect().await.map_err(SendFailure::ChannelUnavailable)?;
+            Submission::begin(&mut connection, from, to).await.map(|submission| (connection, submission))
+        };
+        let (mut connection, mut submission) =
+            timeout(SEND_MAX, beginning).await.map_err(|_| self.timed_out(SEND_MAX))??;
+        if !submission.accepted.is_empty() {
+            match timeout_at(confirm_by, connection.message(&write(&submission.accepted))).await {
+                Ok(reply) => submission.apply(reply)?,
+                Err(_) => return Ok(Submission { is_unconfirmed: true, ..submission }),
+            }
+        }
+        // The server may have accepted the message. An error must not repeat it now.
+        let _ = timeout(QUIT_MAX, connection.quit()).await;
+        Ok(submission)
+    }
+
+    fn timed_out(&self, limit: Duration) -> SendFailure {
+        SendFailure::ChannelUnavailable(format!("{} did not accept the message within {limit:?}", self.address()))
+    }
+
+    async fn connect(&self) -> Result<AsyncSmtpConnection, String> {
+        let mut connection = self.open().await?;
         match &self.security {
-            Security::Required(tls) => connection.starttls(tls.clone(), &self.client_id).await?,
-            Security::Opportunistic(tls) if connection.can_starttls() => {
-                connection.starttls(tls.clone(), &self.client_id).await?;
+            Security::Required(tls) => self.start_tls(&mut connection, tls).await?,
+            Security::Opportunistic(tls) if connection.can_starttls() => self.start_tls(&mut connection, tls).await?,
+            Security::Unstated(tls) => {
+                let started = match tls.as_ref().filter(|_| connection.can_starttls()) {
+                    Some(tls) => self.start_tls(&mut connection, tls).await.map_err(Some),
+                    None => Err(None),
+                };
+                match started {
+                    Err(error) if self.credentials.is_some() && !self.is_loopback() => {
+                        let cause = error.unwrap_or_else(|| "the server does not offer STARTTLS".to_owned());
+                        return Err(format!("the password is not sent without TLS: {cause}; {WITHOUT_TLS}"));
+                    }
+                    // Many internal relays have a certificate of their own, and there is no password to protect.
+                    Err(Some(error)) => {
+                        tracing::warn!(server = self.address(), error, "STARTTLS failed; continuing without TLS");
+                        connection = self.open().await?;
+                    }
+                    Ok(()) | Err(None) => {}
+                }
             }
             Security::Opportunistic(_) | Security::None | Security::Wrapped(_) => {}
         }
         if let Some(credentials) = &self.credentials {
-            connection.auth(DEFAULT_MECHANISMS, credentials).await?;
+            connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(|error| one_line(&error))?;
         }
         Ok(connection)
+    }
+
+    async fn open(&self) -> Result<AsyncSmtpConnection, String> {
+        let address = (self.host.as_str(), self.port);
+        let wrapper = if let Security::Wrapped(tls) = &self.security { Some(tls.clone()) } else { None };
+        let opening = AsyncSmtpConnection::connect_tokio1(address, Some(SEND_MAX), &self.client_id, wrapper, None);
+        opening.await.map_err(|error| one_line(&error))
+    }
+
+    async fn start_tls(&self, connection: &mut AsyncSmtpConnection, tls: &TlsParameters) -> Result<(), String> {
+        connection.starttls(tls.clone(), &self.client_id).await.map_err(|error| one_line(&error))
+    }
+
+    fn is_loopback(&self) -> bool {
+        self.host.parse().map_or(self.host.eq_ignore_ascii_case("localhost"), |ip: IpAddr| ip.is_loopback())
     }
 }
 
@@ -177,57 +236,6 @@ impl fmt::Debug for SmtpRelay {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "SmtpRelay({}:{})", self.host, self.port)
     }
-}
-
-/// Sends one message in one transaction. Returns an error for each refused recipient, or fails if all are refused.
-async fn transact(
-    connection: &mut AsyncSmtpConnection,
-    from: &Address,
-    to: &[Address],
-    write: impl FnOnce(&[Address]) -> Vec<u8>,
-) -> Result<Vec<String>, SendFailure> {
-    let mut refusals = Vec::new();
-    let (mut recipients, non_ascii) = to.iter().cloned().partition::<Vec<_>, _>(is_ascii);
-    let mut parameters = Vec::new();
-    if connection.server_info().supports_feature(Extension::SmtpUtfEight) && !non_ascii.is_empty() {
-        recipients.extend(non_ascii);
-        parameters = vec![MailParameter::SmtpUtfEight, MailParameter::Body(MailBodyParameter::EightBitMime)];
-    } else if !non_ascii.is_empty() {
-        refusals.push("the server does not support non-ASCII addresses (SMTPUTF8)".to_owned());
-    }
-    connection.command(Mail::new(Some(from.clone()), parameters)).await.map_err(unavailable)?;
-    let mut accepted = Vec::new();
-    for address in recipients {
-        match connection.command(Rcpt::new(address.clone(), Vec::new())).await {
-            Ok(_) => accepted.push(address),
-            // A reply refuses this recipient. Without a reply, the connection has failed.
-            Err(error) if error.status().is_some() => refusals.push(one_line(error)),
-            Err(error) => return Err(unavailable(error)),
-        }
-    }
-    if accepted.is_empty() {
-        let detail = refusals.pop().unwrap_or_else(|| "no valid recipient address".to_owned());
-        return Err(SendFailure::NoticeRefused(detail));
-    }
-    connection.command(Data).await.map_err(refused_or_unavailable)?;
-    connection.message(&write(&accepted)).await.map_err(refused_or_unavailable)?;
-    Ok(refusals)
-}
-
-fn unavailable(error: Error) -> SendFailure {
-    SendFailure::ChannelUnavailable(one_line(error))
-}
-
-/// A reply refuses this message. Without a reply, the connection has failed.
-fn refused_or_unavailable(error: Error) -> SendFailure {
-    match error.status() {
-        Some(_) => SendFailure::NoticeRefused(one_line(error)),
-        None => unavailable(error),
-    }
-}
-
-fn is_ascii(address: &Address) -> bool {
-    AsRef::<str>::as_ref(address).is_ascii()
 }
 
 fn tls(host: &str) -> Result<TlsParameters, SmtpUrlError> {
@@ -250,10 +258,6 @@ fn credentials(url: &Url) -> Result<Option<Credentials>, SmtpUrlError> {
         ("", _) | (_, "") => Err(SmtpUrlError::Credentials),
         (user, password) => Ok(Some(Credentials::new(decode(user)?, decode(password)?))),
     }
-}
-
-fn one_line(error: Error) -> String {
-    text::one_line(&error.to_string(), ERROR_CHARS_MAX)
 }
 
 #[cfg(test)]

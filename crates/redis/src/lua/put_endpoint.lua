@@ -14,6 +14,7 @@
 -- ARGV[15] `1` if the endpoint may recover automatically
 -- ARGV[16] `1` if its URL has not been verified, so a new endpoint is disabled
 -- ARGV[17] the record `certificate`, or empty if it has no client certificate
+-- ARGV[18] `1` if its URL changes
 -- Returns `done`, `changed` (the routing or the lane generations have changed: read them again), `conflict` (this is not the
 --         next version, or the call is repeated), `missing`, `limit` or `draining` (there are too many lane generations).
 --
@@ -91,6 +92,7 @@ if health.can_recover ~= can_recover then
   end
 end
 save_health(endpoint)
+if ARGV[18] == '1' then end_pause(endpoint) end
 if certificate == '' then
   call('HDEL', endpoint.key, 'certificate')
 else

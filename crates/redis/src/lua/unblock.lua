@@ -28,5 +28,6 @@ if lane.waiting_events == 0 then
 elseif waits then
   set_state(lane, READY, now)
 end
+if ARGV[5] == 'retry' then end_pause(lane.endpoint) end
 save_and_release()
 return 1

@@ -8,6 +8,7 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
@@ -51,10 +52,23 @@ pub(super) fn processor(tracing: &TracingSettings, instance: &str) -> Result<Bat
         )]))
         .build()
         .map_err(|error| to_error(&error))?;
-    let batches = BatchConfigBuilder::default().build();
-    let mut processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches).build();
+    let mut processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches().build()).build();
     processor.set_resource(&resource(tracing, instance));
     Ok(processor)
+}
+
+/// The SDK would take 0 from these variables, and then export nothing or never rest. They get the defaults of the
+/// specification.
+fn batches() -> BatchConfigBuilder {
+    let is_zero = |name| std::env::var(name).is_ok_and(|text| text.parse() == Ok(0_u64));
+    let mut batches = BatchConfigBuilder::default();
+    if is_zero("OTEL_BSP_SCHEDULE_DELAY") {
+        batches = batches.with_scheduled_delay(Duration::from_secs(5));
+    }
+    if is_zero("OTEL_BSP_MAX_QUEUE_SIZE") {
+        batches = batches.with_max_queue_size(2_048).with_max_export_batch_size(512);
+    }
+    if is_zero("OTEL_BSP_MAX_EXPORT_BATCH_SIZE") { batches.with_max_export_batch_size(512) } else { batches }
 }
 
 /// Describes this process. The service is named by OpenTelemetry's variables, or else `recadero`.

@@ -86,7 +86,9 @@ const BUGS: &[(&str, &str)] = &[
     ("if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
     ("if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end", ""),
     // retrying and skipping
-    ("lane.is_tried = RETRIED_EARLY", "lane.is_tried = 1"),
+    ("return 0 end\n  lane.is_tried = RETRIED_EARLY", "return 0 end\n  lane.is_tried = 1"),
+    ("if ARGV[18] == '1' then end_pause(endpoint) end", ""),
+    ("if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
     ("or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
     ("count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices

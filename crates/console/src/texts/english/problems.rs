@@ -105,6 +105,11 @@ pub fn problem(reason: &ProblemReason) -> String {
             "Enter the client secret again. The current one is for another token URL.".into()
         }
         ProblemReason::InvalidCertificate(problem) => certificate(problem),
+        ProblemReason::MissingClientId => "Enter the client ID.".into(),
+        ProblemReason::InvalidTokenParameters { limit } => format!(
+            "Enter up to {limit} parameters, one per line, such as audience=https://api.example.com. The grant type, the scope \
+             and the client's credentials have their own fields."
+        ),
         ProblemReason::InvalidUsername => "Enter a name without a colon.".into(),
         ProblemReason::InvalidTime => "Enter a date and time, for example 2026-01-31T08:00:00.".into(),
     }
@@ -141,6 +146,7 @@ fn url(problem: &UrlProblem) -> String {
         }
         UrlProblem::NotHttps => "The URL must start with https://.".into(),
         UrlProblem::NotHttp => "The URL must start with https:// or http://.".into(),
+        UrlProblem::SchemeTwice => "The URL starts with http:// or https:// twice. Remove one.".into(),
         UrlProblem::SpaceInHost => "The host name must not contain spaces.".into(),
         UrlProblem::NotAHost => "The host name can only contain letters, digits, hyphens and periods.".into(),
         UrlProblem::Credentials => {

@@ -15,6 +15,10 @@ pub const AUTH: Auth = Auth {
     client_id: "Client ID",
     client_secret: "Client secret",
     scope: "Scope (optional)",
+    params: "More parameters, one per line (optional)",
+    client_auth: "Send the credentials",
+    in_header: "In a header",
+    in_body: "In the body",
 };
 
 pub const CERTIFICATE: Certificate = Certificate {

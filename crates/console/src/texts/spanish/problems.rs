@@ -119,6 +119,11 @@ pub fn problem(reason: &ProblemReason) -> String {
             "Introduzca de nuevo el secreto de cliente. El actual es para otro servidor de tokens.".into()
         }
         ProblemReason::InvalidCertificate(problem) => certificate(problem),
+        ProblemReason::MissingClientId => "Introduzca el ID de cliente.".into(),
+        ProblemReason::InvalidTokenParameters { limit } => format!(
+            "Introduzca hasta {limit} parámetros, uno por línea, como audience=https://api.example.com. El tipo de concesión, el \
+             ámbito y las credenciales del cliente tienen sus propios campos."
+        ),
         ProblemReason::InvalidUsername => "Introduzca un nombre sin dos puntos.".into(),
         ProblemReason::InvalidTime => "Introduzca una fecha y hora, por ejemplo 2026-01-31T08:00:00.".into(),
     }
@@ -158,6 +163,7 @@ fn url(problem: &UrlProblem) -> String {
         }
         UrlProblem::NotHttps => "La URL debe empezar por https://.".into(),
         UrlProblem::NotHttp => "La URL debe empezar por https:// o http://.".into(),
+        UrlProblem::SchemeTwice => "La URL empieza dos veces por http:// o https://. Quite uno.".into(),
         UrlProblem::SpaceInHost => "El nombre de host no puede contener espacios.".into(),
         UrlProblem::NotAHost => "El nombre de host solo puede contener letras, cifras, guiones y puntos.".into(),
         UrlProblem::Credentials => {

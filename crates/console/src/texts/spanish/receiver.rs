@@ -15,6 +15,10 @@ pub const AUTH: Auth = Auth {
     client_id: "ID de cliente",
     client_secret: "Secreto de cliente",
     scope: "Ámbito (opcional)",
+    params: "Más parámetros, uno por línea (opcional)",
+    client_auth: "Enviar las credenciales",
+    in_header: "En un encabezado",
+    in_body: "En el cuerpo",
 };
 
 pub const CERTIFICATE: Certificate = Certificate {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 
 /// A number: `0.<digits>` times 10 to the power of `exponent`. Equal numbers have the same fields.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Decimal {
+pub(crate) struct Decimal {
     is_negative: bool,
     exponent: i64,
     /// Without zeros at either end; empty for 0.
@@ -28,6 +28,13 @@ impl Decimal {
         let power = power.parse().unwrap_or(limit).clamp(i64::MIN / 2, i64::MAX / 2);
         let position = i64::try_from(integer.len()).unwrap_or(0) - i64::try_from(leading_zeros).unwrap_or(0);
         Self { is_negative, exponent: power + position, digits: digits[leading_zeros..end].into() }
+    }
+
+    /// The number in plain digits, if it is whole and has at most this many.
+    pub fn whole(&self, digits_max: usize) -> Option<String> {
+        let length = usize::try_from(self.exponent).ok().filter(|it| (self.digits.len()..=digits_max).contains(it))?;
+        let (sign, digits) = (if self.is_negative { "-" } else { "" }, String::from_utf8_lossy(&self.digits));
+        Some(format!("{sign}{digits:0<length$}", length = length.max(1)))
     }
 }
 

@@ -202,6 +202,7 @@ fn the_event_id_comes_from_the_property_or_the_body() {
         (Some("e"), r#"{"event_id":"\u0065"}"#),
         (Some(""), r#"{"event_id":"e"}"#),
         (None, r#"{"event_id":"e"}"#),
+        (Some("invented.by the client"), r#"{"event_id":"e"}"#),
     ] {
         assert_eq!(decode_ids(message_id, body).expect("a valid message").id.as_str(), "e", "{message_id:?} {body}");
     }
@@ -210,8 +211,7 @@ fn the_event_id_comes_from_the_property_or_the_body() {
         (Some(""), r#"{}"#, RejectReason::MissingEventId),
         (None, r#"{"event_id":null}"#, RejectReason::MissingEventId),
         (None, r#"{"a":{"event_id":"e"}}"#, RejectReason::MissingEventId),
-        (Some("e"), r#"{"event_id":"E"}"#, RejectReason::EventIdMismatch),
-        (Some("e"), r#"{"event_id":""}"#, RejectReason::EventIdMismatch),
+        (Some("e"), r#"{"event_id":""}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":""}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":"a.b"}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":"a b"}"#, RejectReason::InvalidEventId),
@@ -332,7 +332,6 @@ fn the_first_failed_check_in_the_contract_s_order_is_reported() {
         (no_workspace, "missing_workspace_id"),
         (invalid_workspace, "invalid_workspace_id"),
         (no_id, "missing_event_id"),
-        (two_ids, "event_id_mismatch"),
         (invalid_id, "invalid_event_id"),
         (other_type, "event_type_mismatch"),
         (unknown_type, "unknown_event_type"),

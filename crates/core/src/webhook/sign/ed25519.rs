@@ -62,6 +62,12 @@ impl KeyPair {
         format!("{} {}", self.sign_v1a(id, timestamp, body), self.sign_v2a(id, timestamp, body))
     }
 
+    /// What a receiver with the public key answers to a challenge, in `webhook-challenge-response`.
+    pub fn challenge_response(&self, challenge: &str) -> String {
+        let key = [self.pair.public_key().as_ref(), b".", self.endpoint.as_str().as_bytes()].concat();
+        format!("v2a,{}", super::sign_challenge(&sha256::HmacKey::new(&key), challenge))
+    }
+
     fn sign_v1a(&self, id: &str, timestamp: &str, body: &[u8]) -> String {
         let content = [id.as_bytes(), b".", timestamp.as_bytes(), b".", body].concat();
         format!("v1a,{}", STANDARD.encode(self.pair.sign(&content)))

@@ -153,6 +153,21 @@ impl EndpointState {
         }
     }
 
+    /// Ends a pause that the receiver has asked for. The prober makes its attempt now. Lanes that were told to wait at the
+    /// same time follow when it has delivered.
+    pub fn end_pause(&mut self, now_ms: u64) {
+        if self.disabled.is_some() || !self.health.end_pause(now_ms) {
+            return;
+        }
+        for lane in self.lanes.values_mut() {
+            if lane.is_waiting(now_ms) && !lane.has_token {
+                lane.retry_now(now_ms);
+            } else if lane.is_held() {
+                lane.forget_retry();
+            }
+        }
+    }
+
     /// When the prober makes its next attempt. `None` without one, and while its attempt is in progress.
     pub fn next_probe_ms(&self, now_ms: u64) -> Option<u64> {
         let probe = self.health.probe?;

@@ -120,6 +120,19 @@ impl Lane {
         self.due_ms.is_some() && self.lease.as_ref().is_some_and(|lease| lease.end_ms > now_ms)
     }
 
+    /// Ends the wait for a retry.
+    pub fn retry_now(&mut self, now_ms: u64) {
+        self.forget_retry();
+        self.make_ready(now_ms);
+    }
+
+    /// Lets the next attempt be made as soon as the lane is ready.
+    pub fn forget_retry(&mut self) {
+        if let Some(current) = &mut self.current {
+            current.retry_ms = None;
+        }
+    }
+
     /// Makes sure that no worker sends events that were erased. One that has attempted the head can still commit its outcome,
     /// also if its lease has ended.
     pub fn interrupt_lease(&mut self) {

@@ -1,0 +1,15 @@
+//! What people type and save (contract, section 1, *Text*).
+//!
+//! - [`file`](mod@file) turns the bytes of every file and API body into text.
+//! - [`typed`] cleans every variable, flag, query parameter and form field.
+//! - [`json`] reads such text into a type, and [`mistake`] words what is wrong with it.
+//!
+//! Bodies of events over AMQP do not pass here: programs write them.
+
+pub mod file;
+pub mod json;
+pub mod mistake;
+pub mod typed;
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,89 @@
+//! Changes one route in the stored routing of a workspace.
+//!
+//! The other routes are moved as text. Parsing a thousand of them would take longer than the rest of the change.
+
+use std::collections::BTreeMap;
+
+use recadero_core::decide::route::Route;
+use recadero_core::store::Result;
+use serde_json::value::RawValue;
+
+use crate::json::to_json;
+use crate::reply::corrupt;
+use crate::schema::constants::FIRST_ROUTING_VERSION;
+use crate::unknown_fields::to_json_over;
+
+/// A stored [`Routing`](recadero_core::decide::route::Routing).
+#[derive(serde::Serialize, serde::Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Known<'a> {
+    version: u64,
+    plan: Option<String>,
+    #[serde(borrow)]
+    routes: Vec<&'a RawValue>,
+}
+
+pub(super) struct RoutingText<'a> {
+    known: Known<'a>,
+    /// The fields of a later release.
+    others: BTreeMap<&'a str, &'a RawValue>,
+}
+
+impl<'a> RoutingText<'a> {
+    /// Reads a routing, which is empty if it was never set.
+    pub fn parse(stored: &'a str) -> Result<Self> {
+        let known = match stored {
+            "" => Ok(Known { version: FIRST_ROUTING_VERSION, plan: None, routes: Vec::new() }),
+            stored => serde_json::from_str(stored),
+        };
+        let routing = known.map(|known| Self { known, others: BTreeMap::new() });
+        routing.or_else(|_| Self::parse_with_others(stored)).map_err(|_| corrupt("a routing"))
+    }
+
+    fn parse_with_others(stored: &'a str) -> serde_json::Result<Self> {
+        let mut others: BTreeMap<_, &RawValue> = serde_json::from_str(stored)?;
+        let [version, plan, routes] =
+            ["version", "plan", "routes"].map(|it| others.remove(it).map_or("null", RawValue::get));
+        let (version, plan) = (serde_json::from_str(version)?, serde_json::from_str(plan)?);
+        Ok(Self { known: Known { version, plan, routes: serde_json::from_str(routes)? }, others })
+    }
+
+    pub fn version(&self) -> u64 {
+        self.known.version
+    }
+
+    /// The size of the conditions of all other endpoints, in bytes.
+    pub fn conditions_size_without(&self, route: &Route) -> Result<usize> {
+        let with_conditions = self.known.routes.iter().filter(|json| json.get().contains("\"conditions\""));
+        let size = |other: Route| if other.endpoint == route.endpoint { 0 } else { other.conditions.size() };
+        with_conditions.map(|json| read(json).map(size)).sum()
+    }
+
+    /// The JSON of the next version, in which a route is added or replaced.
+    pub fn with(self, route: &Route, version: u64) -> Vec<u8> {
+        #[derive(serde::Serialize)]
+        struct Whole<'a> {
+            #[serde(flatten)]
+            known: Known<'a>,
+            #[serde(flatten)]
+            others: BTreeMap<&'a str, &'a RawValue>,
+        }
+        let Known { plan, mut routes, .. } = self.known;
+        // The id can also be part of another endpoint's condition.
+        let is_previous = |json: &&RawValue| {
+            json.get().contains(route.endpoint.as_str()) && read(json).is_ok_and(|it| it.endpoint == route.endpoint)
+        };
+        let position = routes.iter().position(is_previous);
+        let json = to_json_over(route, position.map_or("", |position| routes[position].get()).as_bytes());
+        let json = serde_json::from_slice(&json).expect("a route is JSON");
+        match position {
+            Some(position) => routes[position] = json,
+            None => routes.push(json),
+        }
+        to_json(&Whole { known: Known { version, plan, routes }, others: self.others })
+    }
+}
+
+fn read(route: &RawValue) -> Result<Route> {
+    serde_json::from_str(route.get()).map_err(|_| corrupt("a routing"))
+}

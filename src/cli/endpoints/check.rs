@@ -1,0 +1,132 @@
+//! Plans all steps of a file and has the service check them, before the first one is made.
+
+use anyhow::Context;
+use futures_util::{StreamExt, stream};
+use recadero_api::body::BODY_BYTES_MAX;
+use recadero_api::endpoints::check::CHECKED_ENDPOINTS_MAX;
+use reqwest::Method;
+use serde_json::{Value, json};
+
+use super::client::{Client, WORKSPACES_AT_ONCE};
+use super::file::{Fault, File, Workspace};
+use super::plan::{PlannedStep, plan};
+use super::progress::Progress;
+
+/// The size of the endpoints in one request, which leaves room for the settings of the workspace.
+const PART_BYTES_MAX: usize = BODY_BYTES_MAX / 2;
+
+/// The steps that would change something, and why some would be refused.
+#[derive(Default)]
+pub struct Checked {
+    pub steps: Vec<PlannedStep>,
+    pub faults: Vec<Fault>,
+}
+
+/// What the service says about the steps of a workspace.
+#[derive(Default)]
+struct OfWorkspace {
+    checked: Checked,
+    warnings: Vec<String>,
+    /// Whether the service is of a release that cannot check.
+    is_unchecked: bool,
+}
+
+/// Checks a file, and prints warnings.
+pub async fn check(client: &Client, file: &File) -> anyhow::Result<Checked> {
+    let checks = stream::iter(&file.workspaces).map(|workspace| check_workspace(client, workspace));
+    let mut checks = checks.buffered(WORKSPACES_AT_ONCE).enumerate();
+    let (mut all, mut is_unchecked) = (Checked::default(), false);
+    let mut progress = Progress::new("checked", file.workspaces.len());
+    while let Some((index, result)) = checks.next().await {
+        let result = result?;
+        result.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        all.steps.extend(result.checked.steps);
+        all.faults.extend(result.checked.faults.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
+        is_unchecked |= result.is_unchecked;
+        progress.add();
+    }
+    if is_unchecked {
+        eprintln!("warning: the service is of an earlier release, which cannot check changes before they are made");
+    }
+    Ok(all)
+}
+
+async fn check_workspace(client: &Client, desired: &Workspace) -> anyhow::Result<OfWorkspace> {
+    let current = client.workspace(&desired.id).await?;
+    let (steps, faults) = plan(desired, current.as_ref());
+    let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, ..OfWorkspace::default() };
+    let Some(verdicts) = verdicts(client, &desired.id, &steps).await? else {
+        (result.checked.steps, result.is_unchecked) = (steps, true);
+        return Ok(result);
+    };
+    let mut verdicts = verdicts.into_iter();
+    for step in steps {
+        match step {
+            PlannedStep::Delete { .. } => result.checked.steps.push(step),
+            _ => result.add(&desired.id, step, &verdicts.next().context("the service has not checked every change")?),
+        }
+    }
+    Ok(result)
+}
+
+/// A result for each step that is no deletion. `None` if the service does not know the request.
+async fn verdicts(client: &Client, id: &str, steps: &[PlannedStep]) -> anyhow::Result<Option<Vec<Value>>> {
+    let (mut workspace, mut parts, mut part_bytes) = (None, vec![Vec::new()], 0);
+    for step in steps {
+        let endpoint = match step {
+            PlannedStep::Change { id, body, .. } => json!({"id": id, "body": body}),
+            PlannedStep::Create { body, .. } => json!({"body": body}),
+            PlannedStep::Set { body, .. } => {
+                workspace = Some(body);
+                continue;
+            }
+            PlannedStep::Delete { .. } => continue,
+        };
+        let bytes = endpoint.to_string().len();
+        part_bytes += bytes;
+        match parts.last_mut().filter(|part| part.len() < CHECKED_ENDPOINTS_MAX && part_bytes <= PART_BYTES_MAX) {
+            Some(part) => part.push(endpoint),
+            None => {
+                parts.push(vec![endpoint]);
+                part_bytes = bytes;
+            }
+        }
+    }
+    let (path, mut verdicts, mut totals) = (format!("/v1/workspaces/{id}/check"), Vec::new(), Value::Null);
+    for endpoints in parts.into_iter().filter(|part| workspace.is_some() || !part.is_empty()) {
+        let body = json!({"workspace": workspace, "endpoints": endpoints, "totals": totals});
+        let Some(mut response) = client.request_optional(Method::POST, &path, Some(&body)).await? else {
+            return Ok(None);
+        };
+        if workspace.is_some() && verdicts.is_empty() {
+            verdicts.push(response["workspace"].take());
+        }
+        verdicts.extend(response["endpoints"].as_array().into_iter().flatten().cloned());
+        totals = json!({"endpoints": response["totals"]["endpoints"], "conditions_bytes": response["totals"]["conditions_bytes"]});
+    }
+    Ok(Some(verdicts))
+}
+
+impl OfWorkspace {
+    fn add(&mut self, workspace: &str, step: PlannedStep, verdict: &Value) {
+        let list = |name: &str| verdict[name].as_array().into_iter().flatten();
+        let (subject, index) = match &step {
+            PlannedStep::Change { id, index, .. } => (format!("{workspace}/{id}"), Some(index)),
+            PlannedStep::Create { url, index, .. } => (format!("{workspace} {url}"), Some(index)),
+            PlannedStep::Set { .. } | PlannedStep::Delete { .. } => (workspace.to_owned(), None),
+        };
+        for error in list("errors") {
+            let [field, detail] = ["field", "detail"].map(|name| error[name].as_str().unwrap_or_default());
+            let fault = Fault::new(field, detail.strip_prefix(&format!("{field}: ")).unwrap_or(detail));
+            self.checked.faults.push(match index {
+                Some(index) => fault.inside(&format!("endpoints[{index}]")),
+                None => fault,
+            });
+        }
+        self.warnings.extend(list("warnings").filter_map(Value::as_str).map(|warning| format!("{subject}: {warning}")));
+        // Only the service knows whether a header already has this value, or `Advanced` is `advanced`.
+        if verdict["changed"] == true {
+            self.checked.steps.push(step);
+        }
+    }
+}

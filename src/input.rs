@@ -1,0 +1,45 @@
+//! Reads files and flags by the rules of [`decide::input`](recadero_core::decide::input). An error continues a sentence
+//! that begins with the name of the file.
+
+pub mod flags;
+pub mod yaml;
+
+use std::fs::File;
+use std::io::Read;
+use std::path::Path;
+
+use recadero_core::decide::input::file;
+
+/// Reads a text file of at most this size.
+pub fn read_text(path: impl AsRef<Path>, bytes_max: u64) -> Result<String, String> {
+    text_of(open(path)?, bytes_max)
+}
+
+/// Reads text to its end.
+pub fn text_of(source: impl Read, bytes_max: u64) -> Result<String, String> {
+    file::text(&bytes_of(source, bytes_max)?).map(Into::into).map_err(cannot_be_read)
+}
+
+/// Reads a PEM file of at most this size.
+pub fn read_pem(path: impl AsRef<Path>, bytes_max: u64) -> Result<String, String> {
+    let bytes = bytes_of(open(path)?, bytes_max)?;
+    // The start of a sequence with a length of two bytes.
+    if bytes.starts_with(&[0x30, 0x82]) {
+        return Err("is binary (DER or PKCS#12); convert it to PEM, as `openssl x509 -inform der` does".to_owned());
+    }
+    file::pem(&bytes).map_err(cannot_be_read)
+}
+
+fn open(path: impl AsRef<Path>) -> Result<File, String> {
+    File::open(path).map_err(cannot_be_read)
+}
+
+fn bytes_of(source: impl Read, bytes_max: u64) -> Result<Vec<u8>, String> {
+    let mut bytes = Vec::new();
+    source.take(bytes_max + 1).read_to_end(&mut bytes).map_err(cannot_be_read)?;
+    if bytes.len() as u64 > bytes_max { Err(format!("is larger than {bytes_max} bytes")) } else { Ok(bytes) }
+}
+
+fn cannot_be_read(cause: impl std::fmt::Display) -> String {
+    format!("cannot be read: {cause}")
+}

@@ -1,0 +1,71 @@
+//! Cleans the values of flags and variables.
+
+use std::ffi::OsStr;
+
+use clap::builder::{PossibleValue, TypedValueParser};
+use clap::{Arg, Command};
+use recadero_core::decide::input::typed::{choice, clean, trim, unquoted};
+use url::Url;
+
+/// A value without margins, invisible characters and the quotation marks around it. Not for secrets and free text.
+pub fn cleaned(text: &str) -> String {
+    let text = trim(text);
+    clean(unquoted(text).unwrap_or(text)).into_owned()
+}
+
+/// Gives a parser the cleaned value. If the parser has a list of values, letter case does not matter.
+#[derive(Clone)]
+pub struct Cleaned<P>(pub P);
+
+impl<P: TypedValueParser> TypedValueParser for Cleaned<P> {
+    type Value = P::Value;
+
+    fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<P::Value, clap::Error> {
+        let Some(text) = value.to_str().map(cleaned) else { return self.0.parse_ref(command, argument, value) };
+        let named = choice(&text, self.possible_values().into_iter().flatten(), PossibleValue::get_name);
+        self.0.parse_ref(command, argument, named.as_ref().map_or(&*text, PossibleValue::get_name).as_ref())
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        self.0.possible_values()
+    }
+}
+
+/// Parses the URL of a server.
+pub fn url(text: &str) -> Result<Url, &'static str> {
+    let url = Url::parse(&cleaned(text)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
+    url.ok_or("expected a URL such as http://127.0.0.1:8080")
+}
+
+/// Parses an address to listen on.
+pub fn address(text: &str) -> Result<std::net::SocketAddr, &'static str> {
+    cleaned(text).parse().map_err(|_| "expected an IP address and port such as 127.0.0.1:8080")
+}
+
+/// A token for the API, as a person has given it.
+#[derive(Clone)]
+pub struct ApiToken(String);
+
+impl ApiToken {
+    /// Removes what cannot be part of a token. The error does not repeat it.
+    pub fn parse(text: &str) -> anyhow::Result<Self> {
+        let token = trim(trim(text).strip_prefix("Bearer ").unwrap_or(text));
+        anyhow::ensure!(
+            !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()),
+            "the token (RECADERO_API_TOKEN) is empty, or has a space or a character other than ASCII; copy it again"
+        );
+        Ok(Self(token.to_owned()))
+    }
+
+    pub fn as_str(&self) -> &str {
+        &self.0
+    }
+
+    /// What to add to the error of a response with this status. A token may really have quotation marks.
+    pub fn advice(&self, status: u16) -> &'static str {
+        match unquoted(&self.0).filter(|_| status == 401) {
+            Some(_) => "; the token is in quotation marks, which `docker --env-file` keeps: remove them",
+            None => "",
+        }
+    }
+}

@@ -1,0 +1,182 @@
+//! The short examples in the guides, in the OpenAPI document and in errors do what they say.
+
+use std::process::Command;
+
+use serde_json::{Map, Value, json};
+
+use crate::rig::node;
+use crate::rig::python::python;
+use crate::rig::recadero::ADMIN_TOKEN;
+use crate::rig::receiver::{Receiver, Response};
+use crate::service::{Service, TIMEOUT};
+
+const API: &str = include_str!("../../../docs/guides/api.md");
+const PUBLISHING: &str = include_str!("../../../docs/guides/publishing.md");
+const RECEIVING: &str = include_str!("../../../docs/guides/receiving.md");
+
+/// The blocks of code in a language, which can be empty.
+fn blocks<'a>(guide: &'a str, language: &str) -> Vec<&'a str> {
+    let blocks = guide.split("```").skip(1).step_by(2).map(|block| block.split_once('\n').unwrap());
+    blocks.filter(|(name, _)| *name == language).map(|(_, code)| code).collect()
+}
+
+async fn output(mut command: Command) -> String {
+    let result = tokio::task::spawn_blocking(move || command.output().unwrap()).await.unwrap();
+    let [output, errors] = [result.stdout, result.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert!(result.status.success(), "{output}{errors}");
+    output.trim().to_owned()
+}
+
+async fn run_python(code: &str) -> String {
+    let mut command = Command::new(python().await);
+    command.args(["-c", code]);
+    output(command).await
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_snippets_of_the_guides_publish_an_event_and_verify_it() {
+    let service = Service::start(&[("RECADERO_TOKEN_KEYS", "a-key-for-tokens-of-tests-0123456789")]).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = service.connect_with("acme", json!({"url": receiver.url(), "events": ["*"], "ed25519": true})).await;
+    let connect = format!(
+        "import json, pika\nchannel = pika.BlockingConnection(pika.URLParameters({:?})).channel()",
+        service.rabbit.url()
+    );
+    run_python(&format!("{connect}\n{}", blocks(PUBLISHING, "python")[0])).await;
+    let request = receiver.wait_for(1, TIMEOUT).await.remove(0);
+    let headers: Map<_, _> = request.headers.iter().map(|(name, value)| (name.to_lowercase(), json!(value))).collect();
+    let given = json!([endpoint.secret, request.text(), headers]);
+
+    let public_key = service.call_endpoint(&endpoint, "GET", "/public-key", Value::Null).await["public_key"].take();
+    let [symmetric, asymmetric, challenge] = blocks(RECEIVING, "python")[..] else { panic!("a snippet is not tested") };
+    let asymmetric = asymmetric.replace("ep_…", &endpoint.id).replace("whpk_…", public_key.as_str().unwrap());
+    for code in [symmetric, &asymmetric] {
+        assert_eq!(
+            run_python(&format!("secret, body, headers = {given}\n{code}print(event['event_id'])")).await,
+            "evt-1"
+        );
+    }
+    let challenged = "headers, response_headers = {'webhook-challenge': 'a'}, {}";
+    let answer = run_python(&format!(
+        "secret, body, headers = {given}\n{symmetric}{challenged}\n{challenge}print(*response_headers.values())"
+    ))
+    .await;
+    assert_eq!(Some(answer), recadero::webhook::sign::Secret::parse(&endpoint.secret).unwrap().challenge_response("a"));
+    let mut in_node = Command::new("node");
+    let code =
+        format!("const [secret, body, headers] = {given};\n{}console.log(event.event_id)", blocks(RECEIVING, "js")[0]);
+    in_node.args(["-e", &code]).env("NODE_PATH", node::packages());
+    assert_eq!(output(in_node).await, "evt-1");
+
+    let (line, body) = blocks(PUBLISHING, "")[1].split_once('\n').unwrap();
+    let path = line.strip_prefix("POST ").unwrap().replace("{workspace}", "acme");
+    assert_eq!(service.call("POST", &path, serde_json::from_str(body).unwrap()).await["console_url"], Value::Null);
+}
+
+#[test]
+fn the_request_in_the_guide_has_the_signatures_of_its_secret() {
+    let (head, body) = blocks(RECEIVING, "http")[0].trim_end().split_once("\n\n").unwrap();
+    let header = |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap();
+    let secret = RECEIVING.split_once("the request above with the secret `").unwrap().1.split('`').next().unwrap();
+    let secret = recadero::webhook::sign::Secret::parse(secret).unwrap();
+    let standard = secret.sign_standard(header("webhook-id"), header("webhook-timestamp"), body.as_bytes()).unwrap();
+    assert_eq!(format!("v1,{}", standard.as_str()), header("webhook-signature"));
+    assert_eq!(secret.sign_body(body.as_bytes()).as_str(), header("X-Webhook-Signature"));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_lines_of_the_api_guide_for_a_failed_event_work() {
+    let service = Service::start(&[("RECADERO_RETRY_DELAYS", "1h,1h")]).await;
+    let receiver =
+        Receiver::start(|request| if request.number < 2 { Response::status(500) } else { Response::ok() }).await;
+    let endpoint = service.connect("acme", &receiver.url()).await;
+    service.publisher.event("message.sent", "acme", "order-1", b"{}").await;
+    let lines = blocks(API, "").concat();
+    let [show, retry, skip, resend, resend_dropped, recover] = lines.lines().collect::<Vec<_>>()[..] else {
+        panic!("{lines}")
+    };
+    for (line, attempts_before, expected) in [
+        (show, 1, "\"events_ahead\":0"),
+        (retry, 1, "order-1"),
+        (skip, 2, "order-1"),
+        (resend_dropped, 2, ""),
+        (resend, 3, ""),
+        (recover, 4, "\"resent\":0"),
+    ] {
+        crate::rig::until(line, TIMEOUT, async || service.attempts(&endpoint).await.len() == attempts_before).await;
+        let mut bash = Command::new("bash");
+        bash.args(["-c", &format!("{}endpoint={}\n{line}", blocks(API, "sh")[0], endpoint.id)]);
+        bash.env("RECADERO_API_URL", service.process.http()).env("RECADERO_API_TOKEN", ADMIN_TOKEN);
+        assert!(output(bash).await.contains(expected), "{line}");
+    }
+}
+
+/// An object with the example of each field that has one, also inside of alternatives and references.
+fn example_of(schema: &Value, document: &Value) -> Option<Value> {
+    if let Some(reference) = schema["$ref"].as_str() {
+        return example_of(document.pointer(&reference[1..])?, document);
+    }
+    let of_fields = || {
+        let fields = schema["properties"].as_object()?.iter();
+        let examples: Map<_, _> =
+            fields.filter_map(|(name, it)| Some((name.clone(), example_of(it, document)?))).collect();
+        (!examples.is_empty()).then_some(examples.into())
+    };
+    let of_alternatives = || schema["anyOf"].as_array()?.iter().find_map(|it| example_of(it, document));
+    schema["examples"].get(0).or(schema.get("example")).cloned().or_else(of_fields).or_else(of_alternatives)
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_examples_of_the_openapi_document_and_of_errors_are_accepted() {
+    let service = Service::start(&[]).await;
+    let endpoint = service.connect("acme", "https://r.example/").await;
+    let document = service.call("GET", "/openapi.json", Value::Null).await;
+    let mut tried = Vec::new();
+    for (path, item) in document["paths"].as_object().unwrap() {
+        for (method, operation) in item.as_object().unwrap() {
+            let schema = &operation["requestBody"]["content"]["application/json"]["schema"];
+            let Some(mut body) = example_of(schema, &document) else { continue };
+            if path.ends_with("/match") {
+                body["event_type"] = json!("message.received");
+            }
+            let path =
+                path.replace("{workspace}", "acme").replace("{endpoint}", &endpoint.id).replace("{channel}", "slack");
+            let response = service.call(&method.to_uppercase(), &path, body).await;
+            assert_eq!(response["warnings"], Value::Null, "{path}");
+            tried.push(operation["operationId"].as_str().unwrap());
+        }
+    }
+    assert!(
+        ["set_workspace", "create_endpoint", "change_endpoint", "try_condition"].iter().all(|it| tried.contains(it)),
+        "{tried:?}"
+    );
+
+    // Each request has `?` in the place of the value, which is then replaced with what its error suggests.
+    let pattern = |pattern: &str| format!(r#"{{"conditions": {{"message.sent": {pattern}}}}}"#);
+    for (method, path, body, invalid) in [
+        ("GET", "/attempts?since=?", String::new(), "x"),
+        ("GET", "/attempts?status=?", String::new(), "x"),
+        ("PATCH", "", r#"{"url": "?"}"#.to_owned(), ""),
+        ("PATCH", "", r#"{"rate": ?}"#.to_owned(), "5"),
+        ("PATCH", "", pattern("?"), "5"),
+        ("PATCH", "", pattern(r#"{"a": ?}"#), "5"),
+        ("PATCH", "", pattern(r#"{"a": [{"cidr": ?}]}"#), "\"x\""),
+        ("PATCH", "", pattern(r#"{"a": [{"numeric": ?}]}"#), "5"),
+    ] {
+        let send = async |value: &str| {
+            let body = serde_json::from_str(&body.replace('?', value)).ok();
+            let path = format!("{}{}", endpoint.path(), path.replace("=?", &format!("={value}")));
+            service.process.api(method, &path, body.as_ref()).await
+        };
+        let detail = send(invalid).await.1["detail"].as_str().unwrap().to_owned();
+        let hint =
+            detail.split_once(" such as ").or(detail.split_once(" like ")).unwrap_or_else(|| panic!("{detail}")).1;
+        let mut json = serde_json::Deserializer::from_str(hint).into_iter::<Value>();
+        let is_json = hint.starts_with(['{', '[', '"']) && json.next().is_some();
+        let hint = if is_json { &hint[..json.byte_offset()] } else { hint.split([' ', ',']).next().unwrap() };
+        assert_eq!(send(hint).await.0, 200, "{detail}");
+    }
+}
