@@ -69,6 +69,7 @@ if changes_lanes then
   save_generations(endpoint)
 end
 if exists(endpoint) then
+  if ARGV[18] == '1' then end_pause(endpoint) end
   -- A lane that waits to retry an event that is no longer wanted becomes ready, and the event is skipped.
   for _, lane in ipairs(endpoint.lanes) do
     if lane.state == WAITING and lane.due_ms > now and not wants_head(config, lane) then
@@ -92,7 +93,6 @@ if health.can_recover ~= can_recover then
   end
 end
 save_health(endpoint)
-if ARGV[18] == '1' then end_pause(endpoint) end
 if certificate == '' then
   call('HDEL', endpoint.key, 'certificate')
 else
