@@ -115,9 +115,9 @@ impl Lane {
     }
 
     /// Whether an attempt can be in progress. A worker that was told that the lane is held makes none, but its token stays
-    /// valid.
+    /// valid, also when the lane is released again.
     pub fn is_leased(&self, now_ms: u64) -> bool {
-        self.due_ms.is_some() && self.lease.as_ref().is_some_and(|lease| lease.end_ms > now_ms)
+        self.lease.as_ref().is_some_and(|lease| self.due_ms == Some(lease.end_ms) && lease.end_ms > now_ms)
     }
 
     /// Ends the wait for a retry.
