@@ -3,6 +3,7 @@
 use std::sync::LazyLock;
 use std::time::Duration;
 
+use recadero_core::clock::Clock;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::observe::telemetry::TelemetryEvent;
@@ -17,7 +18,9 @@ use crate::{Api, Code, Problem, ProblemReason, audit};
 /// as many endpoints as a workspace may have by default, and to enable them again.
 const CHANGES: Rate = Rate { per_second: 10, burst: 2_000 };
 
-static CHANGE_LIMITER: LazyLock<RateLimiter<WorkspaceId>> = LazyLock::new(|| RateLimiter::new(CHANGES));
+/// All APIs of a process share it, and their clocks may differ, so it has its own.
+static CHANGE_LIMITER: LazyLock<(RateLimiter<WorkspaceId>, Clock)> =
+    LazyLock::new(|| (RateLimiter::new(CHANGES), Clock::system()));
 
 impl Api {
     /// Enables an endpoint, once its URL is verified. Returns how many events were discarded on request.
@@ -30,7 +33,7 @@ impl Api {
         let before = self.endpoint(workspace, endpoint).await?;
         self.require_plan(workspace).await?;
         match before.disabled {
-            Some(_) => self.limit_change_rate(workspace)?,
+            Some(_) => Self::limit_change_rate(workspace)?,
             None => audit::describe_void(),
         }
         if before.config.unverified {
@@ -48,7 +51,7 @@ impl Api {
     pub async fn disable_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<(), Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         match before.disabled {
-            None => self.limit_change_rate(workspace)?,
+            None => Self::limit_change_rate(workspace)?,
             Some(disabled) if disabled.reason == DisableReason::Manual => audit::describe_void(),
             Some(disabled) if disabled.reason == DisableReason::Unverified => {
                 audit::describe_void();
@@ -82,8 +85,9 @@ impl Api {
     }
 
     /// Returns an error if the workspace has enabled and disabled endpoints too often.
-    fn limit_change_rate(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
-        CHANGE_LIMITER.try_consume(workspace.clone(), 1, self.clock.monotonic()).map_err(|wait| {
+    fn limit_change_rate(workspace: &WorkspaceId) -> Result<(), Problem> {
+        let (limiter, clock) = &*CHANGE_LIMITER;
+        limiter.try_consume(workspace.clone(), 1, clock.monotonic()).map_err(|wait| {
             let detail = "this workspace enables and disables endpoints too often; try again in a few seconds";
             let wait = Duration::from_secs(wait.as_secs() + 1);
             Problem::new(Code::RateLimited, detail).with_reason(ProblemReason::SwitchLimit).retry_after(wait)
