@@ -9,6 +9,7 @@ use hyper::body::Incoming;
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use recadero_core::webhook::IDLE_MAX;
+use recadero_core::webhook::challenge::WEBHOOK_CHALLENGE;
 use recadero_core::webhook::header_names::LOWER_CASE;
 use url::Url;
 
@@ -77,7 +78,8 @@ impl Client {
             .http2_keep_alive_timeout(timeout);
         let pooled = builder.build(connector.clone());
         let new = builder.pool_max_idle_per_host(0).build(connector);
-        Self { pooled, new, header_case: HeaderCase::new(&LOWER_CASE) }
+        let lower_case: Vec<_> = LOWER_CASE.into_iter().chain([WEBHOOK_CHALLENGE]).collect();
+        Self { pooled, new, header_case: HeaderCase::new(&lower_case) }
     }
 
     /// Sends a POST request and returns the head of the response.

@@ -3,8 +3,6 @@
 use http::HeaderName;
 use http::header::{CONTENT_TYPE, USER_AGENT};
 
-use super::challenge::WEBHOOK_CHALLENGE;
-
 /// The signature of the body, made with the text of the endpoint's secret.
 pub const X_WEBHOOK_SIGNATURE: HeaderName = HeaderName::from_static("x-webhook-signature");
 /// The event type.
@@ -57,5 +55,4 @@ pub const RESERVED: [HeaderName; 10] = [
 
 /// The headers whose specifications write their names in lower case. They are sent so over HTTP/1.1; in all other
 /// names, each word begins with a capital (contract, section 3).
-pub const LOWER_CASE: [HeaderName; 5] =
-    [WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, TRACEPARENT, WEBHOOK_CHALLENGE];
+pub const LOWER_CASE: [HeaderName; 4] = [WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, TRACEPARENT];
