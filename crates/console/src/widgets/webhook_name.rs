@@ -11,6 +11,9 @@ use url::Url;
 /// The longest path that is shown whole, in characters.
 const PATH_CHARS_MAX: usize = 32;
 
+/// The number of characters at the end of a URL that are shown at any width.
+const URL_END_CHARS: usize = 14;
+
 /// A part of a page, usually the text of a link.
 #[derive(Template)]
 #[template(path = "console/webhook_name.html")]
@@ -29,6 +32,17 @@ impl WebhookName {
     pub fn of(config: &Config) -> Self {
         let (host, path) = split_url(&config.url);
         Self { url: config.url.clone(), description: config.description.clone(), host, path: cut_middle(&path) }
+    }
+
+    /// The name above the URL: the description, or the host.
+    pub fn title(&self) -> &str {
+        if self.description.is_empty() { &self.host } else { &self.description }
+    }
+
+    /// The URL in two parts. If it does not fit on a line, the first one is cut.
+    pub fn url_parts(&self) -> (&str, &str) {
+        let end = self.url.char_indices().rev().nth(URL_END_CHARS - 1);
+        self.url.split_at(end.map_or(0, |(index, _)| index))
     }
 
     /// The name as plain text, for titles, breadcrumbs and the labels of buttons.

@@ -66,6 +66,21 @@ document.addEventListener('submit', (event) => {
 // The browser may show the page again as it was left.
 addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forEach((it) => it.removeAttribute('aria-busy')));
 
+const COPIED_MS = 2000;
+
+/** Says for a moment that a button has copied its text. The label of an icon is for screen readers only. */
+function confirmCopy(button) {
+  if (button.classList.contains('copied')) return;
+  const label = button.querySelector('[aria-live]') ?? button;
+  const before = [...label.childNodes];
+  label.textContent = button.dataset.copied;
+  button.classList.add('copied');
+  setTimeout(() => {
+    label.replaceChildren(...before);
+    button.classList.remove('copied');
+  }, COPIED_MS);
+}
+
 // Buttons with data-copy copy the text of the element with that id.
 document.addEventListener('click', async (event) => {
   const button = event.target.closest('[data-copy]');
@@ -78,7 +93,7 @@ document.addEventListener('click', async (event) => {
       getSelection().selectAllChildren(source);
       document.execCommand('copy');
     }
-    button.textContent = button.dataset.copied;
+    confirmCopy(button);
   }
   for (const menu of document.querySelectorAll('.menu[open]')) if (!menu.contains(event.target)) menu.open = false;
 });
