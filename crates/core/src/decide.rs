@@ -28,6 +28,7 @@ pub mod receiver_auth;
 pub mod retry;
 pub mod retry_after;
 pub mod route;
+pub mod search_text;
 pub mod signing;
 pub mod subscription;
 pub mod takeover;

@@ -77,6 +77,7 @@
 mod admin;
 pub mod append;
 pub mod audit;
+pub mod condition_counts;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;
@@ -95,6 +96,7 @@ pub mod queued_event;
 pub mod records;
 pub mod replays;
 pub mod retrying_lane;
+pub mod search;
 pub mod seek;
 
 pub use admin::AdminStore;

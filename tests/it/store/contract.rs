@@ -3,6 +3,7 @@
 mod admin;
 mod append;
 mod audit;
+mod condition_counts;
 mod ephemeral;
 mod erasure;
 mod health;
@@ -20,6 +21,7 @@ mod queue_positions;
 mod quota;
 mod read_ahead;
 pub mod replays;
+mod search;
 mod several_partitions;
 mod skips;
 mod unblock;

@@ -39,6 +39,10 @@ operations! {
     Claim = "claim",
     "Record the outcomes of attempts."
     Commit = "commit",
+    "Read how many events the conditions of an endpoint have excluded."
+    ConditionHours = "condition_hours",
+    "Count the events that conditions have let through or excluded."
+    CountConditions = "count_conditions",
     "Cut the history of an endpoint to free memory."
     CutHistory = "cut_history",
     "Delete an endpoint."
@@ -137,6 +141,8 @@ operations! {
     RevokeTokens = "revoke_tokens",
     "Read the routing of a workspace."
     Routing = "routing",
+    "Search workspaces and endpoints for a text."
+    Search = "search",
     "Record the result of sending a notice."
     Settle = "settle",
     "Read an endpoint's statistics."

@@ -9,14 +9,17 @@ use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::memory_pressure::report::Footprint;
 use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::decide::route::Routing;
+use recadero::decide::search_text::SearchText;
 use recadero::store::Store;
 use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
+use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool, Token};
 use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
+use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
 use super::generate::Generator;
@@ -232,7 +235,13 @@ impl Subject {
             Op::Attempts(workspace, endpoint, before, limit) => {
                 text(store.attempts(workspace, endpoint, *before, *limit).await)
             }
-            Op::Stats(workspace, endpoint) => text(store.stats(workspace, endpoint).await),
+            Op::Stats(workspace, endpoint) => {
+                let counts = ConditionCounts { matched: self.now_ms() % 3, excluded: self.now_ms() % 7 + 1 };
+                let counts = [EndpointCounts { workspace: workspace.clone(), endpoint: endpoint.clone(), counts }];
+                let counted = text(store.count_conditions(&counts).await);
+                let hours = text(store.condition_hours(workspace, endpoint).await);
+                format!("{} {counted} {hours}", text(store.stats(workspace, endpoint).await))
+            }
             Op::Dropped(workspace, endpoint, seek, limit) => {
                 let result = store.dropped(workspace, endpoint, *seek, *limit).await;
                 let ids = result.iter().flatten().map(|dropped| dropped.event.id.clone());
@@ -268,6 +277,8 @@ impl Subject {
         }
         for workspace in generator.workspaces() {
             parts.push(text(store.workspace(workspace).await));
+            let search = Search::new(SearchText::new("e").expect("not blank"), 4);
+            parts.push(text(store.search(&Search { after: Some(workspace.clone()), ..search }).await));
             parts.push(text(store.routing(workspace).await));
             parts.push(text(store.quota(workspace).await));
             parts.push(text(store.audit_log(Some(workspace), Seek::First, ALL).await));

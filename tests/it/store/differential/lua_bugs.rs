@@ -40,6 +40,8 @@ const BUGS: &[(&str, &str)] = &[
     ("== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
     ("if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     ("if saved_hour == hour.hour then", "if false then"),
+    // counts of conditions
+    ("excluded = (excluded or 0) + tonumber", "excluded = tonumber"),
     // usual deliveries
     ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
     ("elseif request.wants_next == 0 then", "elseif false then"),
