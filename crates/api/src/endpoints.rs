@@ -80,8 +80,7 @@ pub async fn list(
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
     let endpoints = api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?;
-    let now_ms = api.now_ms();
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::at(endpoint, now_ms))))
+    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -106,7 +105,7 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
     ),
 )]
 pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
 /// Delete an endpoint
@@ -155,7 +154,7 @@ pub async fn enable(
 ) -> Result<Tagged<EndpointView>, Problem> {
     let discard = enable.backlog == Some(BacklogAction::Discard);
     api.enable_endpoint(&at.workspace, &at.endpoint, discard).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
 /// Disable an endpoint
@@ -173,7 +172,7 @@ pub async fn enable(
 )]
 pub async fn disable(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
     api.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
 fn concurrent_change() -> Problem {

@@ -12,8 +12,8 @@ use recadero_core::decide::pace::{Pace, Rate};
 use recadero_core::decide::route::{Route, Routing, next_routing_version};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::records::{
-    Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, Unblock,
-    WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, TEST_REPEAT_ROWS,
+    Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
@@ -110,6 +110,18 @@ impl AdminStore for RedisStore {
         let resend =
             |store: Self| async move { retry_on_change(|| store.try_resend(workspace, endpoint, from, events)).await };
         self.change(StoreOperation::Resend, self.partition(workspace), resend).await
+    }
+
+    async fn record_test(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        let mut call = self.endpoint_call(&scripts::RECORD_TEST, workspace, endpoint);
+        call.arg(self.log_rows(workspace, endpoint).encode(row, 0)).arg(TEST_REPEAT_ROWS.to_string());
+        let row_number = self.run_change(StoreOperation::RecordTest, self.partition(workspace), &call).await?;
+        Ok(Some(number(row_number)?).filter(|number| *number > 0))
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {

@@ -105,6 +105,7 @@ scripts! {
     PUT_WORKSPACE = "put_workspace",
     QUOTA = "quota",
     RECORD_AUDIT = "record_audit",
+    RECORD_TEST = "record_test",
     REGISTER = "register",
     REPLACE = "replace",
     RESEND = "resend",

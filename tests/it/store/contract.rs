@@ -24,4 +24,5 @@ pub mod replays;
 mod search;
 mod several_partitions;
 mod skips;
+mod test_events;
 mod unblock;

@@ -88,7 +88,8 @@ async fn every_store_operation_is_reported() {
     store.notice_urls(&workspace).await.expect("notice_urls");
     store.token_generation(&workspace).await.expect("token_generation");
     store.quota(&workspace).await.expect("quota");
-    store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts");
+    let attempts = store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts");
+    store.record_test(&workspace, &endpoint, &attempts[0].row).await.expect("record_test");
     store.history(&workspace, &endpoint, 0, 10).await.expect("history");
     store.retrying(&workspace, &endpoint, 10).await.expect("retrying");
     store.unblock(&lane("ep_a"), &ev("6"), Unblock::Retry).await.expect("unblock");

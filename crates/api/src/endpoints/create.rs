@@ -120,7 +120,7 @@ pub async fn create(
 ) -> Result<impl IntoResponse, Problem> {
     let (endpoint, unverified) = api.create_endpoint(&workspace, &key, create).await?;
     let location = format!("/v1/workspaces/{workspace}/endpoints/{}", endpoint.id);
-    let mut created = EndpointView::with_secret(endpoint, api.now_ms());
+    let mut created = EndpointView::with_secret(endpoint, &api);
     created.body.add_warnings(&api.event_types);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))

@@ -11,6 +11,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::health::{Health, HealthView};
+use crate::Api;
 use crate::attempts::AttemptView;
 use crate::client_certificate::CertificateView;
 use crate::conditional::Tagged;
@@ -111,8 +112,9 @@ struct BacklogView {
 }
 
 impl EndpointView {
-    /// Shows an endpoint at a time (Unix milliseconds), without its secret.
-    pub fn at(endpoint: Endpoint, now_ms: u64) -> Self {
+    /// Shows an endpoint without its secret.
+    pub fn of(endpoint: Endpoint, api: &Api) -> Self {
+        let now_ms = api.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let Config {
@@ -150,7 +152,7 @@ impl EndpointView {
                 .map(|disabled| DisabledView { reason: disabled.reason, at: rfc3339(disabled.at_ms) }),
             health: health.into(),
             backlog: BacklogView { events: endpoint.backlog_events, oldest_at: endpoint.oldest_ms.map(rfc3339) },
-            last_attempt: endpoint.last_attempt.map(AttemptView::from),
+            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &api.policy)),
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),
@@ -166,14 +168,14 @@ impl EndpointView {
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.
-    pub fn with_secret(endpoint: Endpoint, now_ms: u64) -> Tagged<Self> {
+    pub fn with_secret(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
         let version = endpoint.config.version;
         let secret = endpoint.config.secrets.newest().map(|secret| secret.text.clone());
-        Tagged { version, body: Self { secret, ..Self::at(endpoint, now_ms) } }
+        Tagged { version, body: Self { secret, ..Self::of(endpoint, api) } }
     }
 
     /// Shows an endpoint with the `ETag` of its version.
-    pub fn tagged(endpoint: Endpoint, now_ms: u64) -> Tagged<Self> {
-        Tagged { version: endpoint.config.version, body: Self::at(endpoint, now_ms) }
+    pub fn tagged(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
+        Tagged { version: endpoint.config.version, body: Self::of(endpoint, api) }
     }
 }

@@ -102,7 +102,7 @@ pub async fn patch(
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
-    let mut changed = EndpointView::tagged(endpoint, api.now_ms());
+    let mut changed = EndpointView::tagged(endpoint, &api);
     changed.body.add_warnings(&api.event_types);
     Ok(changed)
 }

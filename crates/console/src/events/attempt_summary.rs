@@ -34,7 +34,7 @@ pub struct Next {
 
 impl Next {
     pub fn of(api: &Api, texts: &Texts, attempt: &Attempt) -> Option<Self> {
-        if !matches!(attempt.row.outcome, Outcome::Failed(_)) {
+        if attempt.is_test() || !matches!(attempt.row.outcome, Outcome::Failed(_)) {
             return None;
         }
         Some(match attempt.next_attempt_ms {

@@ -247,10 +247,10 @@ async fn failing_since(
     endpoint: &Endpoint,
 ) -> Result<Option<(Text, Timestamp)>, Problem> {
     let attempts = api.store.attempts(workspace, &endpoint.id, None, ATTEMPTS_MAX).await?;
-    let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered;
+    let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
     let is_older = attempts.len() == ATTEMPTS_MAX && !attempts.iter().any(|attempt| is_delivered(&attempt));
     let label = if is_older { texts.attention.failing_since_before } else { texts.attention.failing_since };
-    let failures = attempts.iter().take_while(|attempt| !is_delivered(attempt));
+    let failures = attempts.iter().filter(|attempt| !attempt.is_test()).take_while(|attempt| !is_delivered(attempt));
     let first = failures.filter(|attempt| matches!(attempt.row.outcome, Outcome::Failed(_))).last();
     Ok(first.map(|first| (label, Timestamp(first.at_ms))))
 }

@@ -127,6 +127,8 @@ operations! {
     Quota = "quota",
     "Add an entry to the audit log."
     RecordAudit = "record_audit",
+    "Add a test event to an attempts log."
+    RecordTest = "record_test",
     "Read the last replay of an endpoint."
     Replay = "replay",
     "Find endpoints with a running replay."

@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 
 use super::Result;
-use super::records::{Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
+use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
 /// Changes workspaces and endpoints.
@@ -75,6 +75,22 @@ pub trait AdminStore: Send + Sync {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult>;
+
+    /// Adds the row of a test event to the attempts log, with the event number 0, and returns the number of the row. `None`
+    /// if the endpoint does not exist. The default keeps no test events.
+    ///
+    /// - Nothing else changes: not the endpoint's last attempt, its health, its statistics or the error quota.
+    /// - Repeating the call adds no row while the first is among the newest
+    ///   [`TEST_REPEAT_ROWS`](super::records::TEST_REPEAT_ROWS) complete ones.
+    /// - It needs [`FORMAT_TEST_ROWS`](super::format::FORMAT_TEST_ROWS).
+    async fn record_test(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        Ok(None)
+    }
 
     /// Ends the wait of a lane's current event after a failed attempt. Returns `false` if the event is not the current one
     /// of this lane, has not failed, or is being attempted.

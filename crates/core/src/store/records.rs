@@ -165,7 +165,7 @@ pub struct Endpoint {
     pub backlog_events: u64,
     /// When the oldest of these events was received, in Unix milliseconds.
     pub oldest_ms: Option<u64>,
-    /// The last attempt, unless it is older than the maximum age of the log. Skipped events are not attempts.
+    /// The last attempt, unless it is older than the maximum age of the log. Skipped events and test events do not count.
     pub last_attempt: Option<Attempt>,
 }
 
@@ -298,7 +298,7 @@ impl AttemptRow {
 pub struct Attempt {
     /// The number of the row at its endpoint. Numbers increase.
     pub number: u64,
-    /// The number of the event at its endpoint.
+    /// The number of the event at its endpoint; 0 for a test event.
     pub seq: u64,
     /// When the attempt ended, in Unix milliseconds of the store's clock.
     pub at_ms: u64,
@@ -307,6 +307,16 @@ pub struct Attempt {
     /// What the worker recorded.
     pub row: AttemptRow,
 }
+
+impl Attempt {
+    /// Whether a person has asked for it, with a test event.
+    pub fn is_test(&self) -> bool {
+        self.seq == 0
+    }
+}
+
+/// How many of the newest rows [`AdminStore::record_test`](super::AdminStore::record_test) searches for its row.
+pub const TEST_REPEAT_ROWS: usize = 100;
 
 /// The number of hours that the statistics cover, including the current one.
 pub const STATS_HOURS: u64 = 24;

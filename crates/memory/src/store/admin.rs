@@ -6,7 +6,8 @@ use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
-    Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX,
+    Workspace,
 };
 use recadero_core::store::{AdminStore, Result};
 
@@ -184,6 +185,17 @@ impl AdminStore for MemoryStore {
             }
         }
         Ok(result)
+    }
+
+    async fn record_test(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        let mut state = self.lock();
+        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        Ok(Some(endpoint.attempts_log.push_test(row, operation.now_ms, &operation.policy.limits)))
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {

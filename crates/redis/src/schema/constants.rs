@@ -185,6 +185,7 @@ fn patterns() -> Vec<(&'static str, String)> {
         // Captures all fields, and the character behind them.
         ("ROW_FIELDS", format!("^{}(.?)", row.capture_all())),
         ("SKIPPED_ROW", format!("^{}skipped", row.before("outcome"))),
+        ("TEST_ROW", format!("^{}0 ", row.before("seq"))),
         ("FAILED_ROW", format!("^{}failed", row.before("outcome"))),
         ("NUMBERED_ROW_SEQ", format!("^{number}{}", row.capture("seq"))),
         ("NUMBERED_ROW_ENDED_MS", format!("^{number}{}", row.capture("ended_ms"))),

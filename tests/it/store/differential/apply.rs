@@ -18,7 +18,7 @@ use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextS
 use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
+use recadero::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
@@ -65,6 +65,7 @@ pub enum Op {
     Dropped(WorkspaceId, EndpointId, Seek<u64>, usize),
     Payload(WorkspaceId, EndpointId, EventId),
     Resend(WorkspaceId, EndpointId, ResendFrom, Vec<EventId>),
+    RecordTest(WorkspaceId, EndpointId, Box<AttemptRow>),
     Unblock(LaneId, EventId, Unblock),
     EraseContact(WorkspaceId, EndpointId, ContactHash),
 }
@@ -256,6 +257,7 @@ impl Subject {
                     text(ErasedData { payloads: 0, ..erased })
                 }
             }
+            Op::RecordTest(workspace, endpoint, row) => text(store.record_test(workspace, endpoint, row).await),
             Op::Unblock(lane, event, how) => text(store.unblock(lane, event, *how).await),
             Op::Resend(workspace, endpoint, from, events) => {
                 let result = store.resend(workspace, endpoint, *from, events).await.map(|mut resent| {

@@ -197,7 +197,7 @@ impl Generator {
         };
         let (from, limit) = (self.random.random_range(0..40), self.random.random_range(0..6));
         let from = self.chance(2).then_some(from);
-        match self.random.random_range(0..131) {
+        match self.random.random_range(0..137) {
             0..27 => self.put_endpoint(workspace, endpoint, now_ms),
             27 => {
                 // An endpoint that was disabled so long ago does not recover automatically, whatever changes.
@@ -227,6 +227,7 @@ impl Generator {
                 let (lane, event) = (lease.lane.clone(), lease.event.id.clone());
                 Op::Unblock(lane, event, if self.chance(3) { Unblock::Skip } else { Unblock::Retry })
             }
+            131..137 => Op::RecordTest(workspace, endpoint, Box::new(self.test_row())),
             _ => {
                 let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == workspace && it.1 == endpoint;
                 let mut events: Vec<_> = self.leased_events.iter().filter(of_endpoint).map(|it| it.2.clone()).collect();
@@ -237,6 +238,29 @@ impl Generator {
                 let from = if self.chance(2) { ResendFrom::Dropped } else { ResendFrom::Kept };
                 Op::Resend(workspace, endpoint, from, events)
             }
+        }
+    }
+
+    /// There are few different rows, so some are repeated.
+    fn test_row(&mut self) -> AttemptRow {
+        let failed = self.chance(2);
+        AttemptRow {
+            event_id: EventId::trusted(format!("test-{}", self.random.random_range(0..4))),
+            event_type: EventType::trusted("message.sent"),
+            contact: None,
+            attempt: 1,
+            duration_ms: 7,
+            outcome: if failed { Outcome::Failed(FailureReason::Status) } else { Outcome::Delivered },
+            status: Some(if failed { 500 } else { 200 }),
+            excerpt: "two\nlines".to_owned(),
+            detail: String::new(),
+            response_headers: String::new(),
+            reconnected: false,
+            connect_times: ConnectTimes::default(),
+            signed_ms: 1,
+            signed_by: SignedBy::default(),
+            resend: false,
+            config_version: 1,
         }
     }
 
