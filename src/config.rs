@@ -200,6 +200,7 @@ impl ServeOptions {
                 theme: options.console.console_theme,
                 spanish: options.console.console_spanish,
                 back_url: options.console.console_back_url,
+                sign_in_url: options.console.console_sign_in_url,
             },
             shutdown_grace: options.process.shutdown_grace,
             log: Log { filter: options.process.log, format: options.process.log_format },

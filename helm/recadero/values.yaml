@@ -196,6 +196,8 @@ config:
   console-spanish: es-ES
   # URL of the platform's page that the console links back to.
   console-back-url: ""
+  # URL of the platform's page that signs its users in to the console. Links in e-mails lead there.
+  console-sign-in-url: ""
   # Maximum size of an event. Larger events are rejected.
   # @schema {$ref: "#/definitions/size"}
   max-event-bytes: 262144

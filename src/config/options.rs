@@ -257,6 +257,9 @@ pub struct Console {
     /// Page of the platform that the console links back to
     #[arg(long, env = "RECADERO_CONSOLE_BACK_URL", value_name = "URL", value_parser = check::web_url)]
     pub console_back_url: Option<Url>,
+    /// Page of the platform that signs its users in to the console; it gets `workspace` and `page` in its query
+    #[arg(long, env = "RECADERO_CONSOLE_SIGN_IN_URL", value_name = "URL", value_parser = check::web_url)]
+    pub console_sign_in_url: Option<Url>,
 }
 
 /// The delivery policy.

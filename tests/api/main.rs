@@ -47,6 +47,7 @@ mod pages_errors;
 mod pages_platform;
 mod pages_state;
 mod pages_tabs;
+mod platform_sign_in;
 mod publishing;
 mod queue_positions;
 mod receiver_auth;

@@ -204,7 +204,11 @@ pub struct ErrorPage {
 
 pub struct SignIn {
     pub title: Text,
-    pub intro: Text,
+    pub from_platform: Text,
+    pub platform_path: Text,
+    pub with_account: Text,
+    pub to_platform: Text,
+    pub with_token: Text,
     pub token: Text,
     pub token_hint: Text,
     pub invalid_token: Text,

@@ -97,7 +97,11 @@ pub static TEXTS: Texts = Texts {
     },
     sign_in: SignIn {
         title: "Sign in",
-        intro: "Open the console from your platform's settings, or sign in with a token.",
+        from_platform: "To see your webhooks, sign in to your account and open your workspace's",
+        platform_path: "Settings → Integrations → Webhooks",
+        with_account: "Sign in with your account, and you will be back on the page that you opened.",
+        to_platform: "Continue to your account",
+        with_token: "For developers and support",
         token: "Token",
         token_hint: "Workspace tokens start with rwt_.",
         invalid_token: "Invalid or expired token",

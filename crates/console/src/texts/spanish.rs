@@ -105,7 +105,11 @@ const SPANISH: Texts = Texts {
     },
     sign_in: SignIn {
         title: "Iniciar sesión",
-        intro: "Abre la consola desde los ajustes de tu plataforma o inicia sesión con un token.",
+        from_platform: "Para ver tus webhooks, inicia sesión en tu cuenta y, en tu espacio de trabajo, ve a",
+        platform_path: "Ajustes → Integraciones → Webhooks",
+        with_account: "Inicia sesión con tu cuenta y volverás a la página que abriste.",
+        to_platform: "Ir a tu cuenta",
+        with_token: "Para desarrolladores y soporte",
         token: "Token",
         token_hint: "Los tokens de espacio de trabajo empiezan por rwt_.",
         invalid_token: "Token no válido o caducado",
