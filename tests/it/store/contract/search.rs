@@ -51,7 +51,7 @@ async fn the_steps_of_a_search_are_bounded_and_find_everything_once(open: &Open)
         let (mut step, mut all) = (first, Vec::new());
         loop {
             let found = fixture.store.search(&step).await.expect("search");
-            assert!(found.records <= 4, "{found:?}");
+            assert!(found.workspaces.len() <= step.results_max && found.records <= step.records_max, "{found:?}");
             all.extend(found.workspaces);
             let Some(next) = found.next else { break };
             step.after = Some(next);
