@@ -119,7 +119,7 @@ async fn paging_back_shows_the_same_audit_entries_after_entries_arrived(kind: St
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await;
     let change = async |number: u32| {
-        let changed = service.patch(&endpoint, &json!({"description": number.to_string()}).to_string()).await;
+        let changed = service.patch(&endpoint, &json!({"rate": {"events": number + 1}}).to_string()).await;
         assert_eq!(changed.status, 200, "{changed:?}");
     };
     for number in 0..110 {

@@ -230,7 +230,7 @@ async fn all_invalid_fields_are_reported_at_once(kind: StoreKind) {
         let page = browser.get(&form).await;
         let refused = browser.send(&page, &form, &fields).await;
         assert_eq!(refused.status, 422, "{refused:?}");
-        let (summary, form) = refused.text.split_once("<form class=\"card\"").unwrap();
+        let (summary, form) = refused.text.split_once("<form class=\"card webhook-form\"").unwrap();
         assert!(summary.contains("The webhook was not saved. Fix 7 errors:"), "{summary}");
         let links: Vec<_> = summary.split("<li><a href=\"#").skip(1).map(|it| it.split('"').next().unwrap()).collect();
         assert_eq!(links, names, "the errors are in the order of the fields");

@@ -156,7 +156,10 @@ async fn custom_headers_can_be_changed_but_their_values_are_never_shown(kind: St
     ] {
         let refused = browser.send(&form, &new, &fields(headers)).await;
         assert!(refused.status == 422 && refused.text.contains(response), "{response}: {refused:?}");
-        assert!(refused.text.contains("<details open>") && refused.text.contains(headers), "{refused:?}");
+        assert!(
+            refused.text.contains("<details class=\"fold advanced\" open>") && refused.text.contains(headers),
+            "{refused:?}"
+        );
     }
     let added = browser.send(&form, &new, &fields("X-Api-Key: s3cret-one\r\n\r\n Authorization:Bearer a:b \n")).await;
     assert_eq!(added.status, 303, "{added:?}");

@@ -54,7 +54,7 @@ module.exports = (shared) => describe("platform", { concurrency: false }, () => 
         await page.getByRole("link", { name: "w-059", exact: true }).waitFor();
         await page.waitForLoadState();
         assert.equal(await page.getByRole("row").count(), 11);
-        await page.getByRole("searchbox", { name: "Workspace ID contains" }).fill("w-03");
+        await page.getByRole("searchbox", { name: "Name, e-mail address or ID" }).fill("w-03");
         await page.getByRole("button", { name: "Search" }).click();
         await page.getByRole("link", { name: "w-031", exact: true }).waitFor();
         await page.waitForLoadState();

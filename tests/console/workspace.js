@@ -71,7 +71,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         assert.equal(await samples.count(), 9);
         await page.getByLabel("Description").fill("Our CRM");
         await page.getByText("Advanced settings").click();
-        await page.getByLabel("Lanes").fill(String(LANES));
+        await page.getByLabel("Simultaneous deliveries").fill(String(LANES));
         await user.checkPage("add-webhook");
         await page.getByRole("button", { name: "Save" }).click();
         const secret = await page.locator("#secret").textContent();
@@ -88,7 +88,6 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         const tabs = page.getByRole("navigation", { name: "Pages of this webhook" });
         await tabs.getByRole("link", { name: "Settings" }).click();
         await user.checkPage("settings");
-        await tabs.getByRole("link", { name: "Signing" }).click();
         await page.getByRole("button", { name: "Show secret" }).click();
         assert.match(await page.locator("#secret").textContent(), /^whsec_/);
         await user.checkPage("secret-shown");

@@ -63,6 +63,7 @@ pub fn routes(gate: Gate) -> Router<Arc<Api>> {
         .merge(frame::home::root())
         .merge(access::sign_in::routes(gate))
         .merge(frame::language::routes())
+        .merge(setup::help::routes())
         .merge(access::view_as_customer::routes())
         .merge(frame::assets::routes())
 }

@@ -25,6 +25,7 @@ mod notices;
 mod pace;
 mod platform;
 mod receiver;
+mod setup;
 mod spanish;
 mod webhook;
 
@@ -36,6 +37,7 @@ use notices::Notices;
 use pace::{Delay, Rate};
 use platform::{Attention, Demo, Rejected, Search, Workspaces};
 use receiver::{Auth, Certificate, Signing};
+use setup::{Exclusions, Help, Setup};
 use webhook::{Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks};
 
 pub type Text = &'static str;
@@ -87,6 +89,9 @@ pub struct Texts {
     pub notices: Notices,
     pub erasure: Erasure,
     pub conditions: Conditions,
+    pub setup: Setup,
+    pub exclusions: Exclusions,
+    pub help: Help,
     pub check: Check,
     pub search: Search,
     pub audit: Audit,

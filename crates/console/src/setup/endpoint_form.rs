@@ -258,7 +258,7 @@ async fn show_form(
         certificate: CertificateFields::new(&page, texts, &fields.certificate, problem.as_ref()),
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
         can_recover: can_recover(api),
-        errors: problem.map(|problem| FormErrors::new(texts, &problem)).unwrap_or_default(),
+        errors: problem.map(|problem| FormErrors::new(texts, &api.event_types, &problem)).unwrap_or_default(),
         action,
         cancel,
         key,

@@ -11,6 +11,7 @@ mod notices;
 mod platform;
 mod problems;
 mod receiver;
+mod setup;
 mod webhook;
 
 pub static TEXTS: Texts = Texts {
@@ -50,7 +51,7 @@ pub static TEXTS: Texts = Texts {
         event: "Event",
         event_type: "Event type",
         events: "Events",
-        lanes: "Lanes",
+        lanes: "Simultaneous deliveries",
         next_attempt: "Next attempt",
         none: "None",
         oldest_event: "Oldest queued event",
@@ -142,6 +143,9 @@ pub static TEXTS: Texts = Texts {
     notices: notices::NOTICES,
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
+    setup: setup::SETUP,
+    exclusions: setup::EXCLUSIONS,
+    help: setup::HELP,
     check: webhook::CHECK,
     search: platform::SEARCH,
     audit: audit::AUDIT,

@@ -14,6 +14,7 @@ mod platform;
 mod problems;
 mod receiver;
 mod remarks;
+mod setup;
 mod webhook;
 
 pub static TEXTS: Texts = SPANISH;
@@ -58,7 +59,7 @@ const SPANISH: Texts = Texts {
         event: "Evento",
         event_type: "Tipo de evento",
         events: "Eventos",
-        lanes: "Carriles",
+        lanes: "Envíos simultáneos",
         next_attempt: "Próximo intento",
         none: "Ninguno",
         oldest_event: "Evento en cola más antiguo",
@@ -150,6 +151,9 @@ const SPANISH: Texts = Texts {
     notices: notices::NOTICES,
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
+    setup: setup::SETUP,
+    exclusions: setup::EXCLUSIONS,
+    help: setup::HELP,
     check: webhook::CHECK,
     search: platform::SEARCH,
     audit: audit::AUDIT,

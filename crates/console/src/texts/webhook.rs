@@ -163,7 +163,6 @@ pub struct Secret {
     pub shown: Text,
     pub keep: Text,
     pub show: Text,
-    pub next_steps: Text,
     pub next_verify: Text,
     pub verify: Text,
     pub verify_intro: Text,

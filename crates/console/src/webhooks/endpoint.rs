@@ -18,6 +18,7 @@ use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
 use crate::frame::page::{Page, show};
 use crate::setup::client_certificate::expiry;
+use crate::setup::exclusions::Exclusions;
 use crate::setup::secret::Snippets;
 use crate::texts::{Text, Texts};
 use crate::widgets::chart;
@@ -33,6 +34,7 @@ struct EndpointPage {
     tab: EndpointTab,
     /// When the client certificate expires, if that is soon.
     certificate: Option<(Text, Timestamp)>,
+    exclusions: Option<Exclusions>,
     live: Live,
     attempts_per_hour: Chart,
     durations: Chart,
@@ -62,6 +64,7 @@ async fn endpoint(
         panel: Panel::new(texts, &tab.path, &params),
         tab,
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), api.now_ms()),
+        exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
         live,
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),
         durations: chart::durations(texts, &hours),

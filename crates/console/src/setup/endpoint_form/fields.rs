@@ -101,7 +101,7 @@ impl Fields {
 
     /// The endpoint to create. The API checks most fields, and this method what the API could not understand.
     pub fn to_create(&self, errors: &mut Errors) -> Create {
-        let conditions = errors.check(self.conditions.to_patterns());
+        let conditions = errors.check(self.conditions.to_patterns(&self.events));
         Create {
             conditions: conditions.into_iter().filter_map(|(name, it)| Some((name, it?))).collect(),
             url: self.url.clone(),
@@ -122,7 +122,7 @@ impl Fields {
     pub fn to_patch(&self, has_recover: bool, errors: &mut Errors) -> Patch {
         let headers = errors.check(self.header_changes());
         Patch {
-            conditions: Some(Some(errors.check(self.conditions.to_patterns()))),
+            conditions: Some(Some(errors.check(self.conditions.to_patterns(&self.events)))),
             url: Some(self.url.clone()),
             events: Some(self.events.clone()),
             description: Some(self.description.clone()),

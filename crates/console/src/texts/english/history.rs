@@ -41,11 +41,11 @@ pub const DELAY: Delay = Delay {
 
 pub const RATE: Rate = Rate {
     title: "Maximum rate",
-    hint: "Events are sent at equal intervals. After a pause, a burst is sent at once. Leave the fields empty to use the \
-           workspace's setting.",
+    hint: "Only if your server or tool limits how many requests it takes. Leave the fields empty to use the workspace's \
+           setting.",
     events: "Events",
     per_seconds: "Period in seconds",
-    burst: "Burst",
+    burst: "At once after a pause",
     value: |rate| {
         let events = events(rate.events.into());
         let period = match rate.per_seconds {
@@ -54,7 +54,7 @@ pub const RATE: Rate = Rate {
         };
         match rate.burst {
             1 => format!("{events} {period}"),
-            burst => format!("{events} {period}, burst {burst}"),
+            burst => format!("{events} {period}, up to {burst} at once after a pause"),
         }
     },
     of_workspace_hint: "Applies to each webhook without a rate of its own. Leave the fields empty for no limit. When the \

@@ -8,7 +8,7 @@ use crate::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
 
 pub const WORKSPACES: Workspaces = Workspaces {
     title: "Workspaces",
-    search_label: "Workspace ID contains",
+    search_label: "Name, e-mail address or ID",
     search: "Search",
     clear_search: "Clear search",
     empty: "No workspaces yet. Create them with the API.",
@@ -96,9 +96,11 @@ pub const DEMO: Demo = Demo {
 
 pub const SEARCH: Search = Search {
     title: "Search",
-    label: "Workspace, webhook or event",
-    hint: "Enter the ID of a workspace, webhook or event, or a part of a URL. For a contact, put the workspace ID \
-           first: acme 12345.",
+    label: "Customer, webhook or event",
+    hint: "Enter a part of a workspace's name or e-mail address, a part of a webhook's description or URL, or the ID of a \
+           workspace, webhook or event. For a contact, put the workspace ID first: acme 12345.",
+    is_partial: "Not all workspaces were searched yet.",
+    further: "Search further",
     no_results: "No results.",
     in_logs: "Events with this event ID or contact ID",
     search_logs: "Find events with this event ID or contact ID",

@@ -173,8 +173,8 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
     advanced: "Advanced settings",
     lanes_hint: |lanes_max| {
         format!(
-            "With 1 lane, all events are delivered in order, one at a time. With more lanes, events of different \
-             contacts are delivered in parallel, and each contact's events stay in order. 1 to {lanes_max}."
+            "With 1, all events arrive in order, one at a time. With more, events of different contacts are sent at the \
+             same time, and those of each contact stay in order. Up to {lanes_max}."
         )
     },
     recover: "Enable again automatically",
@@ -196,10 +196,8 @@ pub const SECRET: Secret = Secret {
     added: "Webhook added",
     rotated: "New signing secret",
     shown: "Signing secret",
-    keep: "Anyone with this secret can send forged events to your receiver. You can show it again under \
-           Signing.",
+    keep: "Anyone with this secret can send forged events to your receiver. You can show it again in the settings.",
     show: "Show secret",
-    next_steps: "Next: start one of the receivers below with this secret, then open the webhook and send a test event.",
     next_verify: "Next: start one of the receivers below with this secret, then open the webhook and select Verify. It \
                   gets no events before that.",
     verify: "Verify signatures",
@@ -251,7 +249,8 @@ pub const CONDITIONS: Conditions = Conditions {
 
 pub const CHECK: Check = Check {
     title: "Check a signature",
-    hint: "Paste a request as your receiver got it. If a signature is not valid, you see what went wrong.",
+    hint: "Paste a request as your receiver got it, with its headers one per line or as JSON. If a signature is not valid, \
+           you see what went wrong.",
     check: "Check",
     valid: "valid.",
     valid_with_earlier: "valid, but made with the previous secret, because a rotation is in progress.",

@@ -43,11 +43,11 @@ pub const DELAY: Delay = Delay {
 
 pub const RATE: Rate = Rate {
     title: "Ritmo máximo",
-    hint: "Los eventos se envían a intervalos iguales. Tras una pausa se envía una ráfaga. Deja los campos vacíos para \
-           usar el valor del espacio de trabajo.",
+    hint: "Solo si tu servidor o herramienta limita las solicitudes que acepta. Deja los campos vacíos para usar el valor \
+           del espacio de trabajo.",
     events: "Eventos",
     per_seconds: "Periodo en segundos",
-    burst: "Ráfaga",
+    burst: "Seguidos tras una pausa",
     value: |rate| {
         let events = events(rate.events.into());
         let period = match rate.per_seconds {
@@ -56,7 +56,7 @@ pub const RATE: Rate = Rate {
         };
         match rate.burst {
             1 => format!("{events} {period}"),
-            burst => format!("{events} {period}, ráfaga {burst}"),
+            burst => format!("{events} {period}, hasta {burst} seguidos tras una pausa"),
         }
     },
     of_workspace_hint: "Se aplica a cada webhook que no tenga un ritmo propio. Deja los campos vacíos para no limitarlo. \

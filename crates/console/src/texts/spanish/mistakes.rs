@@ -5,7 +5,7 @@ use recadero_core::webhook::sign::{KeyPart, Mistake};
 pub fn mistake(mistake: &Mistake) -> String {
     match mistake {
         Mistake::MissingHeader(name) => {
-            format!("La solicitud no tiene el encabezado {name}. Comprueba si un proxy lo elimina.")
+            format!("La solicitud no tiene el encabezado {name}.")
         }
         Mistake::InvalidTimestamp => "webhook-timestamp no es un número de segundos Unix.".into(),
         Mistake::OutsideTolerance { age_seconds } => {

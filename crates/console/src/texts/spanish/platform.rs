@@ -7,7 +7,7 @@ use crate::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
 
 pub const WORKSPACES: Workspaces = Workspaces {
     title: "Espacios de trabajo",
-    search_label: "El ID del espacio de trabajo contiene",
+    search_label: "Nombre, correo o ID",
     search: "Buscar",
     clear_search: "Borrar búsqueda",
     empty: "Aún no hay espacios de trabajo. Créalos con la API.",
@@ -99,9 +99,12 @@ pub const DEMO: Demo = Demo {
 
 pub const SEARCH: Search = Search {
     title: "Búsqueda",
-    label: "Espacio de trabajo, webhook o evento",
-    hint: "Introduce el ID de un espacio de trabajo, de un webhook o de un evento, o parte de una URL. Para un \
-           contacto, escribe delante el ID del espacio de trabajo: acme 12345.",
+    label: "Cliente, webhook o evento",
+    hint: "Escribe parte del nombre o del correo de un espacio de trabajo, parte de la descripción o de la URL de un \
+           webhook, o el ID de un espacio de trabajo, un webhook o un evento. Para un contacto, pon delante el ID del \
+           espacio de trabajo: acme 12345.",
+    is_partial: "Aún no se ha buscado en todos los espacios de trabajo.",
+    further: "Seguir buscando",
     no_results: "Sin resultados.",
     in_logs: "Eventos con este ID de evento o de contacto",
     search_logs: "Buscar eventos con este ID de evento o de contacto",

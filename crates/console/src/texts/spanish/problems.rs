@@ -69,7 +69,7 @@ pub fn problem(reason: &ProblemReason) -> String {
             format!("Este espacio de trabajo ha alcanzado el límite de {limit} webhooks. Elimina uno antes.")
         }
         ProblemReason::LaneChangeLimit { limit } => format!(
-            "Los carriles se han cambiado {limit} veces con eventos en cola. Inténtalo de nuevo cuando se hayan \
+            "Los envíos simultáneos se han cambiado {limit} veces con eventos en cola. Inténtalo de nuevo cuando se hayan \
              entregado."
         ),
         ProblemReason::SecretLimit { limit } => {
@@ -115,6 +115,9 @@ pub fn problem(reason: &ProblemReason) -> String {
         ProblemReason::InvalidNumber { limit } => format!("Introduce un número del 1 al {limit}."),
         ProblemReason::InvalidHeader(problem) => header(problem),
         ProblemReason::InvalidCondition { problem } => format!("Esta condición no es válida: {problem}."),
+        ProblemReason::ConditionWithoutEvent => {
+            "Este evento tiene condiciones, pero no está seleccionado. Selecciónalo o bórralas.".into()
+        }
         ProblemReason::InvalidHeaderLine => "Introduce un encabezado por línea, como Nombre: valor.".into(),
         ProblemReason::DuplicateHeader => "Introduce cada encabezado una sola vez.".into(),
         ProblemReason::ClientSecretNeeded => {

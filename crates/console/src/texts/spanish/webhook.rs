@@ -181,8 +181,8 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
     advanced: "Configuración avanzada",
     lanes_hint: |lanes_max| {
         format!(
-            "Con 1 carril, todos los eventos se entregan en orden, de uno en uno. Con más carriles, los eventos de \
-             contactos distintos se entregan en paralelo y los de cada contacto siguen en orden. De 1 a {lanes_max}."
+            "Con 1, todos los eventos llegan en orden, de uno en uno. Con más, los de contactos distintos se envían a la \
+             vez y los de cada contacto siguen en orden. Hasta {lanes_max}."
         )
     },
     recover: "Volver a habilitar automáticamente",
@@ -205,10 +205,8 @@ pub const SECRET: Secret = Secret {
     rotated: "Nuevo secreto de firma",
     shown: "Secreto de firma",
     keep: "Quien tenga este secreto puede enviar eventos falsificados a tu receptor. Puedes volver a mostrarlo en \
-           Firma.",
+           Ajustes.",
     show: "Mostrar secreto",
-    next_steps: "A continuación, inicia uno de los receptores de abajo con este secreto, abre el webhook y envíe un \
-                 evento de prueba.",
     next_verify: "A continuación, inicia uno de los receptores de abajo con este secreto, abre el webhook y selecciona \
                   Verificar. Hasta entonces no recibe eventos.",
     verify: "Verificar firmas",
@@ -259,7 +257,8 @@ pub const CONDITIONS: Conditions = Conditions {
 
 pub const CHECK: Check = Check {
     title: "Comprobar una firma",
-    hint: "Pega una solicitud tal como la recibió tu receptor. Si una firma no es válida, verás la causa.",
+    hint: "Pega una solicitud tal como la recibió tu receptor, con los encabezados uno por línea o como JSON. Si una firma \
+           no es válida, verás la causa.",
     check: "Comprobar",
     valid: "válida.",
     valid_with_earlier: "válida, pero hecha con el secreto anterior, porque hay una rotación en curso.",
