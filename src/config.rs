@@ -299,6 +299,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         retry_after_max: rules.retry_after_max,
         success: rules.success,
         gone: rules.gone,
+        on_exhausted: rules.on_exhausted,
         quota: Quota { limit: rules.quota_limit, window: rules.quota_window, scope: rules.quota_scope },
         recovery: rules.recovery,
         gentle_enable: rules.gentle_enable,

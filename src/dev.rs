@@ -249,6 +249,7 @@ async fn create_endpoints(
             updated_ms: now_ms,
             rate: None,
             recover: false,
+            on_exhausted: None,
             auth: None,
             client_certificate: None,
             signing_key: None,

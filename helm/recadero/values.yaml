@@ -150,6 +150,8 @@ config:
   success: "200"
   # What the status 410 (Gone) does: disable the endpoint at once, or fail the attempt like other statuses.
   gone: disable
+  # What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint.
+  on-exhausted: drop
   # Failed attempts allowed within the quota window. The next one disables the endpoint.
   # @schema {minimum: 0}
   quota-limit: 30

@@ -14,7 +14,7 @@ use recadero_api::{AccentColor, Spanish, Theme};
 use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::event_types::Description;
 use recadero_core::decide::ids::EventType;
-use recadero_core::decide::policy::{GoneRule, Plans, QuotaScope};
+use recadero_core::decide::policy::{GoneRule, OnExhausted, Plans, QuotaScope};
 use recadero_core::sensitive::Sensitive;
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Durability, EncryptionKey};
@@ -286,6 +286,10 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_GONE", value_name = "RULE", default_value = "disable")]
     #[arg(value_parser = choice(&[("disable", GoneRule::Disable), ("fail", GoneRule::Fail)]))]
     pub gone: GoneRule,
+    /// What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint
+    #[arg(long, env = "RECADERO_ON_EXHAUSTED", value_name = "RULE", default_value = "drop")]
+    #[arg(value_parser = choice(&[("drop", OnExhausted::Drop), ("hold", OnExhausted::Hold)]))]
+    pub on_exhausted: OnExhausted,
     /// Failed attempts allowed within the quota window; the next one disables its endpoint
     #[arg(long, env = "RECADERO_QUOTA_LIMIT", value_name = "COUNT")]
     #[arg(default_value = "30", value_parser = count::<u32>(0..=100_000))]

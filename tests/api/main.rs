@@ -41,6 +41,7 @@ mod http_server;
 mod lists;
 mod logs;
 mod notices;
+mod outages;
 mod pace;
 mod pages;
 mod pages_errors;

@@ -11,6 +11,7 @@ pub mod attempt;
 pub mod audit;
 pub mod client_certificate;
 pub mod conditions;
+pub mod drop_warnings;
 pub mod endpoint_status;
 pub mod event;
 pub mod event_types;

@@ -95,6 +95,7 @@ pub mod queue_place;
 pub mod queued_event;
 pub mod records;
 pub mod replays;
+pub mod restore;
 pub mod retrying_lane;
 pub mod search;
 pub mod seek;

@@ -15,6 +15,7 @@ use recadero_core::store::records::{
     AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, TEST_REPEAT_ROWS,
     Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
+use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
@@ -92,6 +93,17 @@ impl AdminStore for RedisStore {
             Err(too_many_changes())
         };
         self.change(StoreOperation::Enable, self.partition(workspace), enable).await
+    }
+
+    async fn restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        let restore =
+            |store: Self| async move { retry_on_change(|| store.try_restore(workspace, endpoint, request)).await };
+        self.change(StoreOperation::Restore, self.partition(workspace), restore).await
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
@@ -234,6 +246,26 @@ impl RedisStore {
             "draining" => PutResult::Draining,
             _ => PutResult::Conflict,
         }))
+    }
+
+    async fn try_restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<Option<RestoreStep>> {
+        let generations = self.generations(workspace, endpoint).await?;
+        let mut call = self.all_lanes_call(&scripts::RESTORE, workspace, endpoint, &generations);
+        call.arg(generations.version).arg(request.below.map_or_else(|| "+inf".to_owned(), |seq| format!("({seq}")));
+        call.arg(request.limit.to_string()).arg(flag(request.only_counts));
+        let [result, restored, detail] = array_of(self.connections.run(&call).await?)?;
+        let progress = match string(result)?.as_str() {
+            "changed" => return Ok(None),
+            "leased" => RestoreProgress::Leased,
+            "more" => RestoreProgress::Below(number(detail)?),
+            _ => RestoreProgress::Done { gone: number(detail)? },
+        };
+        Ok(Some(RestoreStep { restored: number(restored)?, progress }))
     }
 
     async fn try_resend(

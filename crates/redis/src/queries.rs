@@ -340,7 +340,10 @@ impl RedisStore {
             match fields.len() {
                 0 => {}
                 1 => return Ok(None),
-                _ => endpoints.push((position, read_endpoint(&rows(&ids[position]), fields, is_paused)?)),
+                _ => endpoints.push((
+                    position,
+                    read_endpoint(&rows(&ids[position]), fields, is_paused, &self.policy, self.registration.format())?,
+                )),
             }
         }
         endpoints.sort_unstable_by_key(|(position, _)| *position);

@@ -66,7 +66,7 @@ impl State {
             (_, Some(disabled), _) => match disabled.reason {
                 DisableReason::Manual => Self::DisabledManually,
                 DisableReason::Unverified => Self::Unverified,
-                DisableReason::Quota | DisableReason::Gone => Self::DisabledAutomatically,
+                DisableReason::Quota | DisableReason::Gone | DisableReason::Exhausted => Self::DisabledAutomatically,
             },
             _ if endpoint.health.probe.is_some() => Self::Failing,
             (_, None, None) => Self::New,
@@ -142,7 +142,7 @@ impl StateWithCause {
 /// Why an endpoint was disabled automatically.
 fn disable_cause(texts: &Texts, endpoint: &Endpoint) -> Text {
     match endpoint.disabled.map(|disabled| disabled.reason) {
-        Some(DisableReason::Quota) => texts.state.by_quota,
+        Some(DisableReason::Quota | DisableReason::Exhausted) => texts.state.by_quota,
         Some(DisableReason::Gone) => texts.state.by_gone,
         Some(DisableReason::Manual | DisableReason::Unverified) | None => "",
     }

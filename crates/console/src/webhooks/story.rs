@@ -95,7 +95,7 @@ impl Story {
         let (texts, rule) = (&page.texts.overview, api.policy.quota);
         let mut story = Self {
             title: match reason {
-                DisableReason::Quota => texts.disabled_by_quota,
+                DisableReason::Quota | DisableReason::Exhausted => texts.disabled_by_quota,
                 DisableReason::Gone => texts.disabled_by_gone,
                 DisableReason::Manual => texts.disabled_manually,
                 DisableReason::Unverified => texts.unverified,

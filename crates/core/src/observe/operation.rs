@@ -137,6 +137,8 @@ operations! {
     Resend = "resend",
     "Find the events that can be resent."
     Resendable = "resendable",
+    "Put dropped events back into their lanes."
+    Restore = "restore",
     "Read the lanes of an endpoint that wait for a retry."
     Retrying = "retrying",
     "Revoke a workspace's tokens."

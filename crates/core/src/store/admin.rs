@@ -2,8 +2,9 @@
 
 use async_trait::async_trait;
 
-use super::Result;
 use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
+use super::restore::{RestoreRequest, RestoreStep};
+use super::{Result, StoreError};
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
 /// Changes workspaces and endpoints.
@@ -54,6 +55,17 @@ pub trait AdminStore: Send + Sync {
     /// - `discard` first drops all events that wait at the time of the call, including current ones, but not those with
     ///   a running lease.
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>>;
+
+    /// Makes one step of putting dropped events back into the lanes of a disabled endpoint; see [`RestoreRequest`].
+    /// Repeating a step restores no event twice.
+    async fn restore(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        Err(StoreError::Refused("this store cannot restore dropped events".to_owned()))
+    }
 
     /// Disables an enabled endpoint manually. Its enable epoch increases, its failures leave the window of the error
     /// quota, and a notice is recorded. Returns `false` if the endpoint does not exist.

@@ -9,6 +9,7 @@ use recadero_core::store::records::{
     AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX,
     Workspace,
 };
+use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
@@ -81,7 +82,7 @@ impl AdminStore for MemoryStore {
             if endpoint.config.version + 1 != config.version {
                 return Ok(PutResult::Conflict);
             }
-            if !endpoint.generations.change_lanes(config.lanes) {
+            if !endpoint.generations.change_lanes(config.lanes, endpoint.last_seq + 1) {
                 return Ok(PutResult::Draining);
             }
             endpoint.end_empty_generations(&mut operation);
@@ -138,6 +139,17 @@ impl AdminStore for MemoryStore {
             endpoint.enable(EnableReason::Manual, &mut operation);
         }
         Ok(Some(operation.dropped_count()))
+    }
+
+    async fn restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        let mut state = self.lock();
+        let change = state.change_endpoint(workspace, endpoint);
+        Ok(change.map_or(RestoreStep::NOTHING, |(endpoint, mut operation)| endpoint.restore(request, &mut operation)))
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {

@@ -109,18 +109,18 @@ impl QueryStore for MemoryStore {
     async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>> {
         let state = self.lock();
         let endpoints = state.workspaces.get(workspace).into_iter().flat_map(WorkspaceState::endpoints_by_creation);
-        Ok(endpoints.map(|endpoint| endpoint.snapshot(state.now_ms)).collect())
+        Ok(endpoints.map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)).collect())
     }
 
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>> {
         let state = self.lock();
         let endpoints = endpoints.iter().filter_map(|endpoint| state.endpoint(workspace, endpoint));
-        Ok(endpoints.map(|endpoint| endpoint.snapshot(state.now_ms)).collect())
+        Ok(endpoints.map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)).collect())
     }
 
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>> {
         let state = self.lock();
-        Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(state.now_ms)))
+        Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)))
     }
 
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse> {

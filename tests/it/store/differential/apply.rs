@@ -19,6 +19,7 @@ use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
+use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
@@ -58,6 +59,7 @@ pub enum Op {
     PutEndpoint(WorkspaceId, EndpointId, Box<Config>),
     DeleteEndpoint(WorkspaceId, EndpointId),
     Enable(WorkspaceId, EndpointId, bool),
+    Restore(WorkspaceId, EndpointId, RestoreRequest),
     Disable(WorkspaceId, EndpointId),
     Quota(WorkspaceId),
     Attempts(WorkspaceId, EndpointId, Option<u64>, usize),
@@ -82,6 +84,8 @@ pub struct Observed {
     pub notices: Vec<(String, Channel)>,
     pub eviction_candidates: Vec<EvictionCandidate>,
     pub with_history: Vec<EvictionCandidate>,
+    /// The next step of a restoration.
+    pub next_step: Option<Op>,
 }
 
 pub struct Subject {
@@ -231,6 +235,15 @@ impl Subject {
             Op::PutEndpoint(workspace, endpoint, config) => text(store.put_endpoint(workspace, endpoint, config).await),
             Op::DeleteEndpoint(workspace, endpoint) => text(store.delete_endpoint(workspace, endpoint).await),
             Op::Enable(workspace, endpoint, discard) => text(store.enable(workspace, endpoint, *discard).await),
+            Op::Restore(workspace, endpoint, request) => {
+                let result = store.restore(workspace, endpoint, *request).await;
+                if let Ok(RestoreStep { progress: RestoreProgress::Below(seq), .. }) = result {
+                    let request = RestoreRequest { below: Some(seq), ..*request };
+                    observed.next_step = Some(Op::Restore(workspace.clone(), endpoint.clone(), request));
+                }
+                let history = store.history(workspace, endpoint, 0, ALL).await;
+                format!("{} {} {}", text(result), text(store.endpoint(workspace, endpoint).await), text(history))
+            }
             Op::Disable(workspace, endpoint) => text(store.disable(workspace, endpoint).await),
             Op::Quota(workspace) => text(store.quota(workspace).await),
             Op::Attempts(workspace, endpoint, before, limit) => {
@@ -291,6 +304,8 @@ impl Subject {
                 parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
                 parts.push(text(store.log_reach(workspace, &endpoint).await));
                 parts.push(text(store.stats(workspace, &endpoint).await));
+                let count = RestoreRequest { below: None, limit: ALL, only_counts: true };
+                parts.push(text(store.restore(workspace, &endpoint, count).await));
                 parts.push(text(store.dropped(workspace, &endpoint, Seek::First, ALL).await));
                 let history = store.history(workspace, &endpoint, 0, ALL).await;
                 for event in history.iter().flat_map(|history| &history.events) {

@@ -114,6 +114,7 @@ impl Fields {
             ed25519: self.ed25519,
             rate: errors.check(self.rate.parse()).map(RateChange::from),
             recover: self.recover,
+            on_exhausted: None,
         }
     }
 
@@ -133,6 +134,7 @@ impl Fields {
             ed25519: Some(self.ed25519),
             rate: Some(errors.check(self.rate.parse()).map(RateChange::from)),
             recover: has_recover.then_some(self.recover),
+            on_exhausted: None,
         }
     }
 

@@ -72,6 +72,8 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
             next_probe_ms: None,
             backlog_events: 12,
             oldest_ms: Some(1_800_000_000_000),
+            dropped: Default::default(),
+            on_exhausted: Default::default(),
             last_attempt: Some(last.clone()),
         }),
         causes: vec![(FailureCause::of(&last).expect("a failure"), 25), (timed_out, 6)],
