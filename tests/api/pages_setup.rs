@@ -18,6 +18,7 @@ promises! {
     the_settings_show_conditions_as_the_form_has_them,
     the_example_of_a_pattern_can_be_saved_for_every_event_type,
     events_that_conditions_exclude_are_counted_and_all_of_them_are_a_warning,
+    the_form_sets_what_follows_the_last_attempt_and_says_its_price,
     the_signature_check_reads_headers_as_logs_and_tools_show_them,
     customers_get_help_for_receivers_and_administrators_the_api,
 }
@@ -114,6 +115,31 @@ async fn events_that_conditions_exclude_are_counted_and_all_of_them_are_a_warnin
     }
     service.pass(Duration::from_secs(24 * 3_600));
     assert!(pages().await.iter().all(|page| !page.contains("Conditions excluded")));
+}
+
+async fn the_form_sets_what_follows_the_last_attempt_and_says_its_price(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    let path = endpoint.replace("/v1", "/console");
+    let (edit, mut browser) = (format!("{path}/edit"), Browser::of(&service, "acme", false).await);
+    let price = "one bad event stops the webhook until your server accepts it or you skip it";
+    for (checked, chosen, rule, is_default) in
+        [("", "", "drop", true), ("", "hold", "hold", false), ("hold", "drop", "drop", false)]
+    {
+        let form = browser.get(&edit).await;
+        let selected = format!("name=\"on_exhausted\" value=\"{checked}\" checked");
+        assert!(form.text.contains(&selected) && form.text.contains(price), "{selected}: {form:?}");
+        let key = form.text.split("name=\"key\" value=\"").nth(1).unwrap().split('"').next().unwrap();
+        let fields = [("key", key), ("url", "https://r.example/"), ("events", "*"), ("on_exhausted", chosen)];
+        let settings = location(&browser.send(&form, &edit, &fields).await).to_owned();
+        let saved = service.get(&endpoint).await.body;
+        assert_eq!((&saved["on_exhausted"], &saved["on_exhausted_is_default"]), (&json!(rule), &json!(is_default)));
+        assert_eq!(browser.get(&settings).await.text.contains(price), rule == "hold");
+    }
+    let form = browser.get(NEW).await;
+    let fields = [("url", "https://r.example/"), ("events", "*"), ("on_exhausted", "hold")];
+    let added = location(&browser.send(&form, NEW, &fields).await).replace("/console", "/v1").replace("/created", "");
+    assert_eq!(service.get(&added).await.body["on_exhausted"], "hold");
 }
 
 async fn the_signature_check_reads_headers_as_logs_and_tools_show_them(kind: StoreKind) {

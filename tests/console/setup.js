@@ -104,7 +104,12 @@ module.exports = (shared) => describe("setup", { concurrency: false }, () => {
         await user.checkPage("setup-settings");
         await user.open(`${endpointPath}/edit`);
         await page.getByText("Advanced settings").click();
+        await page.getByRole("radio", { name: "Stop the webhook and keep it" }).check();
+        await page.getByText("Credentials, headers and keys").click();
+        assert.equal(await page.getByLabel("Password").isVisible(), false, "no authentication is selected");
         await user.checkPage("setup-advanced");
+        await page.getByRole("button", { name: "Save" }).click();
+        await page.getByRole("definition").getByText("one bad event stops the webhook").waitFor();
         await page.getByRole("link", { name: "Help with webhooks" }).click();
         await page.getByRole("heading", { name: "How to respond" }).waitFor();
         await user.checkPage("setup-help");

@@ -1,5 +1,6 @@
 //! Adding and editing a webhook, and its secrets.
 
+mod after_last_attempt;
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
 mod condition_warnings;

@@ -37,7 +37,7 @@ use notices::Notices;
 use pace::{Delay, Rate};
 use platform::{Attention, Demo, Rejected, Search, Workspaces};
 use receiver::{Auth, Certificate, Signing};
-use setup::{Exclusions, Help, Setup};
+use setup::{AfterLastAttempt, Exclusions, Help, Setup};
 use webhook::{Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks};
 
 pub type Text = &'static str;
@@ -90,6 +90,7 @@ pub struct Texts {
     pub erasure: Erasure,
     pub conditions: Conditions,
     pub setup: Setup,
+    pub after_last_attempt: AfterLastAttempt,
     pub exclusions: Exclusions,
     pub help: Help,
     pub check: Check,

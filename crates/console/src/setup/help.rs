@@ -11,10 +11,11 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::Api;
 use recadero_core::decide::attempt::SuccessRule;
+use recadero_core::decide::policy::OnExhausted;
 
 use super::secret::Snippets;
 use crate::frame::page::{Page, show};
-use crate::texts::Texts;
+use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::duration;
 
 #[derive(Template)]
@@ -25,6 +26,7 @@ struct Help {
     response: String,
     /// `None` if failed events are not retried.
     retries: Option<String>,
+    after_last_attempt: Text,
     quota: String,
     snippets: Snippets,
 }
@@ -44,6 +46,10 @@ async fn help(page: Page, State(api): State<Arc<Api>>) -> Response {
         texts,
         response: (texts.help.response)(statuses, &duration(policy.timeout)),
         retries: (!waits.is_empty()).then(|| (texts.help.retries)(&waits.join(", "))),
+        after_last_attempt: match policy.on_exhausted {
+            OnExhausted::Drop => texts.help.then_dropped,
+            OnExhausted::Hold => texts.help.then_held,
+        },
         quota: (texts.help.quota)(policy.quota.limit, &duration(policy.quota.window)),
         snippets: Snippets::new(texts),
         page,

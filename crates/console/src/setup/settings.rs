@@ -15,6 +15,7 @@ use recadero_core::decide::receiver_auth::ReceiverAuth;
 use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::records::{Config, Endpoint};
 
+use super::after_last_attempt::Rule;
 use super::condition_warnings::condition_warnings;
 use super::endpoint_form::conditions::ConditionFields;
 use super::exclusions::Exclusions;
@@ -37,6 +38,7 @@ struct SettingsPage {
     event_types: Vec<ListedType>,
     warnings: Vec<String>,
     exclusions: Option<Exclusions>,
+    after_last_attempt: Rule,
     signing: Signing,
     header_names: String,
     /// The rate of the endpoint, or of its workspace.
@@ -76,6 +78,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         event_types: listed_types(&api, texts, &endpoint.config),
         warnings: condition_warnings(&api, texts, &endpoint),
         exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
+        after_last_attempt: Rule::new(texts, &api.policy, endpoint.on_exhausted),
         signing: Signing::new(&api, &page, &at, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),

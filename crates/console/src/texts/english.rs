@@ -144,6 +144,7 @@ pub static TEXTS: Texts = Texts {
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
     setup: setup::SETUP,
+    after_last_attempt: setup::AFTER_LAST_ATTEMPT,
     exclusions: setup::EXCLUSIONS,
     help: setup::HELP,
     check: webhook::CHECK,

@@ -10,6 +10,10 @@ pub struct Setup {
     /// Opens the receivers that verify signatures.
     pub show_code: Text,
     pub delivery_hint: Text,
+    /// Followed by values of a field.
+    pub such_as: Text,
+    /// The fields for what a receiver requires of requests.
+    pub credentials: Text,
     /// Followed by a pattern in JSON.
     pub example: Text,
     /// About a condition for an event type that the webhook does not get.
@@ -23,6 +27,17 @@ pub struct Setup {
     pub no_headers: Text,
     /// It lacks the header with this name.
     pub missing_header: fn(&str) -> String,
+}
+
+/// What follows when the last attempt of an event has failed.
+pub struct AfterLastAttempt {
+    pub title: Text,
+    pub drop: Text,
+    /// With the time for which dropped events are kept.
+    pub drop_hint: fn(&str) -> String,
+    pub hold: Text,
+    /// With the limits of the backlog: events, mebibytes and age.
+    pub hold_hint: fn(u64, u64, &str) -> String,
 }
 
 /// Events that conditions have excluded in the last 24 hours.
@@ -49,7 +64,9 @@ pub struct Help {
     pub failure_title: Text,
     /// The waits between attempts.
     pub retries: fn(&str) -> String,
-    pub after_last_attempt: Text,
+    /// What follows the last attempt, for each default of the operator.
+    pub then_dropped: Text,
+    pub then_held: Text,
     /// The limit of the error quota, and its window.
     pub quota: fn(u32, &str) -> String,
     pub raw_body: Text,

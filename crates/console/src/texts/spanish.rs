@@ -152,6 +152,7 @@ const SPANISH: Texts = Texts {
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
     setup: setup::SETUP,
+    after_last_attempt: setup::AFTER_LAST_ATTEMPT,
     exclusions: setup::EXCLUSIONS,
     help: setup::HELP,
     check: webhook::CHECK,

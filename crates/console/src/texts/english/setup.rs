@@ -1,7 +1,7 @@
 //! Setting a webhook up, in English.
 
 use super::events;
-use crate::texts::setup::{Exclusions, Help, Setup};
+use crate::texts::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 
 pub const SETUP: Setup = Setup {
     test_title: "Check that it works",
@@ -9,6 +9,8 @@ pub const SETUP: Setup = Setup {
     send_test: "Send a test",
     show_code: "Code that verifies signatures",
     delivery_hint: "Where events go, and which ones.",
+    such_as: "e.g.",
+    credentials: "Credentials, headers and keys",
     example: "For example, only contacts from Mexico or Colombia:",
     without_effect: "No effect: this event is not selected",
     activity_hint: "Who changed this webhook, and when.",
@@ -18,6 +20,20 @@ pub const SETUP: Setup = Setup {
     no_limit: "No limit",
     no_headers: "The pasted headers contain no signature. Paste all headers of the request, one per line or as JSON.",
     missing_header: |name| format!("The pasted headers do not include {name}. Paste all headers of the request."),
+};
+
+pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
+    title: "If an event keeps failing",
+    drop: "Drop it and go on",
+    drop_hint: |kept| format!("Later events are sent without it. We tell you, and you can resend it for {kept}."),
+    hold: "Stop the webhook and keep it",
+    hold_hint: |waiting, size, age| {
+        format!(
+            "Nothing is lost as long as the queue has room ({}, {size} MiB, {age}). The price: one bad event stops the \
+             webhook until your server accepts it or you skip it.",
+            events(waiting)
+        )
+    },
 };
 
 pub const EXCLUSIONS: Exclusions = Exclusions {
@@ -51,8 +67,10 @@ pub const HELP: Help = Help {
     duplicates: "An event can arrive twice. Ignore one whose webhook-id you have already handled.",
     failure_title: "When a delivery fails",
     retries: |waits| format!("We try again after these waits: {waits}. Later events wait, so the order is kept."),
-    after_last_attempt: "After the last attempt, the event is dropped and you can resend it under Events. In the advanced \
-                         settings, you can have the webhook stop instead.",
+    then_dropped: "After the last attempt, the event is dropped and you can resend it under Events. In the advanced settings, \
+                   you can have the webhook stop instead.",
+    then_held: "After the last attempt, the webhook stops and keeps the event. In the advanced settings, you can have the \
+                event dropped instead.",
     quota: |limit, window| {
         format!(
             "After more than {limit} failures in {window}, we disable the webhook and tell you. Fix your server, then \

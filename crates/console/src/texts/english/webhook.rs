@@ -210,8 +210,8 @@ pub const SECRET: Secret = Secret {
     recommended: |header| format!("{header} (recommended)"),
     open_webhook: "Go to webhook",
     rotate: "Rotate secret",
-    rotate_intro: "Creates a new secret. The previous one stays valid for up to 72 hours, so you can update your receiver \
-                   without downtime.",
+    rotate_intro: "Rotating creates a new secret. The previous one stays valid for up to 72 hours, so you can update your \
+                   receiver without downtime.",
     rotation: "Rotation in progress",
     rotation_steps: "Update your receiver to accept both the new and the previous secret. Then finish the rotation: \
                      from then on, only the new secret signs.",

@@ -36,6 +36,6 @@ pub const CERTIFICATE: Certificate = Certificate {
 pub const SIGNING: Signing = Signing {
     title: "Firma",
     ed25519: "Firmar también con una clave privada (Ed25519)",
-    ed25519_hint: "Tu servidor solo necesita entonces la clave pública, que el webhook muestra en Firma.",
+    ed25519_hint: "Tu servidor solo necesita entonces la clave pública, que el webhook muestra en Ajustes.",
     public_key: "Clave pública (Ed25519)",
 };

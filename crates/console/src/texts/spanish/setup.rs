@@ -1,7 +1,7 @@
 //! Setting a webhook up, in Spanish.
 
 use super::events;
-use crate::texts::setup::{Exclusions, Help, Setup};
+use crate::texts::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 
 pub const SETUP: Setup = Setup {
     test_title: "Comprueba que funciona",
@@ -9,6 +9,8 @@ pub const SETUP: Setup = Setup {
     send_test: "Enviar una prueba",
     show_code: "Código para verificar las firmas",
     delivery_hint: "Adónde van los eventos y cuáles se envían.",
+    such_as: "p. ej.",
+    credentials: "Credenciales, encabezados y claves",
     example: "Por ejemplo, solo contactos de México o Colombia:",
     without_effect: "Sin efecto: este evento no está seleccionado",
     activity_hint: "Quién cambió este webhook y cuándo.",
@@ -19,6 +21,20 @@ pub const SETUP: Setup = Setup {
     no_headers: "Los encabezados que pegaste no contienen ninguna firma. Pega todos los de la solicitud, uno por línea o \
                  como JSON.",
     missing_header: |name| format!("Entre los encabezados que pegaste falta {name}. Pega todos los de la solicitud."),
+};
+
+pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
+    title: "Si un evento sigue fallando",
+    drop: "Descartarlo y continuar",
+    drop_hint: |kept| format!("Los siguientes se envían sin él. Te avisamos y puedes reenviarlo durante {kept}."),
+    hold: "Detener el webhook y conservarlo",
+    hold_hint: |waiting, size, age| {
+        format!(
+            "No se pierde nada mientras quepa en la cola ({}, {size} MiB, {age}). A cambio, un solo evento defectuoso \
+             detiene el webhook hasta que tu servidor lo acepte o tú lo saltes.",
+            events(waiting)
+        )
+    },
 };
 
 pub const EXCLUSIONS: Exclusions = Exclusions {
@@ -60,8 +76,10 @@ pub const HELP: Help = Help {
     retries: |waits| {
         format!("Lo reintentamos tras estas esperas: {waits}. Los eventos posteriores esperan para mantener el orden.")
     },
-    after_last_attempt: "Tras el último intento, el evento se descarta y puedes reenviarlo desde Eventos. En la \
-                         configuración avanzada puedes elegir que el webhook se detenga en su lugar.",
+    then_dropped: "Tras el último intento, el evento se descarta y puedes reenviarlo desde Eventos. Si prefieres que el \
+                   webhook se detenga, elígelo en la configuración avanzada.",
+    then_held: "Tras el último intento, el webhook se detiene y conserva el evento. Si prefieres descartarlo, elígelo en la \
+                configuración avanzada.",
     quota: |limit, window| {
         format!(
             "Con más de {limit} fallos en {window}, deshabilitamos el webhook y te avisamos. Corrige tu servidor y selecciona \

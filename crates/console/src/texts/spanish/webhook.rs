@@ -218,8 +218,8 @@ pub const SECRET: Secret = Secret {
     recommended: |header| format!("{header} (recomendado)"),
     open_webhook: "Ir al webhook",
     rotate: "Rotar secreto",
-    rotate_intro: "Crea un secreto nuevo. El anterior sigue siendo válido hasta 72 horas, para actualizar tu receptor sin \
-                   interrupciones.",
+    rotate_intro: "Al rotarlo se crea un secreto nuevo. El anterior sigue siendo válido hasta 72 horas, para que actualices \
+                   tu receptor sin interrupciones.",
     rotation: "Rotación en curso",
     rotation_steps: "Configura tu receptor para que acepte tanto el secreto nuevo como el anterior. Después, finaliza la \
                      rotación: a partir de entonces solo firma el secreto nuevo.",
