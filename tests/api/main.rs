@@ -36,6 +36,7 @@ mod editing;
 mod embedding;
 mod endpoints;
 mod erasure;
+mod event_list;
 mod event_types;
 mod http_server;
 mod lists;

@@ -111,6 +111,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("users see the request and the response of an event, and can resend it", async () => {
         await page.getByRole("rowheader", { name: "first" }).getByRole("link").click();
         await page.getByText("thank you").waitFor();
+        await page.locator("summary").filter({ hasText: /^Headers$/ }).click();
         await page.getByText("x-webhook-signature", { exact: false }).first().waitFor();
         await user.checkPage("event");
         await page.getByRole("button", { name: "Resend" }).click();
@@ -227,8 +228,8 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
 
     it("users can filter attempts", async () => {
         await user.open(`${endpointPath}/attempts`);
-        await page.getByLabel("Result").selectOption({ label: "Failed" });
-        await page.getByRole("button", { name: "Filter" }).click();
+        await page.getByRole("link", { name: /^Failed \d+$/ }).click();
+        await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 503").first().waitFor();
         // For an event that was delivered later, the failed attempts are shown.
         for (const event of await page.locator("#rows tbody").all()) {

@@ -19,6 +19,7 @@ pub use recadero_core::wording::Locale;
 mod audit;
 mod english;
 mod erasure;
+mod event_list;
 mod history;
 mod lists;
 mod notices;
@@ -31,6 +32,7 @@ mod webhook;
 
 use audit::Audit;
 use erasure::Erasure;
+use event_list::EventList;
 use history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
 use lists::Lists;
 use notices::Notices;
@@ -82,6 +84,7 @@ pub struct Texts {
     pub signing: Signing,
     pub quota: Quota,
     pub log: Log,
+    pub event_list: EventList,
     pub charts: Charts,
     pub event: Event,
     pub dropped: Dropped,

@@ -4,6 +4,7 @@ use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
 mod erasure;
+mod event_list;
 mod history;
 mod lists;
 mod mistakes;
@@ -136,6 +137,7 @@ pub static TEXTS: Texts = Texts {
     signing: receiver::SIGNING,
     quota: history::QUOTA,
     log: history::LOG,
+    event_list: event_list::EVENT_LIST,
     charts: history::CHARTS,
     event: history::EVENT,
     dropped: history::DROPPED,

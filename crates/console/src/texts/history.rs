@@ -11,7 +11,6 @@ pub struct Queue {
     pub blocked: Text,
     pub next: Text,
     pub order_in_lanes: Text,
-    pub sequence: Text,
     pub empty: Text,
     pub queued: fn(u64) -> String,
     pub held_by_disabling: Text,
@@ -56,7 +55,6 @@ pub struct Log {
     pub attempt: Text,
     /// The number of an attempt, and how many there can be.
     pub attempt_of: fn(u32, usize) -> String,
-    pub then: Text,
     pub retry_at: Text,
     pub dropped: Text,
     pub on_hold: Text,
@@ -135,7 +133,8 @@ pub struct Event {
 }
 
 pub struct Dropped {
-    pub intro: fn(&str) -> String,
+    /// Followed by a time.
+    pub intro: Text,
     pub empty: Text,
     pub empty_hint: fn(&str) -> String,
     pub no_matches: Text,

@@ -50,7 +50,11 @@ async fn ask_skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Res
 
 async fn skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
     api.unblock(&at, Unblock::Skip).await?;
-    Ok(Flash::success(page.texts.event.was_skipped).redirect(&page, &event_path(&at)))
+    let text = match api.endpoint(&at.workspace, &at.endpoint).await?.disabled {
+        None => page.texts.event.was_skipped,
+        Some(_) => page.texts.event_list.skipped_while_disabled,
+    };
+    Ok(Flash::success(text).redirect(&page, &event_path(&at)))
 }
 
 /// The path of the event's page, below the console's.

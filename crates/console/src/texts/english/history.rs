@@ -11,7 +11,6 @@ pub const QUEUE: Queue = Queue {
     blocked: "Waiting for a retry",
     next: "Next events",
     order_in_lanes: "Each lane sends its events in this order.",
-    sequence: "Sequence number",
     empty: "No queued events",
     queued: queued_events,
     held_by_disabling: "No events are sent while the webhook is disabled.",
@@ -86,7 +85,6 @@ pub const LOG: Log = Log {
     time: "Time",
     attempt: "Attempt",
     attempt_of: |number, max| format!("{number} of {max}"),
-    then: "Then",
     retry_at: "Retry at",
     dropped: "Dropped",
     on_hold: "On hold",
@@ -137,7 +135,7 @@ pub const EVENT: Event = Event {
     formatted: "Formatted",
     open: "Open event",
     raw: "Raw",
-    resend_hint: "The event is sent again after the queued events, with the header X-Webhook-Resend: true.",
+    resend_hint: "Sends it after the waiting events, with the header X-Webhook-Resend: true.",
     queued_again: "Event queued for redelivery.",
     queued_while_disabled: "Event queued. It is sent when you enable the webhook.",
     retry: "Retry now",
@@ -166,7 +164,7 @@ pub const EVENT: Event = Event {
 };
 
 pub const DROPPED: Dropped = Dropped {
-    intro: |retention| format!("Events we stopped retrying. Resend within {retention}."),
+    intro: "These events were not delivered. Resend them before they expire. The oldest expires:",
     empty: "No dropped events.",
     empty_hint: |retention| {
         format!("Events that we could not deliver appear here for {retention}, and you can resend them.")

@@ -11,7 +11,6 @@ pub const QUEUE: Queue = Queue {
     blocked: "A la espera de un reintento",
     next: "Próximos eventos",
     order_in_lanes: "Cada carril envía sus eventos en este orden.",
-    sequence: "Número de secuencia",
     empty: "Sin eventos en cola",
     queued: queued_events,
     held_by_disabling: "No se envían eventos mientras el webhook está deshabilitado.",
@@ -90,7 +89,6 @@ pub const LOG: Log = Log {
     time: "Hora",
     attempt: "Intento",
     attempt_of: |number, max| format!("{number} de {max}"),
-    then: "Después",
     retry_at: "Reintento a las",
     dropped: "Descartado",
     on_hold: "En espera",
@@ -147,8 +145,7 @@ pub const EVENT: Event = Event {
     formatted: "Con formato",
     open: "Abrir evento",
     raw: "Original",
-    resend_hint: "El evento se vuelve a enviar después de los que están en cola, con el encabezado X-Webhook-Resend: \
-                  true.",
+    resend_hint: "Lo envía después de los eventos en espera, con el encabezado X-Webhook-Resend: true.",
     queued_again: "El evento se volverá a enviar.",
     queued_while_disabled: "Evento en cola. Se enviará cuando habilites el webhook.",
     retry: "Reintentar ahora",
@@ -181,7 +178,7 @@ pub const EVENT: Event = Event {
 };
 
 pub const DROPPED: Dropped = Dropped {
-    intro: |retention| format!("Eventos sin más reintentos. Reenvía antes de {retention}."),
+    intro: "Estos eventos no se entregaron. Reenvíalos antes de que caduquen. El primero caduca:",
     empty: "Sin eventos descartados.",
     empty_hint: |retention| {
         format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}, y podrás reenviarlos.")

@@ -157,12 +157,19 @@ async function openInPanel(link, panel) {
   panelState.href = href;
   if (openEvent(panel)) history.replaceState(history.state, '', listUrl(link));
   else history.pushState({ isPanel: true }, '', listUrl(link));
+  markOpenRow(pathname);
   panel.hidden = false;
   panel.scrollTop = 0;
   panel.focus({ preventScroll: true });
 }
 
+/** Marks the row of the event with this path, and no other. */
+function markOpenRow(pathname) {
+  for (const link of document.querySelectorAll('.event-list th > a')) link.closest('tr').classList.toggle('open', link.pathname === pathname);
+}
+
 function closePanel(panel) {
+  markOpenRow();
   panel.hidden = true;
   document.getElementById('panel-event').replaceChildren();
   if (panelState.title) document.title = panelState.title;
