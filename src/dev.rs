@@ -139,6 +139,7 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         store: store.clone(),
         policy: Arc::new(timing.policy.clone()),
         public_url: Some(public_url.clone()),
+        platform: recadero_api::ConsoleOptions::default().name,
     };
     let emails = EmailCapture::new(writer.clone(), terminal);
     let curl = Curl {

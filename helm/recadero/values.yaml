@@ -184,7 +184,7 @@ config:
   # Sites that may show the console in a frame, such as https://app.example.com.
   # @schema {$ref: "#/definitions/names"}
   console-embed-origins: ""
-  # Name in the console's header.
+  # Name of the platform in the console's header and in e-mails.
   console-name: Recadero
   # URL of the logo in the console's header.
   console-logo-url: ""

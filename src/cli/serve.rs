@@ -283,7 +283,7 @@ fn build_components(settings: &Settings, store: Arc<RedisStore>, telemetry: Tele
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender);
     let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
-    let writer = EmailWriter { store: store.clone(), policy, public_url };
+    let writer = EmailWriter { store: store.clone(), policy, public_url, platform: settings.console.name.clone() };
     let notice_urls = UrlChannel::all(&writer, &sender, &clock);
     let mail = settings
         .mail

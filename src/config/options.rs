@@ -237,7 +237,7 @@ pub struct Console {
     #[arg(long, env = "RECADERO_CONSOLE_EMBED_ORIGINS", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::origin)]
     pub console_embed_origins: Vec<String>,
-    /// Name in the console's header and titles
+    /// Name of the platform in the console's header and titles, and in e-mails
     #[arg(long, env = "RECADERO_CONSOLE_NAME", value_name = "TEXT", default_value = "Recadero")]
     pub console_name: String,
     /// Logo in the console's header

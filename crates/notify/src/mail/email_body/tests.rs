@@ -4,9 +4,10 @@ use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::decide::client_certificate::ClientCertificate;
 use recadero_core::decide::health::Health;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::notice::{DisableReason, NoticeKind};
 use recadero_core::decide::signing::{Secrets, SignedBy};
 use recadero_core::decide::text::is_invisible;
-use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, Workspace};
+use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, DroppedSummary, Workspace};
 
 use super::*;
 
@@ -55,6 +56,8 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
     };
     let timed_out = FailureCause { reason: FailureReason::Timeout, status: None };
     Facts {
+        platform: "Chatly".to_owned(),
+        quota_used: None,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
             name: name.to_owned(),
@@ -72,7 +75,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
             next_probe_ms: None,
             backlog_events: 12,
             oldest_ms: Some(1_800_000_000_000),
-            dropped: Default::default(),
+            dropped: DroppedSummary::new(7, Some(1_799_999_900_000), Duration::from_secs(72 * 3600)),
             on_exhausted: Default::default(),
             last_attempt: Some(last.clone()),
         }),
@@ -151,7 +154,9 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
 fn a_warning_lists_other_failing_webhooks() {
     let mut facts = facts("en", "Acme", "");
     facts.endpoint.as_mut().expect("an endpoint").disabled = None;
-    facts.others = vec![(EndpointId::trusted("ep_b"), 3)];
+    let other = Endpoint { config: Config::for_tests(), ..facts.endpoint.clone().expect("an endpoint") };
+    (facts.quota_used, facts.others) = (Some(16), vec![(other, 3)]);
+    (facts.causes[0].1, facts.causes[1].1) = (10, 3);
     insta::assert_snapshot!(email(&notice(NoticeKind::Warning, "quota"), &facts).text, @r#"
     16 delivery attempts to the webhooks of Acme failed within 30 minutes (as of 2027-01-15 at 08:00 UTC). If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
 
@@ -190,7 +195,7 @@ fn a_client_certificate_that_expires_soon_is_to_be_replaced() {
             "es",
             "El certificado de cliente caduca pronto",
             "caduca el 2027-02-14 a las 08:00 UTC",
-            "introduzca un certificado",
+            "introduce un certificado",
         ),
     ] {
         let mut facts = facts(locale, "Acme", "");
@@ -344,11 +349,41 @@ fn without_a_public_url_an_e_mail_has_no_link() {
 
 #[test]
 fn the_configured_quota_and_timeout_are_shown() {
+    let mut facts = facts("en", "Acme", "");
+    facts.last = None;
     let mut policy = Policy { timeout: Duration::from_millis(2500), ..Policy::default() };
     (policy.quota.limit, policy.quota.window, policy.quota.scope) =
         (4, Duration::from_secs(3600), QuotaScope::Endpoint);
-    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts("en", "Acme", ""), &policy, None);
+    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts, &policy, None);
     for expected in ["more than 4 delivery attempts failed within 1 hour", "answers with status 200 within 2500 ms"] {
         assert!(email.text.contains(expected), "{expected}: {}", email.text);
     }
+}
+
+#[test]
+fn every_e_mail_has_the_dropped_events_the_platform_and_its_path() {
+    let disabled = ["quota", "exhausted", "gone", "manual"].map(|reason| notice(NoticeKind::Disabled, reason));
+    let warnings = ["quota", "certificate", "dropped", "expiring"].map(|reason| notice(NoticeKind::Warning, reason));
+    let notices: Vec<_> =
+        disabled.into_iter().chain(warnings).chain([notice(NoticeKind::Enabled, "recovered")]).collect();
+    for (locale, expected) in [
+        ("en", ["7 events", "until 2027-01-18 at 07:58 UTC", "In Chatly, ", "Integrations → Webhooks"]),
+        ("es", ["7 eventos", "hasta el 2027-01-18 a las 07:58 UTC", "En Chatly, ", "Integraciones → Webhooks"]),
+    ] {
+        let emails: Vec<_> = notices.iter().map(|notice| email(notice, &facts(locale, "Acme", ""))).collect();
+        for part in emails.iter().flat_map(|email| [&email.text, &email.html]) {
+            assert!(expected.iter().all(|words| part.contains(words)) && !part.contains("usted"), "{part}");
+        }
+        let openings: std::collections::HashSet<_> = emails.iter().map(|email| email.text.lines().next()).collect();
+        assert_eq!(openings.len(), notices.len(), "each says what it is about");
+    }
+}
+
+#[test]
+fn a_response_keeps_its_first_lines_and_braces_stay_text() {
+    let response = format!("Error {{limit}}\n\n--\n{}", "at crm.js\n".repeat(20));
+    let email = email(&notice(NoticeKind::Disabled, "quota"), &facts("en", "{limit}", &response));
+    assert!(email.text.starts_with("We disabled this webhook in {limit} on"), "{}", email.text);
+    assert!(email.text.contains("\n  Error {limit}\n  --\n  at crm.js\n"), "{}", email.text);
+    assert_eq!(email.html.matches("\nat crm.js").count(), EXCERPT_LINES_MAX - 2);
 }
