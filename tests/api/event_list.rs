@@ -184,8 +184,8 @@ async fn an_event_that_is_held_after_its_last_attempt_is_not_called_dropped_and_
         page.text.contains(&skip) && !page.text.contains("Dropped") && !page.text.contains("Retry now"),
         "{page:?}"
     );
-    assert_eq!(location(&browser.send(&page, &skip, &[]).await), event);
-    assert!(browser.get(&event).await.text.contains("Later events are sent when you enable the webhook."));
+    assert_eq!(location(&browser.send(&page, &skip, &[]).await), path);
+    assert!(browser.get(&path).await.text.contains("Later events are sent when you enable the webhook."));
 }
 
 async fn all_dropped_events_can_be_resent_with_one_button(kind: StoreKind) {

@@ -46,6 +46,7 @@ mod outages;
 mod pace;
 mod pages;
 mod pages_errors;
+mod pages_outage;
 mod pages_platform;
 mod pages_setup;
 mod pages_state;

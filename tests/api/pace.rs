@@ -128,7 +128,7 @@ async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {
     let mut browser = Browser::of(&service, "acme", true).await;
     let page = without_links(&browser.get(&path.replace("/v1", "/console")).await.text);
     for words in [
-        "Your endpoint is unavailable",
+        "Your server is unavailable",
         "Next attempt: <time datetime=\"2026-01-01T00:00:40.000Z\">",
         "<b>Lane 1</b> · Event a1 · Attempt 2 at <time datetime=\"2026-01-01T00:00:40.000Z\">",
         "<b>Lane 2</b> · Event b1 · Attempt 2 when the endpoint has recovered",

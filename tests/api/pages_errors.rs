@@ -176,10 +176,7 @@ async fn results_of_forms_are_translated_into_spanish(kind: StoreKind) {
         if path == "events/1/resend" {
             service.pass(Duration::from_secs(150));
             let response = browser.get(&console_path).await.text;
-            assert!(
-                response.contains("Evento en cola más antiguo: <time") && response.contains(">2 min</time>"),
-                "{response}"
-            );
+            assert!(response.contains("El más antiguo: <time") && response.contains(">2 min</time>"), "{response}");
         }
     }
 }

@@ -69,7 +69,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await user.open(endpointPath);
         await user.checkPage("no-javascript-disabled");
         await page.locator("#live").getByRole("link", { name: "Enable" }).click();
-        await page.getByLabel("Discard 1 queued event").check();
+        await page.getByLabel("Discards 1 waiting event").check();
         await page.getByRole("button", { name: "Enable" }).click();
         await waitForMessage("Webhook enabled");
     });

@@ -144,27 +144,32 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
             const contacts = Array.from({ length: 3 * LANES }, (_, contact) => contact);
             await Promise.all(contacts.map((contact) => publish(`c${contact}-${round}`, `contact-${contact}`)));
         }
-        await page.getByText(/Lanes waiting for a retry: \d of \d/).waitFor();
-        await page.getByText(/Lane \d · Event c\d+-1 · Attempt [234] (at .*|in progress) · \d+ later events? waiting/).first().waitFor();
         await page.getByText(/[1-9]\d* of 30 failures allowed/).waitFor();
+        const lanes = page.locator("#live summary").filter({ hasText: /waiting for a retry: \d of \d/ });
+        await lanes.click();
+        await page.getByText(/Lane \d · Event c\d+-1 · Attempt [234] (at .*|in progress) · \d+ later events? waiting/).first().waitFor();
         await user.checkPage("endpoint-failing");
+        // The page does not change while a part of it is unfolded, has the focus or is under the pointer.
+        await lanes.click();
+        await page.getByRole("heading", { level: 1 }).click();
         await page.getByText("We disabled this webhook after too many failed deliveries").waitFor({ timeout: 60_000 });
         await page.locator("#head").getByText("Disabled automatically").waitFor();
         await page.getByText("HTTP 500").first().waitFor();
+        assert.equal(await page.getByText("failures allowed").count(), 0);
+        await page.getByText("Why it was disabled").click();
         await page.getByText("Failures at the same time count as one.").waitFor();
         await user.checkPage("endpoint-disabled");
     });
 
     it("users can enable a webhook that still fails, and queued events arrive in order", async () => {
         await page.locator("#live").getByRole("link", { name: "Enable" }).click();
-        await page.getByLabel(/Deliver \d+ queued events in order/).waitFor();
+        await page.getByLabel(/\d+ waiting events, in order/).check();
         await user.checkPage("enable");
         await page.getByRole("button", { name: "Enable" }).click();
-        await page.getByRole("button", { name: "Enable anyway" }).click();
-        await waitForMessage("the test event failed");
+        await waitForMessage("The first event failed: HTTP 500.");
         await user.checkPage("enabled-still-failing");
         receiver.status = 200;
-        await page.getByText("No queued events").waitFor();
+        await page.locator("#waiting").getByText("0", { exact: true }).waitFor();
         const delivered = receiver.deliveredIds().filter((id) => /^c\d+-\d$/.test(id));
         // Some events were dropped after their last attempt, before the webhook was disabled.
         assert.equal(new Set([...delivered, ...await droppedIds()]).size, 2 * 3 * LANES);

@@ -46,6 +46,7 @@ pub fn routes(gate: Gate) -> Router<Arc<Api>> {
         .merge(events::event::routes())
         .merge(events::dropped::routes())
         .merge(webhooks::actions::routes())
+        .merge(webhooks::enable::routes())
         .merge(webhooks::test_event::routes())
         .merge(platform::workspaces::routes())
         .merge(workspace::notices::routes())

@@ -17,12 +17,14 @@ use recadero_core::webhook::sign::Mistake;
 pub use recadero_core::wording::Locale;
 
 mod audit;
+mod enable;
 mod english;
 mod erasure;
 mod event_list;
 mod history;
 mod lists;
 mod notices;
+mod overview;
 mod pace;
 mod platform;
 mod receiver;
@@ -31,16 +33,18 @@ mod spanish;
 mod webhook;
 
 use audit::Audit;
+use enable::Enable;
 use erasure::Erasure;
 use event_list::EventList;
 use history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
 use lists::Lists;
 use notices::Notices;
+use overview::{Figures, Overview};
 use pace::{Delay, Rate};
 use platform::{Attention, Demo, Rejected, Search, Workspaces};
 use receiver::{Auth, Certificate, Signing};
 use setup::{AfterLastAttempt, Exclusions, Help, Setup};
-use webhook::{Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks};
+use webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 
 pub type Text = &'static str;
 
@@ -71,6 +75,8 @@ pub struct Texts {
     pub state: State,
     pub webhooks: Webhooks,
     pub overview: Overview,
+    pub figures: Figures,
+    pub enable: Enable,
     pub test: Test,
     pub settings: Settings,
     pub confirm: Confirm,

@@ -13,7 +13,7 @@ use crate::frame::page::Page;
 #[template(path = "console/exclusions.html")]
 pub struct Exclusions {
     text: String,
-    is_warning: bool,
+    pub is_warning: bool,
     /// The path and the text of a link to the conditions.
     link: Option<(String, &'static str)>,
 }

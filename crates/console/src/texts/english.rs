@@ -3,12 +3,14 @@
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod enable;
 mod erasure;
 mod event_list;
 mod history;
 mod lists;
 mod mistakes;
 mod notices;
+mod overview;
 mod platform;
 mod problems;
 mod receiver;
@@ -123,7 +125,9 @@ pub static TEXTS: Texts = Texts {
     demo: platform::DEMO,
     state: webhook::STATE,
     webhooks: webhook::WEBHOOKS,
-    overview: webhook::OVERVIEW,
+    overview: overview::OVERVIEW,
+    figures: overview::FIGURES,
+    enable: enable::ENABLE,
     test: webhook::TEST,
     settings: webhook::SETTINGS,
     confirm: webhook::CONFIRM,

@@ -81,8 +81,11 @@ pub struct Charts {
     pub response_times_unit: Text,
     pub no_attempts: Text,
     pub rate: fn(&str, u64) -> String,
-    pub short_rate: fn(&str, u64) -> String,
-    pub peak: fn(u64) -> String,
+    /// The share of attempts that succeeded.
+    pub short_rate: fn(&str) -> String,
+    /// A response time below a bound, and one above it.
+    pub under: fn(&str) -> String,
+    pub over: fn(&str) -> String,
     pub hour: fn(&str, u64, u64) -> String,
     pub percentiles: fn(&str, &str) -> String,
     pub show_table: Text,

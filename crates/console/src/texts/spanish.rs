@@ -5,12 +5,14 @@ use super::webhook::Webhooks;
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod enable;
 mod erasure;
 mod event_list;
 mod history;
 mod lists;
 mod mistakes;
 mod notices;
+mod overview;
 mod platform;
 mod problems;
 mod receiver;
@@ -131,7 +133,9 @@ const SPANISH: Texts = Texts {
     demo: platform::DEMO,
     state: webhook::STATE,
     webhooks: webhook::WEBHOOKS,
-    overview: webhook::OVERVIEW,
+    overview: overview::OVERVIEW,
+    figures: overview::FIGURES,
+    enable: enable::ENABLE,
     test: webhook::TEST,
     settings: webhook::SETTINGS,
     confirm: webhook::CONFIRM,

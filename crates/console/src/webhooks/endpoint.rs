@@ -36,6 +36,8 @@ struct EndpointPage {
     certificate: Option<(Text, Timestamp)>,
     exclusions: Option<Exclusions>,
     live: Live,
+    /// Whether the charts have anything to show.
+    has_attempts: bool,
     attempts_per_hour: Chart,
     durations: Chart,
     /// Receivers that confirm the URL, while it has to be verified.
@@ -66,6 +68,7 @@ async fn endpoint(
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), api.now_ms()),
         exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
         live,
+        has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),
         durations: chart::durations(texts, &hours),
         snippets: endpoint.config.unverified.then(|| Snippets::new(texts)),

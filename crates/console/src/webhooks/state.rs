@@ -21,6 +21,8 @@ pub enum State {
     /// There was no attempt in the time that the log covers.
     New,
     Healthy,
+    /// Nothing fails, but dropped events can still be recovered.
+    Dropped,
     /// An event has failed and will be retried.
     Retrying,
     /// The endpoint is unavailable, or its last event was not delivered.
@@ -35,8 +37,9 @@ pub enum State {
 
 impl State {
     /// All states, in the order in which they can be selected.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 9] = [
         Self::Healthy,
+        Self::Dropped,
         Self::Retrying,
         Self::Failing,
         Self::DisabledAutomatically,
@@ -57,7 +60,8 @@ impl State {
         {
             return Ok(Self::Retrying);
         }
-        Ok(state)
+        let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.events > 0;
+        Ok(if is_missing_events { Self::Dropped } else { state })
     }
 
     fn of(endpoint: &Endpoint) -> Self {
@@ -81,6 +85,7 @@ impl State {
         match self {
             Self::New => "new",
             Self::Healthy => "healthy",
+            Self::Dropped => "dropped",
             Self::Retrying => "retrying",
             Self::Failing => "failing",
             Self::DisabledAutomatically => "disabled-automatically",
@@ -94,6 +99,7 @@ impl State {
         match self {
             Self::New => texts.state.new,
             Self::Healthy => texts.state.healthy,
+            Self::Dropped => texts.state.dropped,
             Self::Retrying => texts.state.retrying,
             Self::Failing => texts.state.failing,
             Self::DisabledAutomatically => texts.state.disabled_automatically,
@@ -129,7 +135,10 @@ impl StateWithCause {
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {
             State::New => (texts.state.no_attempts.to_owned(), None),
-            State::Healthy => (String::new(), last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)))),
+            State::Healthy | State::Dropped => {
+                let delivery = last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)));
+                (String::new(), delivery)
+            }
             State::Retrying | State::Failing => (failure().unwrap_or_default(), next),
             State::DisabledAutomatically => (disable_cause(texts, endpoint).to_owned(), since),
             State::DisabledManually | State::Unverified => (String::new(), since),
@@ -142,7 +151,8 @@ impl StateWithCause {
 /// Why an endpoint was disabled automatically.
 fn disable_cause(texts: &Texts, endpoint: &Endpoint) -> Text {
     match endpoint.disabled.map(|disabled| disabled.reason) {
-        Some(DisableReason::Quota | DisableReason::Exhausted) => texts.state.by_quota,
+        Some(DisableReason::Quota) => texts.state.by_quota,
+        Some(DisableReason::Exhausted) => texts.state.by_event,
         Some(DisableReason::Gone) => texts.state.by_gone,
         Some(DisableReason::Manual | DisableReason::Unverified) | None => "",
     }

@@ -41,8 +41,11 @@ impl WebhookName {
 
     /// The URL in two parts. If it does not fit on a line, the first one is cut.
     pub fn url_parts(&self) -> (&str, &str) {
-        let end = self.url.char_indices().rev().nth(URL_END_CHARS - 1);
-        self.url.split_at(end.map_or(0, |(index, _)| index))
+        split_end(&self.url)
+    }
+
+    fn path_parts(&self) -> (&str, &str) {
+        split_end(&self.path)
     }
 
     /// The name as plain text, for titles, breadcrumbs and the labels of buttons.
@@ -64,6 +67,11 @@ fn split_url(text: &str) -> (String, String) {
     let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
     let path = format!("{}{query}", url.path());
     (host, if path == "/" { String::new() } else { path })
+}
+
+fn split_end(text: &str) -> (&str, &str) {
+    let end = text.char_indices().rev().nth(URL_END_CHARS - 1);
+    text.split_at(end.map_or(0, |(index, _)| index))
 }
 
 fn cut_middle(text: &str) -> String {

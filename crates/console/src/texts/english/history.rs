@@ -63,7 +63,7 @@ pub const RATE: Rate = Rate {
 
 pub const QUOTA: Quota = Quota {
     used: |used, limit, window| format!("{used} of {limit} failures allowed per {window}"),
-    shared: "All webhooks of this workspace share the quota. The webhook that exceeds it is disabled.",
+    shared: "The enabled webhooks of this workspace share the quota. The one that exceeds it is disabled.",
     per_webhook: "The webhook is disabled when it exceeds the quota.",
     next_expiry: "Oldest failure expires at",
     this_webhook: "This webhook",
@@ -113,10 +113,11 @@ pub const CHARTS: Charts = Charts {
     response_times_unit: "Response time",
     no_attempts: "No attempts",
     rate: |percent, attempts| format!("{percent}% of {} delivered", count(attempts, "attempt", "attempts")),
-    short_rate: |percent, attempts| format!("{percent}% of {attempts}"),
-    peak: |peak| format!("up to {peak}/h"),
+    short_rate: |percent| format!("{percent}% successful"),
+    under: |time| format!("under {time}"),
+    over: |time| format!("over {time}"),
     hour: |hour, delivered, failed| format!("{hour} UTC: {delivered} delivered, {failed} failed"),
-    percentiles: |p50, p95| format!("Half of the attempts: {p50}. 95% of them: {p95}."),
+    percentiles: |half, most| format!("Half of the attempts took {half}, and 95% took {most}."),
     show_table: "Show as a table",
     hour_column: "Hour from",
 };

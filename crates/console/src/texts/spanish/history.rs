@@ -65,7 +65,7 @@ pub const RATE: Rate = Rate {
 
 pub const QUOTA: Quota = Quota {
     used: |used, limit, window| format!("{used} de {limit} fallos permitidos en {window}"),
-    shared: "Todos los webhooks de este espacio de trabajo comparten la cuota. Se deshabilita el webhook que la supera.",
+    shared: "Los webhooks habilitados de este espacio de trabajo comparten la cuota. Se deshabilita el que la supera.",
     per_webhook: "El webhook se deshabilita cuando supera la cuota.",
     next_expiry: "El fallo más antiguo caduca a las",
     this_webhook: "Este webhook",
@@ -119,10 +119,11 @@ pub const CHARTS: Charts = Charts {
     rate: |percent, attempts| {
         format!("{} % de {}", decimal(percent), count(attempts, "intento entregado", "intentos entregados"))
     },
-    short_rate: |percent, attempts| format!("{} % de {attempts}", decimal(percent)),
-    peak: |peak| format!("hasta {peak}/h"),
+    short_rate: |percent| format!("{} % de éxito", decimal(percent)),
+    under: |time| format!("menos de {time}"),
+    over: |time| format!("más de {time}"),
     hour: |hour, delivered, failed| format!("{hour} UTC: {delivered} entregados, {failed} fallidos"),
-    percentiles: |p50, p95| format!("La mitad de los intentos: {p50}. El 95 %: {p95}."),
+    percentiles: |half, most| format!("La mitad de los intentos tardó {half}, y el 95 %, {most}."),
     show_table: "Ver como tabla",
     hour_column: "Hora desde",
 };

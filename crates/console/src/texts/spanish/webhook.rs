@@ -2,13 +2,12 @@
 
 use super::{plan_names, queued_events};
 use crate::texts::count;
-use crate::texts::webhook::{
-    Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks,
-};
+use crate::texts::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 
 pub const STATE: State = State {
     new: "Nuevo",
     healthy: "Operativo",
+    dropped: "Faltan eventos",
     retrying: "Reintentando",
     failing: "Con fallos",
     disabled_automatically: "Deshabilitado automáticamente",
@@ -18,6 +17,7 @@ pub const STATE: State = State {
     no_attempts: "Aún sin eventos",
     by_quota: "Demasiados fallos",
     by_gone: "HTTP 410 Gone",
+    by_event: "Un evento agotó sus intentos",
     not_in_plan: "Tu plan no incluye webhooks",
     last_delivery: "Última entrega",
     changed: |state| format!("Nuevo estado: {state}"),
@@ -27,6 +27,7 @@ pub const WEBHOOKS: Webhooks = Webhooks {
     add: "Añadir webhook",
     connect: "Conectar",
     search_label: "URL, descripción, ID de evento o de contacto",
+    find: "Buscar un evento o un contacto",
     total: |total| count(total as u64, "webhook", "webhooks"),
     matches: |matches, total| format!("{matches} de {}", count(total as u64, "webhook", "webhooks")),
     no_matches: "Ningún webhook coincide",
@@ -34,57 +35,12 @@ pub const WEBHOOKS: Webhooks = Webhooks {
     response_time: "Tiempo de respuesta",
     and_more: |names, more| format!("{names} y {more} más"),
     test: "Probar",
-    intro: "Los webhooks avisan a tus sistemas cuando ocurre algo en este espacio de trabajo: un contacto nuevo, un \
-            mensaje, una conversación cerrada.",
-    how_it_works: "Introduce la URL de tu endpoint y elige los eventos. Enviamos cada evento en una solicitud HTTP \
-                   POST firmada, en orden, y reintentamos las entregas fallidas.",
-    available_events: "Eventos disponibles:",
+    intro: "Los webhooks avisan al instante a tus sistemas cuando cambia un contacto, un mensaje o una conversación.",
     available_plans: |plans| format!("Los webhooks están disponibles en estos planes: {}.", plan_names(plans)),
     not_in_plan: "Este plan no incluye webhooks",
     current_plan: |plan| format!("Este espacio de trabajo tiene el plan {}.", plan_names(plan)),
     paused_by_plan: "Tus webhooks están en pausa. No reciben eventos nuevos. Los eventos en cola se entregarán en orden \
                      cuando tu plan vuelve a incluir webhooks.",
-};
-
-pub const OVERVIEW: Overview = Overview {
-    tabs: "Páginas de este webhook",
-    title: "Resumen",
-    latest_attempts: "Últimos intentos",
-    all_attempts: "Todos los intentos",
-    new: "A la espera del primer evento",
-    new_next: "Los eventos aparecerán aquí en cuanto ocurra algo en este espacio de trabajo. Envía un evento de prueba \
-               para comprobar ahora tu endpoint.",
-    healthy: "Los eventos se entregan con normalidad",
-    retrying: "Un evento ha fallado y se reintentará",
-    retrying_next: "Los eventos posteriores esperan hasta que este se entregue o se descarte. Comprueba qué respondió \
-                    tu endpoint.",
-    unavailable: "Tu endpoint no está disponible",
-    unavailable_next: "Reintentamos un evento. Los demás esperan hasta que se entregue.",
-    dropped: "No se ha podido entregar el último evento",
-    dropped_next: "Corrige tu endpoint y reenvía el evento. Lo encontrarás en Descartados.",
-    failed: "El último intento ha fallado",
-    failed_next: "Comprueba qué respondió tu endpoint.",
-    disabled_by_quota: "Deshabilitamos este webhook por demasiadas entregas fallidas",
-    quota_exceeded: |failure, window| format!("Fue el fallo número {failure} en {window}."),
-    overlapping: "Los fallos simultáneos cuentan como uno.",
-    disabled_by_gone: "Deshabilitamos este webhook porque tu endpoint respondió 410 Gone",
-    disabled_manually: "Este webhook está deshabilitado",
-    disabled_next: |queued| match queued {
-        0 => "Corrige tu endpoint si fallaba y habilita el webhook.".to_owned(),
-        _ => format!(
-            "Corrige tu endpoint si fallaba y habilita el webhook. Entonces podrás entregar en orden {}.",
-            queued_events(queued)
-        ),
-    },
-    unverified: "Tu endpoint aún no ha confirmado su URL",
-    unverified_next: "Para confirmarla, tu receptor debe devolver el campo challenge del evento endpoint.verification. \
-                      Los receptores de abajo ya lo hacen. Inicia el tuyo y selecciona Verificar. Hasta entonces, los \
-                      eventos nuevos esperan.",
-    receivers: "Receptores que confirman la URL",
-    recovers: "Lo probamos de nuevo automáticamente y lo habilitaremos en cuanto se entregue un evento.",
-    paused: "Este webhook está en pausa porque tu plan no incluye webhooks",
-    paused_next: "Los eventos en cola se entregarán en orden cuando tu plan vuelve a incluir webhooks.",
-    show_attempt: "Ver el último intento",
 };
 
 pub const TEST: Test = Test {
@@ -104,11 +60,6 @@ pub const SETTINGS: Settings = Settings {
     remove: "Deshabilitar o eliminar",
     disable_hint: "Un webhook deshabilitado no envía nada. Sus eventos esperan en la cola.",
     delete_hint: "Eliminar un webhook no se puede deshacer.",
-    enabled: "Webhook habilitado. Los eventos en cola se entregan en orden.",
-    enabled_and_discarded: |discarded| {
-        format!("Webhook habilitado. {}.", count(discarded, "evento descartado", "eventos descartados"))
-    },
-    enabled_but_failing: |error| format!("Webhook habilitado, pero el evento de prueba ha fallado: {error}."),
     disabled: "Webhook deshabilitado. Los eventos nuevos esperarán hasta que lo habilites.",
     already_disabled: "Este webhook ya está deshabilitado.",
     deleted: "Webhook eliminado.",
@@ -119,22 +70,6 @@ pub const SETTINGS: Settings = Settings {
 
 pub const CONFIRM: Confirm = Confirm {
     cannot_undo: "Esta acción no se puede deshacer.",
-    enable: |webhook| format!("¿Habilitar {webhook}?"),
-    enable_effect: "Antes enviamos un evento de prueba para comprobar que tu endpoint responde.",
-    verify: |webhook| format!("¿Verificar {webhook}?"),
-    verify_effect: "Enviamos a tu endpoint un texto aleatorio. Si lo devuelve, habilitamos el webhook.",
-    deliver: |queued| match queued {
-        1 => "Entregar el evento en cola".to_owned(),
-        _ => format!("Entregar en orden los {}", queued_events(queued)),
-    },
-    discard: |queued| format!("Descartar {}", queued_events(queued)),
-    discard_effect: |retention| format!("Los encontrarás en Descartados y podrás reenviarlos durante {retention}."),
-    still_failing: |error| {
-        format!(
-            "Tu endpoint sigue fallando: {error}. Si habilitas el webhook, sus fallos cuentan para la cuota de errores."
-        )
-    },
-    enable_anyway: "Habilitar de todos modos",
     disable: |webhook| format!("¿Deshabilitar {webhook}?"),
     disable_effect: |queued| match queued {
         0 => "Dejamos de enviar eventos. Los eventos nuevos esperan en la cola.".to_owned(),

@@ -17,7 +17,8 @@ function localizeTime(time) {
   time.title = time.textContent;
   const at = new Date(time.dateTime);
   const date = at.toDateString() === new Date().toDateString() ? {} : { dateStyle: 'medium' };
-  time.textContent = format(at, { ...date, timeStyle: 'medium' });
+  const deadline = { day: 'numeric', month: 'short', hour: 'numeric', minute: '2-digit' };
+  time.textContent = format(at, 'minute' in time.dataset ? deadline : { ...date, timeStyle: 'medium' });
 }
 
 // The labels and tooltips of charts begin with an hour.
