@@ -100,23 +100,28 @@ fn a_webhook_disabled_by_the_quota_in_english() {
       https://hooks.example.com/in
       to the CRM
 
-    Nothing is sent to it until you enable it again. Its events are kept in order for up to 72 hours. Waiting now: 12 events.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: make sure that your server answers with status 200 within 5 seconds. Then enable the webhook: the waiting events are sent in order.
+    What happened: Your server answered 503: the application is not available.
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
+    What to do: Check that the application runs, and that the proxy reaches it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      25 × HTTP 503
-      6 × Timed out after 5 seconds
+    In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
       try later
 
+    Latest failed attempts to this webhook:
+
+      25 × HTTP 503
+      6 × Timed out after 5 seconds
+
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -130,23 +135,28 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
       https://hooks.example.com/in
       to the CRM
 
-    No le enviaremos eventos hasta que usted vuelva a habilitarlo. Los eventos se conservan en orden durante un máximo de 72 horas. En espera ahora: 12 eventos.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
-    Qué hacer: asegúrese de que su servidor responda con el código 200 en un máximo de 5 segundos. Después, habilite el webhook y enviaremos en orden los eventos en espera.
+    Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
+    Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy responda en su lugar.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en espera. Al habilitarlo también puedes recuperar los eventos descartados.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Intentos fallidos de este webhook en 30 minutos:
-
-      25 × HTTP 503
-      6 × Sin respuesta en 5 segundos
+    En Chatly, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.
 
     Último fallo, el 2027-01-15 a las 07:59 UTC: HTTP 503
 
       try later
 
+    Últimos intentos fallidos de este webhook:
+
+      25 × HTTP 503
+      6 × Sin respuesta en 5 segundos
+
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
@@ -158,32 +168,37 @@ fn a_warning_lists_other_failing_webhooks() {
     (facts.quota_used, facts.others) = (Some(16), vec![(other, 3)]);
     (facts.causes[0].1, facts.causes[1].1) = (10, 3);
     insta::assert_snapshot!(email(&notice(NoticeKind::Warning, "quota"), &facts).text, @r#"
-    16 delivery attempts to the webhooks of Acme failed within 30 minutes (as of 2027-01-15 at 08:00 UTC). If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
+    16 delivery attempts to the webhooks of Acme failed within 30 minutes. If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
 
-    The last failure was at this webhook:
+    This webhook failed most often:
 
       https://hooks.example.com/in
       to the CRM
 
-    Waiting for this webhook: 12 events. Events are kept in order for up to 72 hours.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: make sure that your server answers with status 200 within 5 seconds.
+    What happened: Your server answered 503: the application is not available.
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
+    What to do: Check that the application runs, and that the proxy reaches it. Resend the dropped events that you need before they expire.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      25 × HTTP 503
-      6 × Timed out after 5 seconds
+    In Chatly, you find it under Settings → Integrations → Webhooks.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
+    Latest failed attempts to this webhook:
+
+      10 × HTTP 503
+      3 × Timed out after 5 seconds
+
     Other webhooks with failed attempts:
 
-      3 × ep_b
+      3 × receiver.test
 
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -231,7 +246,7 @@ fn a_webhook_that_was_disabled_manually_and_then_deleted() {
       ep_a (eliminado después)
 
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
@@ -243,27 +258,32 @@ fn a_webhook_that_the_receiver_calls_gone() {
     let email = email(&notice(NoticeKind::Disabled, "gone"), &facts);
     assert_eq!(email.subject, "Webhook disabled: to the CRM (Acme)");
     insta::assert_snapshot!(email.text, @r#"
-    We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because your server answered with status 410 (Gone): the URL no longer exists.
+    We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because your server answered with status 410 (Gone).
 
       https://hooks.example.com/in
       to the CRM
 
-    Nothing is sent to it until you enable it again. Its events are kept in order for up to 72 hours. Waiting now: 12 events.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: if the URL has changed, enter the new one and enable the webhook. The waiting events are then sent in order. If you no longer need the webhook, delete it.
+    What happened: Your server answered 410: this URL is gone for good.
+    Likely cause: The automation behind it was probably deleted or turned off.
+    What to do: Give the webhook a new URL, or delete it if you do not need it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      1 × HTTP 410
+    In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 410
 
       This Zap was deleted
 
+    Latest failed attempts to this webhook:
+
+      1 × HTTP 410
+
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -275,17 +295,22 @@ fn a_webhook_that_has_recovered() {
     let email = email(&notice(NoticeKind::Enabled, "recovered"), &facts);
     assert_eq!(email.subject, "Webhook habilitado de nuevo: to the CRM (Acme)");
     insta::assert_snapshot!(email.text, @r#"
-    Este webhook de Acme vuelve a funcionar. Estaba deshabilitado porque fallaron demasiados intentos de entrega. Lo probamos de nuevo, aceptó un evento el 2027-01-15 a las 08:00 UTC y lo hemos habilitado.
+    Este webhook de Acme vuelve a funcionar. Estaba deshabilitado por fallos de entrega. Lo probamos de nuevo, aceptó un evento el 2027-01-15 a las 08:00 UTC y lo hemos habilitado.
 
       https://hooks.example.com/in
       to the CRM
 
-    No tiene que hacer nada. Enviamos en orden los eventos en espera. En espera ahora: 12 eventos.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
+
+    Qué hacer: Reenvía los eventos descartados que necesites antes de que caduquen.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    En Chatly, lo encuentras en Ajustes → Integraciones → Webhooks.
+
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
