@@ -122,7 +122,7 @@ async fn the_form_sets_what_follows_the_last_attempt_and_says_its_price(kind: St
     let endpoint = service.endpoint().await;
     let path = endpoint.replace("/v1", "/console");
     let (edit, mut browser) = (format!("{path}/edit"), Browser::of(&service, "acme", false).await);
-    let price = "one bad event stops the webhook until your server accepts it or you skip it";
+    let price = "one bad event stops the webhook until you skip it";
     for (checked, chosen, rule, is_default) in
         [("", "", "drop", true), ("", "hold", "hold", false), ("hold", "drop", "drop", false)]
     {

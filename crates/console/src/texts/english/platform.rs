@@ -78,7 +78,7 @@ pub const DEMO: Demo = Demo {
     title: "Demo",
     intro: "Five receivers run next to this console, each behind a webhook of the demo workspace. Set one to fail and \
             open its webhook: attempts fail and are retried, the error quota fills up, and the webhook is disabled. \
-            Then set the receiver back to healthy and enable the webhook. The queued events are delivered in order.",
+            Then set the receiver back to healthy and enable the webhook. What it missed is delivered in order.",
     receivers: "Receivers",
     receiver: "Receiver",
     behaviour: "Behaviour",
@@ -90,7 +90,7 @@ pub const DEMO: Demo = Demo {
     hanging: "Hanging",
     recovering: "Recovering",
     emails: "E-mails",
-    no_emails: "No e-mails yet. One is sent when half of the error quota is used, and one when a webhook is disabled.",
+    no_emails: "No e-mails yet. They appear when a failing webhook drops events or is disabled.",
     to: |recipients| format!("To {recipients}"),
 };
 

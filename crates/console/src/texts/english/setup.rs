@@ -30,7 +30,7 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
     hold_hint: |waiting, size, age| {
         format!(
             "Nothing is lost as long as the queue has room ({}, {size} MiB, {age}). The price: one bad event stops the \
-             webhook until your server accepts it or you skip it.",
+             webhook until you skip it, or fix your server and enable the webhook.",
             events(waiting)
         )
     },

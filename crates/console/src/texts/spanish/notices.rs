@@ -4,8 +4,8 @@ use crate::texts::notices::Notices;
 
 pub const NOTICES: Notices = Notices {
     title: "Avisos",
-    intro: "Enviamos un aviso cuando se deshabilita un webhook, cuando se ha usado la mitad de la cuota de errores y cuando \
-            un webhook se ha recuperado.",
+    intro: "Te avisamos cuando un webhook descarta eventos, antes de que caduquen, cuando se ha usado la mitad de la cuota de \
+            errores y cuando un webhook se deshabilita o se recupera.",
     mail: "Correos de aviso",
     webhook: "Tu propio programa",
     slack_hint: "En Slack, crea una aplicación con un webhook entrante y copia su URL.",

@@ -80,7 +80,7 @@ pub const DEMO: Demo = Demo {
     intro: "Junto a esta consola funcionan cinco receptores, cada uno detrás de un webhook del espacio de trabajo de \
             demostración. Haz que uno falle y abre su webhook: los intentos fallan y se reintentan, la cuota de \
             errores se agota y el webhook se deshabilita. Después, restablece el receptor y habilita el webhook. Los \
-            eventos en cola se entregan en orden.",
+            eventos que le faltan se entregan en orden.",
     receivers: "Receptores",
     receiver: "Receptor",
     behaviour: "Comportamiento",
@@ -92,8 +92,7 @@ pub const DEMO: Demo = Demo {
     hanging: "Sin respuesta",
     recovering: "En recuperación",
     emails: "Correos electrónicos",
-    no_emails: "Aún no hay correos. Se envía uno cuando se consume la mitad de la cuota de errores y otro cuando se \
-                deshabilita un webhook.",
+    no_emails: "Aún no hay correos. Aparecen cuando un webhook que falla descarta eventos o se deshabilita.",
     to: |recipients| format!("Para {recipients}"),
 };
 

@@ -31,7 +31,7 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
     hold_hint: |waiting, size, age| {
         format!(
             "No se pierde nada mientras quepa en la cola ({}, {size} MiB, {age}). A cambio, un solo evento defectuoso \
-             detiene el webhook hasta que tu servidor lo acepte o tú lo saltes.",
+             detiene el webhook hasta que lo saltes, o corrijas tu servidor y lo habilites.",
             events(waiting)
         )
     },
