@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::SuccessRule;
+use recadero::decide::attempt::{Outcome, SuccessRule};
 use recadero::decide::ids::{EndpointId, WorkspaceId};
 use recadero::decide::policy::Policy;
+use recadero::decide::retry::AfterFailure;
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::webhook::sign::Secret;
 use serde_json::json;
@@ -99,6 +100,9 @@ async fn events_that_conditions_exclude_are_counted_and_all_of_them_are_a_warnin
         let (mut browser, overview) = (Browser::of(&service, "acme", true).await, path.replace("/v1", "/console"));
         [browser.get(&overview).await.text, browser.get(&format!("{overview}/settings")).await.text]
     };
+    let list = async || Browser::of(&service, "acme", true).await.get("/console/workspaces/acme").await.text;
+    service.append(&path, "of-another-type").await;
+    service.attempt(&path, Outcome::Delivered, AfterFailure::Drop).await;
     count(0, 5).await;
     service.pass(Duration::from_secs(3_600));
     count(0, 7).await;
@@ -106,13 +110,17 @@ async fn events_that_conditions_exclude_are_counted_and_all_of_them_are_a_warnin
     assert_eq!([21, 22, 23].map(|hour| hours["data"][hour]["excluded"].as_u64().unwrap()), [0, 5, 7]);
     for page in pages().await {
         assert!(page.contains("excluded every event that they apply to in the last 24 hours: 12 events."), "{page}");
+        assert!(page.contains("class=\"state excluding\">Check conditions"), "{page}");
     }
+    let page = list().await;
+    assert!(page.contains("No event meets the conditions") && !page.contains("state healthy"), "{page}");
 
     count(3, 0).await;
     assert_eq!(service.get(&format!("{path}/stats")).await.body["data"][23]["matched"], 3);
     for page in pages().await {
         assert!(page.contains("Conditions excluded 12 of 15 events") && !page.contains("every event that"), "{page}");
     }
+    assert!(list().await.contains("state healthy"));
     service.pass(Duration::from_secs(24 * 3_600));
     assert!(pages().await.iter().all(|page| !page.contains("Conditions excluded")));
 }

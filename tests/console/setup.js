@@ -91,13 +91,12 @@ module.exports = (shared) => describe("setup", { concurrency: false }, () => {
     });
 
     it("a webhook whose condition excludes every event says so", async () => {
+        await user.open(endpointPath);
         for (const event_id of ["m-1", "m-2", "m-3"]) {
             await service.publish("w-7", { event_type: "message.received", event_id, channel: { source: "whatsapp" } });
         }
-        await until("the warning", async () => {
-            await user.open(endpointPath);
-            return (await page.locator("main").textContent()).includes("in the last 24 hours: 3 events");
-        });
+        await page.getByRole("heading", { name: "No event meets the conditions" }).waitFor();
+        await page.getByText("in the last 24 hours: 3 events").waitFor();
         await user.checkPage("setup-excluded");
         await page.getByRole("link", { name: "Review conditions" }).click();
         await page.getByText("Channel: watsapp").waitFor();

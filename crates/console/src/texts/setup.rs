@@ -42,6 +42,9 @@ pub struct AfterLastAttempt {
 
 /// Events that conditions have excluded in the last 24 hours.
 pub struct Exclusions {
+    /// The state of a webhook whose conditions have excluded all events, and its headline.
+    pub state: Text,
+    pub title: Text,
     /// How many were excluded, and how many were checked.
     pub some: fn(u64, u64) -> String,
     pub all: fn(u64) -> String,

@@ -16,6 +16,7 @@ use recadero_api::{Api, Problem};
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
+use super::state::State as WebhookState;
 use crate::frame::page::{Page, show};
 use crate::setup::client_certificate::expiry;
 use crate::setup::exclusions::Exclusions;
@@ -66,7 +67,11 @@ async fn endpoint(
         panel: Panel::new(texts, &tab.path, &params),
         tab,
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), api.now_ms()),
-        exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
+        exclusions: match live.state {
+            // The headline says it.
+            WebhookState::Excluding => None,
+            _ => Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
+        },
         live,
         has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),

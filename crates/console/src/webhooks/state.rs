@@ -23,6 +23,8 @@ pub enum State {
     Healthy,
     /// Nothing fails, but dropped events can still be recovered.
     Dropped,
+    /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
+    Excluding,
     /// An event has failed and will be retried.
     Retrying,
     /// The endpoint is unavailable, or its last event was not delivered.
@@ -37,9 +39,10 @@ pub enum State {
 
 impl State {
     /// All states, in the order in which they can be selected.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Healthy,
         Self::Dropped,
+        Self::Excluding,
         Self::Retrying,
         Self::Failing,
         Self::DisabledAutomatically,
@@ -61,7 +64,14 @@ impl State {
             return Ok(Self::Retrying);
         }
         let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.events > 0;
-        Ok(if is_missing_events { Self::Dropped } else { state })
+        if is_missing_events {
+            return Ok(Self::Dropped);
+        }
+        let may_exclude = matches!(state, Self::New | Self::Healthy) && !endpoint.config.conditions.is_empty();
+        if may_exclude && api.condition_counts(workspace, &endpoint.id).await?.excludes_all() {
+            return Ok(Self::Excluding);
+        }
+        Ok(state)
     }
 
     fn of(endpoint: &Endpoint) -> Self {
@@ -86,6 +96,7 @@ impl State {
             Self::New => "new",
             Self::Healthy => "healthy",
             Self::Dropped => "dropped",
+            Self::Excluding => "excluding",
             Self::Retrying => "retrying",
             Self::Failing => "failing",
             Self::DisabledAutomatically => "disabled-automatically",
@@ -100,6 +111,7 @@ impl State {
             Self::New => texts.state.new,
             Self::Healthy => texts.state.healthy,
             Self::Dropped => texts.state.dropped,
+            Self::Excluding => texts.exclusions.state,
             Self::Retrying => texts.state.retrying,
             Self::Failing => texts.state.failing,
             Self::DisabledAutomatically => texts.state.disabled_automatically,
@@ -139,6 +151,7 @@ impl StateWithCause {
                 let delivery = last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)));
                 (String::new(), delivery)
             }
+            State::Excluding => (texts.exclusions.title.to_owned(), None),
             State::Retrying | State::Failing => (failure().unwrap_or_default(), next),
             State::DisabledAutomatically => (disable_cause(texts, endpoint).to_owned(), since),
             State::DisabledManually | State::Unverified => (String::new(), since),

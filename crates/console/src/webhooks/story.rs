@@ -92,6 +92,11 @@ impl Story {
             Some(disabled) => story.tell_disabled(api, page, workspace, endpoint, disabled).await?,
             None => story.tell_enabled(api, page, &path, endpoint),
         }
+        if state == State::Excluding {
+            let (texts, counts) = (&page.texts.exclusions, api.condition_counts(workspace, &endpoint.id).await?);
+            story.facts.push((texts.all)(counts.excluded));
+            story.actions.push(Action::Link { label: texts.review, path: format!("{path}/settings") });
+        }
         if !page.may_write() {
             story.actions.clear();
         }
@@ -110,6 +115,7 @@ impl Story {
             State::New => (texts.new, Some(texts.new_next)),
             State::Healthy => (texts.healthy, None),
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
+            State::Excluding => (page.texts.exclusions.title, None),
             State::Retrying => (texts.retrying, None),
             State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
             State::Failing if was_last_attempt(api, endpoint) => (texts.dropped, None),

@@ -37,6 +37,8 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
 };
 
 pub const EXCLUSIONS: Exclusions = Exclusions {
+    state: "Check conditions",
+    title: "No event meets the conditions",
     some: |excluded, total| format!("Conditions excluded {excluded} of {} in the last 24 hours.", events(total)),
     all: |excluded| {
         format!("Conditions excluded every event that they apply to in the last 24 hours: {}.", events(excluded))

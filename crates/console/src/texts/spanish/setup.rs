@@ -38,6 +38,8 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
 };
 
 pub const EXCLUSIONS: Exclusions = Exclusions {
+    state: "Revisar condiciones",
+    title: "Ningún evento cumple las condiciones",
     some: |excluded, total| {
         format!("Las condiciones excluyeron {excluded} de {} en las últimas 24 horas.", events(total))
     },

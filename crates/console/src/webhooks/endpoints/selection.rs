@@ -46,11 +46,12 @@ impl crate::widgets::sort::Column for Column {
 }
 
 /// The states by urgency.
-const BY_URGENCY: [State; 9] = [
+const BY_URGENCY: [State; 10] = [
     State::Failing,
     State::DisabledAutomatically,
     State::Retrying,
     State::Dropped,
+    State::Excluding,
     State::Unverified,
     State::DisabledManually,
     State::Paused,
