@@ -94,6 +94,7 @@ async fn rows_name_the_contact_to_those_who_may_read_payloads_until_it_is_erased
     without_payloads.post("/console/sign-in", &[("token", token["token"].as_str().unwrap())]).await;
     for (list, names) in [
         ("attempts", &["Cruz", "bo@shop.test", "Ana &#60;Lim&#62;"][..]),
+        ("live", &["Cruz", "bo@shop.test", "Ana &#60;Lim&#62;"]),
         ("queue", &["Cruz", "4444"]),
         ("dropped", &["bo@shop.test"]),
     ] {

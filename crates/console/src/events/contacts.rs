@@ -24,8 +24,9 @@ use crate::frame::page::Page;
 /// The longest name, in characters.
 const NAME_CHARS_MAX: usize = 60;
 
-/// How many payloads of the latest deliveries are read for a page of the log.
-const KEPT_PAYLOADS_MAX: usize = 50;
+/// How many payloads of the latest deliveries are read for each row of the log. Lanes deliver in another order than the one in
+/// which payloads are listed.
+const KEPT_PAYLOADS_PER_ROW: usize = 2;
 
 const CONCURRENT_READS: usize = 4;
 
@@ -77,7 +78,7 @@ pub async fn complete(
     if !may_read(page) || rows.iter().all(|row| row.latest.contact.is_none()) {
         return Ok(());
     }
-    let kept = api.store.kept_payloads(&at.workspace, &at.endpoint, KEPT_PAYLOADS_MAX).await?;
+    let kept = api.store.kept_payloads(&at.workspace, &at.endpoint, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
     let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
     for event in failed.iter().map(|found| &found.event).chain(&kept) {
         if let Some(contact) = event.contact {

@@ -27,6 +27,7 @@ use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
 use super::state::State;
 use super::story::Story;
+use crate::events::contacts;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
 use crate::events::retries::{Retries, retries};
 use crate::frame::page::{Page, show};
@@ -86,6 +87,9 @@ impl Live {
         let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
+        let mut events = events.map_or(Vec::new(), |page| page.rows);
+        let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
+        contacts::complete(api, page, (&at, endpoint), &mut events).await?;
         let figures = Figures::new(texts, path.clone(), Undelivered::of(endpoint, api.now_ms()));
         Ok(Self {
             texts,
@@ -96,7 +100,7 @@ impl Live {
             retries: retries(api, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(api, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],
-            events: events.map_or(Vec::new(), |page| page.rows),
+            events,
             change: None,
             path,
         })

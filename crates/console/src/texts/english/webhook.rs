@@ -45,8 +45,8 @@ pub const WEBHOOKS: Webhooks = Webhooks {
 };
 
 pub const TEST: Test = Test {
-    intro: "Sends a signed sample event to your endpoint now. It does not wait for other events, and a failure does \
-            not count towards the error quota.",
+    intro: "Sends a signed sample with invented data to your endpoint, with the header X-Webhook-Test: true. It does not \
+            wait for other events, and a failure does not count towards the error quota.",
     send: "Send test event",
     delivered: |ms| format!("Test event delivered in {ms} ms."),
     failed: |error, ms| format!("Test event failed after {ms} ms: {error}."),

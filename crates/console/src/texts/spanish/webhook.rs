@@ -44,8 +44,8 @@ pub const WEBHOOKS: Webhooks = Webhooks {
 };
 
 pub const TEST: Test = Test {
-    intro: "Envía ahora un evento de muestra firmado a tu endpoint. No espera a otros eventos, y un fallo no cuenta para \
-            la cuota de errores.",
+    intro: "Envía a tu endpoint una muestra firmada con datos inventados y el encabezado X-Webhook-Test: true. No espera \
+            a otros eventos, y un fallo no cuenta para la cuota de errores.",
     send: "Enviar evento de prueba",
     delivered: |ms| format!("Evento de prueba entregado en {ms} ms."),
     failed: |error, ms| format!("El evento de prueba ha fallado tras {ms} ms: {error}."),
