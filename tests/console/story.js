@@ -92,7 +92,8 @@ module.exports = (shared) => describe("an outage", { concurrency: false }, () =>
         }
 
         async function assertOnFirstScreen(locator) {
-            const { y, height } = await locator.boundingBox();
+            // An element that an update has just replaced has no box.
+            const { y, height } = await until(`the box of ${locator}`, () => locator.boundingBox());
             assert.ok(y + height <= user.page.viewportSize().height, `${locator} ends at ${y + height} px`);
         }
 

@@ -103,7 +103,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("a delivery appears without reloading the page", async () => {
         await publish("first", "ana", { text: "hello" });
         await page.getByRole("rowheader", { name: "first" }).waitFor();
-        await page.locator("#live").getByText("Delivered", { exact: true }).waitFor();
+        await page.locator("#live table").getByText("Delivered", { exact: true }).waitFor();
         await page.getByRole("heading", { name: "Events are being delivered" }).waitFor();
         await user.checkPage("endpoint");
     });
@@ -145,8 +145,9 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
             await Promise.all(contacts.map((contact) => publish(`c${contact}-${round}`, `contact-${contact}`)));
         }
         await page.getByText(/[1-9]\d* of 30 failures allowed/).waitFor();
-        const lanes = page.locator("#live summary").filter({ hasText: /waiting for a retry: \d of \d/ });
+        const lanes = page.locator("#live summary").filter({ hasText: "Events that will be retried" });
         await lanes.click();
+        await page.getByText(/Lanes waiting for a retry: \d of \d/).waitFor();
         await page.getByText(/Lane \d · Event c\d+-1 · Attempt [234] (at .*|in progress) · \d+ later events? waiting/).first().waitFor();
         await user.checkPage("endpoint-failing");
         // The page does not change while a part of it is unfolded, has the focus or is under the pointer.
@@ -167,8 +168,11 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         await user.checkPage("enable");
         await page.getByRole("button", { name: "Enable" }).click();
         await waitForMessage("The first event failed: HTTP 500.");
-        await user.checkPage("enabled-still-failing");
+        // Before taking the screenshot, because more failures would disable the webhook again.
         receiver.status = 200;
+        await user.checkPage("enabled-still-failing");
+        // A pointer that rests on a figure does not stop the page.
+        await page.locator("#waiting").hover();
         await page.locator("#waiting").getByText("0", { exact: true }).waitFor();
         const delivered = receiver.deliveredIds().filter((id) => /^c\d+-\d$/.test(id));
         // Some events were dropped after their last attempt, before the webhook was disabled.

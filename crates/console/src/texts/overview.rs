@@ -17,6 +17,8 @@ pub struct Overview {
     pub missing_next: Text,
     pub recover: fn(u64) -> String,
     pub retrying: Text,
+    /// Unfolds the lanes that wait for a retry.
+    pub retries: Text,
     pub unavailable: Text,
     pub unavailable_next: Text,
     pub dropped: Text,

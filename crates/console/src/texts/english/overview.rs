@@ -16,6 +16,7 @@ pub const OVERVIEW: Overview = Overview {
     missing_next: "New events are sent as usual. Dropped events are only sent if you recover them before they expire.",
     recover: |dropped| format!("Recover {}", events(dropped)),
     retrying: "An event failed and will be retried",
+    retries: "Events that will be retried",
     unavailable: "Your server is unavailable",
     unavailable_next: "We retry one event. The others wait until it is delivered.",
     dropped: "The last event could not be delivered",

@@ -19,6 +19,7 @@ pub const OVERVIEW: Overview = Overview {
                    de que caduquen.",
     recover: |dropped| format!("Recuperar {}", events(dropped)),
     retrying: "Un evento ha fallado y se reintentará",
+    retries: "Eventos que se reintentarán",
     unavailable: "Tu servidor no está disponible",
     unavailable_next: "Reintentamos un evento. Los demás esperan hasta que se entregue.",
     dropped: "No se ha podido entregar el último evento",

@@ -206,9 +206,10 @@ document.addEventListener('DOMContentLoaded', followUrl);
 
 // Parts with data-live refresh automatically, but not while someone uses them: nothing moves under the pointer, and the
 // focus, a selection and an open section stay. The attribute can name what else must not move under the pointer.
+// Figures and the headings of slim boxes cover so much of a page that a resting pointer would stop it.
 function isInUse(part) {
   const selection = getSelection();
-  const hovered = ['a', 'button', 'summary', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
+  const hovered = ['a:not(.figures a)', 'button', 'summary:not(.slim > *)', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
   return part.querySelector([...hovered, ':focus', 'details[open]:not([hx-preserve])'].join())
     || (!selection.isCollapsed && part.contains(selection.anchorNode));
 }
