@@ -89,3 +89,20 @@ async fn in_format_3_nothing_is_held_and_the_log_and_the_api_say_so() {
     let (status, problem) = process.api("PATCH", &path, Some(&json!({"on_exhausted": "hold"}))).await;
     assert!(status == 409 && problem["detail"].as_str().unwrap().contains("recadero migrate"), "{problem}");
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn in_format_3_a_test_event_is_sent_and_marked_but_not_logged() {
+    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
+    let receiver = Receiver::start(|_| Response::ok()).await;
+    set_plan(&process, "w0").await;
+    create_endpoint(&process, "w0", &receiver.url(), 1).await;
+    let listed = process.api("GET", "/v1/workspaces/w0/endpoints", None).await.1;
+    let path = format!("/v1/workspaces/w0/endpoints/{}", listed["data"][0]["id"].as_str().unwrap());
+    let (_, row) = process.api("POST", &format!("{path}/test"), Some(&json!({"event_type": "message.sent"}))).await;
+    assert_eq!((&row["outcome"], &row["test"]), (&json!("delivered"), &json!(true)));
+    assert_eq!(receiver.requests()[0].header("x-webhook-test"), Some("true"));
+    assert_eq!(process.api("GET", &format!("{path}/attempts"), None).await.1["data"], json!([]));
+}
