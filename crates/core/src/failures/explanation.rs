@@ -101,7 +101,7 @@ fn by_tls_detail(detail: &str) -> &'static Entry {
         &CERTIFICATE_EXPIRED
     } else if begins(&["certificate not valid for name", "notvalidforname"]) {
         &CERTIFICATE_NAME
-    } else if begins(&["the issuer is unknown"]) {
+    } else if begins(&["the issuer is unknown", "badsignature"]) {
         &CERTIFICATE_ISSUER
     } else {
         &TLS
