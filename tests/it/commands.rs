@@ -413,6 +413,8 @@ async fn dev_disables_only_a_receiver_that_was_broken_within_a_minute_and_its_cu
     let (ok, enabled) = paste(&enable).await;
     let enabled: Value = serde_json::from_str(&enabled).unwrap();
     assert!(ok && enabled["status"] == "enabled", "{enable}: {enabled}");
+    assert!(enabled["restored"].as_u64() > Some(0) && enabled["dropped"]["events"] == 0, "{enabled}");
+    assert!(!dev.log().contains("(error quota: 0 of"), "{}", dev.log());
     let name = repair.rsplit('/').nth(1).unwrap().to_owned();
     assert_eq!((name.as_str(), dev.log().matches("DISABLED: ").count()), ("crm", 1));
     until("the enabled endpoint receives events", TIMEOUT, async || {
