@@ -56,6 +56,7 @@ async fn the_default_of_enabling_restores_nothing(kind: StoreKind) {
 async fn an_endpoint_has_the_operators_rule_for_exhausted_events_unless_it_has_its_own(kind: StoreKind) {
     let rule = |shown: &Value| json!([shown["on_exhausted"], shown["on_exhausted_is_default"]]);
     let service = Service::with_policy(kind, Policy { on_exhausted: OnExhausted::Hold, ..Policy::default() }).await;
+    service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await;
     let path = service.endpoint().await;
     assert_eq!(rule(&service.get(&path).await.body), json!(["hold", true]));
     assert_eq!(rule(&service.patch(&path, r#"{"on_exhausted": "drop"}"#).await.body), json!(["drop", false]));

@@ -61,7 +61,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::StoresForPaused,
         file: "crates/core/src/decide/route.rs",
-        correct: "plans.includes_webhooks(self.routing.plan.as_deref())",
+        correct: "match «plans.includes_webhooks(self.routing.plan.as_deref())»",
         wrong: "true",
     },
     Patch {

@@ -103,7 +103,10 @@ impl AdminStore for RedisStore {
     ) -> Result<RestoreStep> {
         let restore =
             |store: Self| async move { retry_on_change(|| store.try_restore(workspace, endpoint, request)).await };
-        self.change(StoreOperation::Restore, self.partition(workspace), restore).await
+        match request.only_counts {
+            true => self.timed(StoreOperation::Restore, restore(self.clone())).await,
+            false => self.change(StoreOperation::Restore, self.partition(workspace), restore).await,
+        }
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {

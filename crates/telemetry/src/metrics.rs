@@ -372,6 +372,7 @@ impl Sink for Metrics {
                 self.stored_data.record(event);
             }
             TelemetryEvent::Enabled { .. }
+            | TelemetryEvent::Restored { .. }
             | TelemetryEvent::Resent { .. }
             | TelemetryEvent::ContactErased { .. }
             | TelemetryEvent::LeaseLost { .. } => {}

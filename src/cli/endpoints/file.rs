@@ -147,6 +147,8 @@ pub struct Endpoint {
     dropped: ReadOnly,
     #[serde(default, skip_serializing)]
     on_exhausted_is_default: bool,
+    #[serde(skip)]
+    default_on_exhausted: Option<OnExhausted>,
     #[serde(default, skip_serializing)]
     last_attempt: ReadOnly,
     #[serde(default, skip_serializing)]
@@ -224,9 +226,15 @@ pub enum Headers {
 struct ReadOnly(#[allow(dead_code)] Option<IgnoredAny>);
 
 impl Endpoint {
-    /// The endpoint's own rule. The API also shows the operator's default in that field.
-    pub fn own_on_exhausted(&self) -> Option<OnExhausted> {
-        self.on_exhausted.filter(|_| !self.on_exhausted_is_default)
+    /// Moves the operator's default out of `on_exhausted`, where the API shows it.
+    pub fn set_default_aside(&mut self) {
+        self.default_on_exhausted = self.on_exhausted.take_if(|_| self.on_exhausted_is_default);
+    }
+
+    /// The rule that the endpoint should have as its own. A file can be a response of the API that shows the default.
+    pub fn own_on_exhausted(&self, current: &Self) -> Option<OnExhausted> {
+        let is_copied_default = self.on_exhausted_is_default && self.on_exhausted == current.default_on_exhausted;
+        self.on_exhausted.filter(|_| !is_copied_default)
     }
 }
 

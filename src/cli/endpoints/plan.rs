@@ -138,7 +138,7 @@ fn change_endpoint(
             "ed25519": ed25519,
             "rate": rate,
             "recover": recover,
-            "on_exhausted": endpoint.own_on_exhausted(),
+            "on_exhausted": endpoint.own_on_exhausted(current),
         })
     };
     let (desired_fields, current_fields) = (fields(desired), fields(current));
@@ -235,7 +235,7 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
         "recover": recover,
     });
     // An earlier release refuses the field, even if it is null.
-    if let Some(rule) = desired.own_on_exhausted() {
+    if let Some(rule) = desired.on_exhausted {
         body["on_exhausted"] = json!(rule);
     }
     Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body, url: clean(url).into_owned() })

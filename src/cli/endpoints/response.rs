@@ -39,7 +39,7 @@ pub fn workspace(response: Value) -> Result<Workspace, Error> {
 /// Reads an endpoint.
 pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
     let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
-    endpoint.on_exhausted = endpoint.own_on_exhausted();
+    endpoint.set_default_aside();
     Ok(endpoint)
 }
 

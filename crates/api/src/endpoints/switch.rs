@@ -66,9 +66,11 @@ impl Api {
             self.verify_endpoint(workspace, &before).await?;
         }
         let (mut restored, mut left) = (Restored::default(), before.dropped.events);
-        if backlog == Backlog::All {
+        if backlog == Backlog::All && before.disabled.is_some() {
             restored = restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
             left = self.endpoint(workspace, endpoint).await?.dropped.events;
+            let Restored { events: count, gone } = restored;
+            self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
         }
         let discarded = self.store.enable(workspace, endpoint, backlog == Backlog::Discard).await?;
         let discarded = discarded.ok_or_else(Problem::no_endpoint)?;

@@ -9,7 +9,7 @@ use recadero::store::lease::Commit;
 use recadero::store::records::{DroppedSummary, Unblock};
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore};
 
-use crate::store::backends::Open;
+use crate::store::backends::{Open, open_redis};
 use crate::store::store_fixture::{HOUR, LEASE, MINUTE, StoreFixture, ep, ev, failed, lane, lane_of, ws};
 
 promises! {
@@ -193,4 +193,21 @@ async fn an_interrupted_restoration_is_continued_by_the_next_one(open: &Open) {
     assert_eq!(step(&fixture, 2).await, RestoreStep { restored: 2, progress: RestoreProgress::Below(4) });
     assert_eq!(restore_all(&fixture).await.events, 3);
     assert_eq!(fixture.deliver_all().await, ["1", "2", "3", "4", "5", "6"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_lane_of_format_3_is_judged_by_its_newest_kept_payload() {
+    let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
+    fixture.publish(&["1", "2", "3", "4"]).await;
+    finish(&fixture, 0, failed(), 1).await;
+    finish(&fixture, 0, Outcome::Delivered, 1).await;
+    finish(&fixture, 0, failed(), 1).await;
+    // The release of format 3 writes the record without its last field.
+    let shorten = "local key = redis.call('KEYS', '*:endpoint:w/ep_a')[1] \
+                   return redis.call('HSET', key, '1.0', string.sub(redis.call('HGET', key, '1.0'), 1, -9))";
+    fixture.server().cli(&["EVAL", shorten, "0"]).await;
+    finish(&fixture, 0, Outcome::Skipped(SkipReason::Unsubscribed), 1).await;
+    assert_eq!(restore_all(&fixture).await.events, 1);
+    assert_eq!(fixture.deliver_all().await, ["3"]);
 }

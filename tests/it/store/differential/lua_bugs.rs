@@ -4,12 +4,17 @@
 //! cargo test --features testing --test it -- --ignored --nocapture every_bug_in_a_script_is_found
 //! ```
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Output};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
 use super::MUTATION_SEEDS;
+
+/// The seeds up to this one are tried for a bug that [`MUTATION_SEEDS`] miss. Any new operation changes what a seed finds.
+const SEEDS_MAX: u64 = 40;
 
 /// A text that occurs in exactly one place, and the wrong text in its place.
 const BUGS: &[(&str, &str)] = &[
@@ -132,10 +137,7 @@ const BUGS: &[(&str, &str)] = &[
     ("if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     ("if endpoint.workspace.deletes_payloads then", "if false then"),
-    (
-        "return event.at_ms + policy.backlog_age_ms <= now end",
-        "return event.at_ms + policy.backlog_age_ms < now - 60000 end",
-    ),
+    ("+ policy.backlog_age_ms <= now end", "+ policy.backlog_age_ms < now - 60000 end"),
     ("time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
@@ -170,6 +172,12 @@ fn compare(bug: Option<(&str, &str)>, seed: u64) -> Output {
         .expect("the test program starts")
 }
 
+fn assert_agrees(seed: u64) {
+    let output = compare(None, seed);
+    let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "the comparison fails without a bug, with seed {seed}:\n{report}");
+}
+
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
     for (correct, _) in BUGS {
@@ -180,15 +188,15 @@ fn every_bug_in_a_script_can_be_inserted() {
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found() {
-    // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
-    let failures = in_parallel(&MUTATION_SEEDS, |seed| {
-        let output = compare(None, *seed);
-        let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        (!output.status.success()).then(|| format!("with seed {seed}:\n{report}"))
-    });
-    assert!(failures.is_empty(), "the comparison fails without a bug, {}", failures[0]);
+    let seeds: Vec<u64> =
+        MUTATION_SEEDS.into_iter().chain((1..=SEEDS_MAX).filter(|it| !MUTATION_SEEDS.contains(it))).collect();
+    let checked: BTreeMap<u64, OnceLock<()>> = seeds.iter().map(|seed| (*seed, OnceLock::new())).collect();
     let missed = in_parallel(BUGS, |bug| {
-        let found = MUTATION_SEEDS.into_iter().find(|seed| !compare(Some(*bug), *seed).status.success());
+        let found = seeds.iter().find(|seed| !compare(Some(*bug), **seed).status.success());
+        // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
+        if let Some(seed) = found {
+            checked[seed].get_or_init(|| assert_agrees(*seed));
+        }
         println!("{found:?} {}", bug.0);
         found.is_none().then_some(bug.0)
     });
