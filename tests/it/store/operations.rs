@@ -20,6 +20,7 @@ use recadero::store::lease::{Commit, Pool};
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{ResendFrom, Unblock};
 use recadero::store::redis::{Durability, Options, RedisStore};
+use recadero::store::restore::restore;
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
@@ -76,6 +77,7 @@ async fn every_store_operation_is_reported() {
     store.search(&Search::new(SearchText::new("w").expect("not blank"), 10)).await.expect("search");
     store.count_conditions(&[]).await.expect("count_conditions");
     store.condition_hours(&workspace, &endpoint).await.expect("condition_hours");
+    restore(&**store, &workspace, &endpoint, fixture.policy.timeout).await.expect("restore");
     store.find_event(&ev("6")).await.expect("find_event");
     fixture.endpoint("ep_a").await;
     store.endpoints(&workspace).await.expect("endpoints");

@@ -289,10 +289,11 @@ mod tests {
     #[test]
     fn a_percentile_is_the_bucket_that_contains_it() {
         let hours = |durations| [HourStats { durations, ..HourStats::default() }];
-        let both = |hours: &[HourStats]| percentile(hours, 50).zip(percentile(hours, 95));
+        let texts = Texts::of(Locale::En);
+        let both = |hours: &[HourStats]| percentile(texts, hours, 50).zip(percentile(texts, hours, 95));
         assert_eq!(both(&hours([0; 8])), None);
         let shown = |p50: &str, p95: &str| Some((p50.to_owned(), p95.to_owned()));
-        assert_eq!(both(&hours([10, 0, 0, 0, 9, 0, 0, 1])), shown("≤ 50 ms", "≤ 1 s"));
-        assert_eq!(both(&hours([0, 0, 0, 0, 0, 0, 0, 1])), shown("> 5 s", "> 5 s"));
+        assert_eq!(both(&hours([10, 0, 0, 0, 9, 0, 0, 1])), shown("under 50 ms", "under 1 s"));
+        assert_eq!(both(&hours([0, 0, 0, 0, 0, 0, 0, 1])), shown("over 5 s", "over 5 s"));
     }
 }
