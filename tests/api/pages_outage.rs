@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use recadero::decide::attempt::{FailureReason, Outcome};
+use recadero::decide::policy::Limits;
 use recadero::decide::retry::AfterFailure;
 
 use crate::console::{Browser, link, location, without_links};
@@ -15,6 +16,8 @@ promises!(
     enabling_sends_no_test_event_and_shows_that_the_first_event_failed,
     enabling_does_not_claim_a_result_that_it_has_not_seen,
     enabling_can_discard_the_waiting_events,
+    a_disabled_webhook_leads_from_its_drops_to_enabling_which_tells_what_is_gone,
+    events_that_were_discarded_are_not_called_missing,
     an_event_that_stops_its_webhook_can_be_skipped,
     a_short_list_has_disabled_webhooks_first_and_a_long_one_has_filters,
 );
@@ -240,4 +243,31 @@ async fn a_short_list_has_disabled_webhooks_first_and_a_long_one_has_filters(kin
     }
     let page = browser.get(WEBHOOKS).await.text;
     assert!(page.find("<form class=\"filters\"").unwrap() < page.find("<table").unwrap(), "{page}");
+}
+
+async fn a_disabled_webhook_leads_from_its_drops_to_enabling_which_tells_what_is_gone(kind: StoreKind) {
+    let service = Service::with_limits(kind, Limits { dropped_events: 1, ..Limits::default() }).await;
+    let endpoint = service.endpoint().await;
+    let path = endpoint.replace("/v1", "/console");
+    for event in ["1", "2", "3"] {
+        service.drop_event(&endpoint, event).await;
+    }
+    service.post(&format!("{endpoint}/disable"), "").await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let dropped = browser.get(&format!("{path}/dropped")).await.text;
+    assert!(!dropped.contains("Resend all") && dropped.contains(&format!("main\" href=\"{path}/enable")), "{dropped}");
+    assert_shows(&browser.get(&format!("{path}/enable")).await.text, &["2 events are no longer stored."]);
+    let page = enable(&service, &mut browser, &endpoint, &[("backlog", "all")], Outcome::Delivered).await;
+    assert_shows(&page, &["1 dropped event restored.", "2 events are no longer stored."]);
+}
+
+async fn events_that_were_discarded_are_not_called_missing(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let endpoint = service.endpoint().await;
+    service.append(&endpoint, "1").await;
+    service.post(&format!("{endpoint}/disable"), "").await;
+    service.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await;
+    let page = Browser::of(&service, "acme", false).await.get(&endpoint.replace("/v1", "/console")).await.text;
+    assert!(!page.contains("missing") && !page.contains("Recover 1 event"), "{page}");
+    assert_shows(&page, &["Dropped</dt><dd class=\"bad\">1</dd>"]);
 }

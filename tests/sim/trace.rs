@@ -113,6 +113,10 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// A step of a restoration has ended, and another one has to follow.
+    RestorationContinues {
+        endpoint: String,
+    },
     /// All dropped events that can be restored have been.
     RestorationEnded {
         endpoint: String,

@@ -293,7 +293,10 @@ impl Simulation {
                 });
             }
             match reply.unwrap().progress {
-                RestoreProgress::Below(seq) => request.below = Some(seq),
+                RestoreProgress::Below(seq) => {
+                    request.below = Some(seq);
+                    self.trace.record(TraceEvent::RestorationContinues { endpoint: id.to_string() });
+                }
                 RestoreProgress::Leased => return,
                 RestoreProgress::Done { .. } => {
                     self.trace.record(TraceEvent::RestorationEnded { endpoint: id.to_string() });
@@ -425,8 +428,7 @@ impl Simulation {
         let mut count = 0;
         for endpoint in self.known_endpoints() {
             let Some(state) = self.endpoint_state(&endpoint).await.filter(|state| !state.paused) else { continue };
-            let recovers = !self.policy.recovery.is_empty() && state.config.recover;
-            if state.disabled.is_none_or(|disabled| recovers && disabled.reason.allows_recovery()) {
+            if state.disabled.is_none() || state.health.probe.is_some() {
                 count += state.backlog_events;
             }
         }

@@ -20,6 +20,11 @@ impl Api {
         Err(Problem::with_field(Code::Conflict, field, sentence))
     }
 
+    /// The rule that is in force for endpoints without their own.
+    pub fn default_on_exhausted(&self) -> OnExhausted {
+        if self.store.format() >= FORMAT_HOLDING { self.policy.on_exhausted } else { OnExhausted::Drop }
+    }
+
     /// Refuses a configuration that needs a later format.
     pub(crate) fn require_format_of(&self, config: &Config) -> Result<(), Problem> {
         // The release of format 3 fails every delivery to an endpoint that has it.

@@ -40,7 +40,7 @@ pub(super) fn read_endpoint(
 ) -> Result<Endpoint> {
     let [_, config, record, health, waiting, reason, disabled_ms, last_attempt, oldest_ms, next_probe_ms, dropped] =
         array_of(Value::Array(fields))?;
-    let [dropped_events, dropped_ms] = array_of(dropped)?;
+    let [dropped_events, dropped_ms, discarded, gone] = array_of(dropped)?;
     let dropped_ms = Some(number(dropped_ms)?).filter(|at_ms| *at_ms > 0);
     let record = EndpointRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("an endpoint"))?;
     let disabled = if record.is_enabled == 1 {
@@ -55,7 +55,11 @@ pub(super) fn read_endpoint(
     let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(&last_attempt)?.1 };
     Ok(Endpoint {
         id: rows.endpoint.clone(),
-        dropped: DroppedSummary::new(number(dropped_events)?, dropped_ms, policy.limits.dropped_retention),
+        dropped: DroppedSummary {
+            discarded: number(discarded)?,
+            gone: number(gone)?,
+            ..DroppedSummary::new(number(dropped_events)?, dropped_ms, policy.limits.dropped_retention)
+        },
         on_exhausted: match format >= FORMAT_HOLDING {
             true => config.on_exhausted.unwrap_or(policy.on_exhausted),
             false => OnExhausted::Drop,

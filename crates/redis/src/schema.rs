@@ -219,6 +219,8 @@ record! {
         restored_ms: u64,
         /// The highest `delivered_below` of the lanes that were deleted.
         delivered_below: u64,
+        /// The events of the list with the reason `discarded`. Those of the release of format 3 are not counted.
+        discarded: u64,
     }
 }
 

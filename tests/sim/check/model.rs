@@ -148,6 +148,7 @@ impl Model {
             TraceEvent::EndpointEnabled { endpoint } => self.enable(endpoint, "manual"),
             TraceEvent::EventDiscarded { endpoint, event } => self.apply_discard(endpoint, event),
             TraceEvent::EventRestored { endpoint, event } => self.apply_restore(endpoint, event),
+            TraceEvent::RestorationContinues { endpoint } => self.endpoint(endpoint).health.probe = None,
             TraceEvent::RestorationEnded { endpoint } => self.check_restoration(endpoint),
             TraceEvent::EventErased { endpoint, event } => {
                 let endpoint = self.endpoint(endpoint);

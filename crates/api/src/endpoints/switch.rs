@@ -65,7 +65,7 @@ impl Api {
         if before.config.unverified {
             self.verify_endpoint(workspace, &before).await?;
         }
-        let (mut restored, mut left) = (Restored::default(), before.dropped.events);
+        let (mut restored, mut left) = (Restored { events: 0, gone: before.dropped.gone }, before.dropped.events);
         if backlog == Backlog::All && before.disabled.is_some() {
             restored = restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
             left = self.endpoint(workspace, endpoint).await?.dropped.events;

@@ -67,6 +67,8 @@ struct DroppedEvents {
     event_types: Vec<(String, String)>,
     /// Whether events can be resent.
     may_resend: bool,
+    /// Whether enabling comes first: it restores the events in order, and resending would put them behind newer ones.
+    is_disabled: bool,
 }
 
 struct Row {
@@ -138,6 +140,7 @@ async fn show_list(
         progress: Progress::find(api, &page, at).await?,
         event_types: event_names::options(texts, &api.event_types),
         may_resend: page.may_write() && !endpoint.paused,
+        is_disabled: endpoint.disabled.is_some(),
         texts,
         page,
     };

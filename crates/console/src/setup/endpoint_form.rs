@@ -259,7 +259,7 @@ async fn show_form(
         auth: AuthFields::new(&page, texts, &fields.auth, problem.as_ref()),
         certificate: CertificateFields::new(&page, texts, &fields.certificate, problem.as_ref()),
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
-        after_last_attempt: AfterLastAttempt::new(texts, &api.policy, fields.on_exhausted),
+        after_last_attempt: AfterLastAttempt::new(texts, api, fields.on_exhausted),
         can_recover: can_recover(api),
         errors: problem.map(|problem| FormErrors::new(texts, &api.event_types, &problem)).unwrap_or_default(),
         action,

@@ -72,6 +72,7 @@ async fn ask(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: 
     };
     let mut effects = vec![effect.to_owned()];
     effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
+    effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, api.now_ms()));
     let question = Question {

@@ -63,7 +63,7 @@ impl State {
         {
             return Ok(Self::Retrying);
         }
-        let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.events > 0;
+        let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.missed() > 0;
         if is_missing_events {
             return Ok(Self::Dropped);
         }

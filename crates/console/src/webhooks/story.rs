@@ -139,7 +139,7 @@ impl Story {
         }
         // While other events fail, recovered ones would only wait behind them.
         let is_idle = self.state == State::Failing && endpoint.backlog_events == 0;
-        if dropped > 0 && (self.state == State::Dropped || is_idle) {
+        if endpoint.dropped.missed() > 0 && (self.state == State::Dropped || is_idle) {
             let (label, path) = ((texts.recover)(dropped), format!("{path}/replay"));
             self.actions.push(Action::Recover { label, path, csrf: page.csrf() });
         }

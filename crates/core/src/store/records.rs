@@ -187,12 +187,22 @@ pub struct DroppedSummary {
     pub oldest_ms: Option<u64>,
     /// When that event is deleted, in Unix milliseconds.
     pub expires_ms: Option<u64>,
+    /// How many of them the owner has skipped or discarded.
+    pub discarded: u64,
+    /// Further dropped events that are no longer stored; see [`RestoreProgress::Done`](super::restore::RestoreProgress::Done).
+    pub gone: u64,
 }
 
 impl DroppedSummary {
     /// The summary of a list that keeps its events for `retention`.
     pub fn new(events: u64, oldest_ms: Option<u64>, retention: Duration) -> Self {
-        Self { events, oldest_ms, expires_ms: oldest_ms.map(|oldest_ms| oldest_ms.saturating_add(millis(retention))) }
+        let expires_ms = oldest_ms.map(|oldest_ms| oldest_ms.saturating_add(millis(retention)));
+        Self { events, oldest_ms, expires_ms, discarded: 0, gone: 0 }
+    }
+
+    /// The number of events in the list that were dropped against the owner's will.
+    pub fn missed(&self) -> u64 {
+        self.events.saturating_sub(self.discarded)
     }
 }
 

@@ -38,6 +38,9 @@ const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// of the lane that has ended can no longer be committed. For the age limit, no event of the endpoint is older than the
 /// step: otherwise those behind the restored ones would expire while they wait for them.
 ///
+/// A step that is not the last one ends the automatic recovery of the endpoint: a probe would deliver an event before older
+/// ones are restored.
+///
 /// Nothing happens if the endpoint is enabled or does not exist.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct RestoreRequest {

@@ -120,17 +120,19 @@ impl View {
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
         let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
-        let asks_to_enable = occasion.is_disabling() && is_disabled;
+        let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
+        // Enabling restores dropped events in order. Resending would put them behind those that wait.
+        let asks_to_enable = (occasion.is_disabling() || is_about_drops) && is_disabled;
         let needs_repair =
-            occasion != Occasion::Manual && endpoint.is_some() && (asks_to_enable || !occasion.is_disabling());
+            occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
         let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
         let advice = endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref()).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
-        let (below, button) = match occasion {
-            Occasion::Dropping | Occasion::Expiring => ("/dropped", texts.dropped_button),
-            _ if asks_to_enable => ("", texts.enable_button),
-            _ => ("", texts.open_button),
+        let (below, button) = match (asks_to_enable, is_about_drops) {
+            (true, _) => ("", texts.enable_button),
+            (false, true) => ("/dropped", texts.dropped_button),
+            (false, false) => ("", texts.open_button),
         };
         let is_refused = needs_repair && last.is_some_and(|last| matches!(last.row.status, Some(401 | 403)));
         let cause = |cause| locale.failure_cause(cause, policy.timeout);
@@ -150,7 +152,10 @@ impl View {
             description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
                 let waiting = figure(texts.waiting, endpoint.backlog_events, texts.waiting_note);
-                vec![waiting, figure(texts.dropped, endpoint.dropped.events, texts.dropped_note)]
+                let dropped = figure(texts.dropped, endpoint.dropped.events, texts.dropped_note);
+                let gone =
+                    (endpoint.dropped.gone > 0).then(|| figure(texts.gone, endpoint.dropped.gone, texts.gone_note));
+                [waiting, dropped].into_iter().chain(gone).collect()
             }),
             advice: fill(&advice.unwrap_or_default()),
             explanation,
@@ -222,14 +227,14 @@ fn advice<'a>(
     let action = explanation.map(|explanation| explanation.action.as_str());
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
-    let rest = Some(resend.unwrap_or(texts.nothing_to_do));
+    let rest = resend.or(Some(if endpoint.dropped.gone > 0 { texts.fetch_gone } else { texts.nothing_to_do }));
     let with_dropped = has_dropped.then_some(texts.with_dropped);
     let sentences = match occasion {
         Occasion::Certificate => vec![Some(texts.replace_certificate)],
         Occasion::Recovered if is_disabled => vec![Some(texts.disabled_again)],
         Occasion::Recovered => vec![rest],
         Occasion::QuotaWarning => vec![repair, resend],
-        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, Some(texts.then_enable), resend],
+        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, Some(texts.then_enable), with_dropped],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],

@@ -4,7 +4,8 @@
 -- Returns per endpoint {} (it does not exist), {`changed`} (read the lane generations and call again), or {`exists`,
 --         configuration, the records `endpoint` and `health`, waiting events, reason and time of disabling, last attempt,
 --         when its oldest event was received or 0, when the prober's next attempt is due or 0, {events in the dropped list,
---         when the first was dropped or 0}}. Times are in Unix ms. The last attempt is the record `numbered_row`, or empty.
+--         when the first was dropped or 0, how many were discarded, events that are gone}}. Times are in Unix ms. The last
+--         attempt is the record `numbered_row`, or empty.
 --
 --@flags no-writes
 --@keys partition key
@@ -26,8 +27,9 @@ local function next_probe_ms(endpoint)
 end
 
 local function dropped_summary(endpoint)
-  local events = dropped_list(endpoint).events
-  return {events, events > 0 and tonumber(call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]) or 0}
+  local list = dropped_list(endpoint)
+  local oldest_ms = list.events > 0 and tonumber(call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]) or 0
+  return {list.events, oldest_ms, list.discarded, gone_events(endpoint)}
 end
 
 local function view(endpoint, version)

@@ -6,9 +6,10 @@ use recadero::decide::retry::AfterFailure;
 use recadero::decide::subscription::SkipReason;
 use recadero::store::history::EventState;
 use recadero::store::lease::Commit;
-use recadero::store::records::{DroppedSummary, Unblock};
+use recadero::store::records::{Config, DroppedSummary, Unblock};
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore};
 
+use crate::fixtures::endpoint_config;
 use crate::store::backends::{Open, open_redis};
 use crate::store::store_fixture::{HOUR, LEASE, MINUTE, StoreFixture, ep, ev, failed, lane, lane_of, ws};
 
@@ -23,6 +24,7 @@ promises! {
     the_age_of_the_backlog_starts_again,
     nothing_is_restored_during_an_attempt_or_to_an_enabled_endpoint,
     an_interrupted_restoration_is_continued_by_the_next_one,
+    automatic_recovery_does_not_overtake_an_interrupted_restoration,
 }
 
 async fn with_limits(open: &Open, limits: Limits) -> StoreFixture {
@@ -63,7 +65,7 @@ async fn an_endpoint_shows_how_many_events_it_has_dropped_and_when_they_expire(o
     let expires_ms = Some(first_ms + 72 * 3_600_000);
     assert_eq!(
         fixture.endpoint("ep_a").await.dropped,
-        DroppedSummary { events: 3, oldest_ms: Some(first_ms), expires_ms }
+        DroppedSummary { events: 3, oldest_ms: Some(first_ms), expires_ms, discarded: 0, gone: 0 }
     );
 }
 
@@ -109,6 +111,8 @@ async fn a_skipped_event_is_no_delivery_and_what_the_owner_skips_stays_out(open:
     finish(&fixture, 0, Outcome::Skipped(SkipReason::Unsubscribed), 1).await;
     fixture.fail(&fixture.lease(&lane("ep_a")).await).await;
     assert!(fixture.store.unblock(&lane("ep_a"), &ev("3"), Unblock::Skip).await.expect("skip"));
+    let dropped = fixture.endpoint("ep_a").await.dropped;
+    assert_eq!((dropped.events, dropped.missed()), (2, 1));
     assert_eq!(restore_all(&fixture).await.events, 1);
     assert_eq!(fixture.deliver_all().await, ["1", "4"]);
 }
@@ -149,6 +153,7 @@ async fn the_newest_events_that_fit_are_restored_and_those_that_are_gone_are_cou
     fixture.publish(&["1", "2", "3", "4", "5", "6"]).await;
     finish(&fixture, 0, failed(), 6).await;
     fixture.publish(&["7", "8", "9"]).await;
+    assert_eq!(fixture.endpoint("ep_a").await.dropped.gone, 2);
     assert_eq!(restore_all(&fixture).await, Restored { events: 3, gone: 2 });
     assert_eq!(fixture.endpoint("ep_a").await.dropped.events, 1);
     assert_eq!(fixture.deliver_all().await, ["4", "5", "6", "7", "8", "9"]);
@@ -193,6 +198,21 @@ async fn an_interrupted_restoration_is_continued_by_the_next_one(open: &Open) {
     assert_eq!(step(&fixture, 2).await, RestoreStep { restored: 2, progress: RestoreProgress::Below(4) });
     assert_eq!(restore_all(&fixture).await.events, 3);
     assert_eq!(fixture.deliver_all().await, ["1", "2", "3", "4", "5", "6"]);
+}
+
+async fn automatic_recovery_does_not_overtake_an_interrupted_restoration(open: &Open) {
+    let mut policy = Policy { recovery: vec![MINUTE], gentle_enable: false, ..Policy::default() };
+    policy.quota.limit = 2;
+    let fixture = StoreFixture::open_with(open, policy).await;
+    let config = Config { recover: true, ..endpoint_config(1, 1) };
+    fixture.store.put_endpoint(&ws("w"), &ep("ep_a"), &config).await.expect("put_endpoint");
+    fixture.publish(&["1", "2", "3"]).await;
+    finish(&fixture, 0, failed(), 3).await;
+    fixture.advance(MINUTE);
+    assert_eq!(step(&fixture, 1).await, RestoreStep { restored: 1, progress: RestoreProgress::Below(3) });
+    assert_eq!(fixture.deliver_all().await, [] as [&str; 0]);
+    assert_eq!(restore_all(&fixture).await.events, 2);
+    assert_eq!(fixture.deliver_all().await, ["1", "2", "3"]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -22,6 +22,8 @@ pub struct DroppedList {
     by_time: BTreeSet<(u64, u64)>,
     /// The total size of the bodies.
     pub bytes: u64,
+    /// The number of events that the owner has skipped or discarded.
+    discarded: u64,
     pub gone: Gone,
     pub warnings: DropWarnings,
     /// When events were last restored, or 0.
@@ -58,8 +60,9 @@ impl DroppedList {
         self.seqs.insert(event.id.clone(), seq);
         self.by_time.insert((now_ms, seq));
         self.by_seq.insert(seq, DroppedEvent { dropped_ms: now_ms, reason, event });
-        if !reason.is_requested() {
-            self.warnings.record_kept(now_ms);
+        match reason.is_requested() {
+            true => self.discarded += 1,
+            false => self.warnings.record_kept(now_ms),
         }
         while self.by_seq.len() as u64 > events_max {
             self.delete_oldest();
@@ -71,7 +74,8 @@ impl DroppedList {
     }
 
     pub fn summary(&self, retention: Duration) -> DroppedSummary {
-        DroppedSummary::new(self.count(), self.by_time.first().map(|(dropped_ms, _)| *dropped_ms), retention)
+        let oldest_ms = self.by_time.first().map(|(dropped_ms, _)| *dropped_ms);
+        DroppedSummary { discarded: self.discarded, ..DroppedSummary::new(self.count(), oldest_ms, retention) }
     }
 
     pub fn get(&self, id: &EventId) -> Option<&Arc<QueuedEvent>> {
@@ -89,6 +93,7 @@ impl DroppedList {
         self.seqs.remove(&dropped.event.id);
         self.by_time.remove(&(dropped.dropped_ms, seq));
         self.bytes -= dropped.event.body.len() as u64;
+        self.discarded -= u64::from(dropped.reason.is_requested());
         if self.by_seq.is_empty() {
             self.warnings.record_empty();
         }

@@ -12,7 +12,7 @@ use recadero_core::decide::route::Route;
 use recadero_core::decide::subscription;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Config, Disabled, Endpoint};
+use recadero_core::store::records::{Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::Replay;
 use recadero_core::store::retrying_lane::RetryingLane;
 
@@ -129,7 +129,10 @@ impl EndpointState {
             backlog_events: self.backlog_events,
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
-            dropped: self.dropped_list.summary(policy.limits.dropped_retention),
+            dropped: DroppedSummary {
+                gone: self.gone().events,
+                ..self.dropped_list.summary(policy.limits.dropped_retention)
+            },
             on_exhausted: self.config.on_exhausted.unwrap_or(policy.on_exhausted),
         }
     }

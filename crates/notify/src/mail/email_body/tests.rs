@@ -412,3 +412,19 @@ fn a_response_keeps_its_first_lines_and_braces_stay_text() {
     assert!(email.text.contains("\n  Error {limit}\n  --\n  at crm.js\n"), "{}", email.text);
     assert_eq!(email.html.matches("\nat crm.js").count(), EXCERPT_LINES_MAX - 2);
 }
+
+#[test]
+fn the_owner_of_a_disabled_webhook_is_asked_to_enable_it_and_not_to_resend() {
+    let text = email(&notice(NoticeKind::Warning, "expiring"), &facts("en", "Acme", "")).text;
+    assert!(text.contains("Enable the webhook") && !text.contains("/dropped"), "{text}");
+}
+
+#[test]
+fn events_that_are_no_longer_stored_are_told() {
+    let mut facts = facts("en", "Acme", "");
+    facts.last = None;
+    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+    (endpoint.disabled, endpoint.dropped) = (None, DroppedSummary { gone: 3, ..DroppedSummary::default() });
+    let text = email(&notice(NoticeKind::Warning, "dropped"), &facts).text;
+    assert!(text.contains("No longer stored: 3 events") && !text.contains("need to do anything"), "{text}");
+}

@@ -17,6 +17,8 @@ local function remove_from_dropped(endpoint, id)
   call('HDEL', endpoint.dropped_bodies, id)
   call('ZREM', endpoint.dropped_by_number, id)
   call('ZREM', endpoint.dropped_by_time, id)
+  local list = dropped_list(endpoint)
+  if list.discarded > 0 and read_dropped_event(entry).reason == 'discarded' then list.discarded = list.discarded - 1 end
   resize_dropped_list(endpoint, -1, -read_metadata(metadata).bytes)
   return metadata, body
 end
@@ -48,6 +50,7 @@ local function add_dropped(endpoint, event, metadata, body, reason)
   call('ZADD', endpoint.dropped_by_time, now_text, event.id)
   local list = dropped_list(endpoint)
   if reason ~= 'discarded' and list.unwarned_since_ms == 0 then list.unwarned_since_ms = now end
+  if reason == 'discarded' then list.discarded = list.discarded + 1 end
   resize_dropped_list(endpoint, 1, event.bytes)
   while dropped_list(endpoint).events > policy.dropped_events do delete_oldest_dropped(endpoint) end
 end
