@@ -66,7 +66,6 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("retry-after-max", &["900", "25h"]),
     ("success", &["201", "2xy"]),
     ("gone", &["delete"]),
-    ("on-exhausted", &["keep"]),
     ("quota-limit", &["-1", "many"]),
     ("quota-window", &["0s", "8d"]),
     ("quota-scope", &["global"]),

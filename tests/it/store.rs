@@ -40,5 +40,4 @@ mod redis_encryption;
 mod redis_later_data;
 mod redis_lists;
 mod redis_open;
-mod redis_search;
 mod store_fixture;

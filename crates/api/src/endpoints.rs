@@ -33,7 +33,6 @@ pub mod update;
 mod verification;
 
 pub use shown::EndpointView;
-pub use switch::Enabled;
 
 /// How often an update is tried if other updates get in between.
 const UPDATE_ATTEMPTS_MAX: usize = 4;
@@ -43,19 +42,17 @@ const UPDATE_ATTEMPTS_MAX: usize = 4;
 #[serde(deny_unknown_fields)]
 pub struct Enable {
     /// What to do with the events that are waiting. Defaults to `deliver`.
-    backlog: Option<Backlog>,
+    backlog: Option<BacklogAction>,
 }
 
-/// What to do with the events that are waiting: `deliver` delivers them in order, `all` also restores the events that were
-/// dropped since the last delivery, and `discard` drops them.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Deserialize, ToSchema)]
+/// What to do with the events that are waiting: `deliver` delivers them in order, and `discard` drops them.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize, ToSchema)]
 #[schema(as = WhatWaited)]
 #[serde(rename_all = "lowercase")]
-pub enum Backlog {
+enum BacklogAction {
     #[default]
     Deliver,
     Discard,
-    All,
 }
 
 /// List endpoints
@@ -83,7 +80,8 @@ pub async fn list(
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
     let endpoints = api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?;
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
+    let now_ms = api.now_ms();
+    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::at(endpoint, now_ms))))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -108,7 +106,7 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
     ),
 )]
 pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
 }
 
 /// Delete an endpoint
@@ -137,11 +135,7 @@ pub async fn delete(State(api): State<Arc<Api>>, at: EndpointPath, known: IfMatc
 /// Enable an endpoint
 ///
 /// Resets the endpoint's failed attempts in the error quota. Events that are waiting are delivered in order, or dropped
-/// if `backlog` is `discard`. With `all`, the events that were dropped since the last delivery of their lane are put back
-/// at their places first, as far as the limits of the backlog allow, and the response has `restored`, `left` and `gone`. If
-/// such a request fails, the endpoint stays disabled and nothing is lost: repeat it.
-///
-/// If the endpoint is disabled with the reason `unverified`, its receiver gets the event
+/// if `backlog` is `discard`. If the endpoint is disabled with the reason `unverified`, its receiver gets the event
 /// `endpoint.verification` first, and must return its `challenge`.
 #[utoipa::path(
     post,
@@ -159,13 +153,9 @@ pub async fn enable(
     at: EndpointPath,
     Body(enable): Body<Enable>,
 ) -> Result<Tagged<EndpointView>, Problem> {
-    let backlog = enable.backlog.unwrap_or_default();
-    let enabled = api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
-    let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
-    if backlog == Backlog::All {
-        view.body.add_restoration(enabled);
-    }
-    Ok(view)
+    let discard = enable.backlog == Some(BacklogAction::Discard);
+    api.enable_endpoint(&at.workspace, &at.endpoint, discard).await?;
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
 }
 
 /// Disable an endpoint
@@ -183,7 +173,7 @@ pub async fn enable(
 )]
 pub async fn disable(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
     api.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
 }
 
 fn concurrent_change() -> Problem {

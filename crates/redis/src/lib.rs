@@ -20,7 +20,6 @@ mod audit;
 mod body;
 mod commit;
 mod compression;
-mod condition_counts;
 mod connection;
 mod durability;
 mod encryption;

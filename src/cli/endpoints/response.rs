@@ -38,9 +38,7 @@ pub fn workspace(response: Value) -> Result<Workspace, Error> {
 
 /// Reads an endpoint.
 pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
-    let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
-    endpoint.set_default_aside();
-    Ok(endpoint)
+    Endpoint::deserialize(KnownFields(response))
 }
 
 /// A value that gives a struct, and the structs in its fields, only the fields that they have.

@@ -42,7 +42,7 @@ async fn email(service: &InProcessService, workspace: &WorkspaceId, endpoint: &E
         audit: None,
     };
     let (store, policy) = (Arc::new(service.store.clone()), Arc::new(service.policy.clone()));
-    EmailWriter { store, policy, public_url: None, platform: "Chatly".to_owned() }
+    EmailWriter { store, policy, public_url: None }
         .write(&notice)
         .await
         .unwrap()

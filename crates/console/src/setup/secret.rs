@@ -92,9 +92,7 @@ struct Secret<'a> {
     secret: &'a str,
     warnings: Vec<String>,
     overlap: Option<Overlap>,
-    /// Whether the webhook is new and can be tested.
-    offers_test: bool,
-    is_unverified: bool,
+    next_steps: Text,
     endpoint_path: String,
     snippets: Snippets,
 }
@@ -122,8 +120,7 @@ pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint,
             Vec::new()
         },
         overlap: Overlap::of(&page, workspace, endpoint, api.now_ms()),
-        offers_test: occasion == Occasion::EndpointAdded && !endpoint.config.unverified,
-        is_unverified: endpoint.config.unverified,
+        next_steps: if endpoint.config.unverified { texts.secret.next_verify } else { texts.secret.next_steps },
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts),
         page,

@@ -17,7 +17,6 @@ use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::EndpointActions;
-use super::figures::Undelivered;
 use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
 use super::state::{State, StateWithCause};
@@ -26,7 +25,8 @@ use crate::platform::search;
 use crate::texts::Texts;
 use crate::widgets::chart::SmallChart;
 use crate::widgets::list_page::{ListPage, PageLinks};
-use crate::widgets::sort::{Column as _, Heading};
+use crate::widgets::sort::Heading;
+use crate::widgets::timestamp::Age;
 use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{chart, event_names, list_page};
 
@@ -36,9 +36,6 @@ use selection::{Column, Position, Selection};
 
 /// Endpoints per page.
 const PAGE_ROWS: usize = 25;
-
-/// The number of endpoints that are easier to look through than to filter.
-const UNFILTERED_MAX: usize = 5;
 
 /// The number of endpoints whose statistics are read at the same time.
 const CONCURRENT_READS: usize = 16;
@@ -54,7 +51,7 @@ struct Endpoints {
     texts: &'static Texts,
     path: String,
     rows: Vec<Row>,
-    headings: [Heading; 6],
+    headings: [Heading; 5],
     links: PageLinks,
     selection: Selection,
     /// What the logs have on the text, which may be the id of an event or a contact.
@@ -69,15 +66,8 @@ struct Endpoints {
     is_entitled: bool,
     current_plan: String,
     entitled_plans: String,
-    /// Whether the list is long enough to be filtered, or is filtered.
-    has_filters: bool,
+    event_names: Vec<String>,
     quota: Option<Quota>,
-}
-
-impl Endpoints {
-    fn has_urgent_rows(&self) -> bool {
-        self.rows.iter().any(|row| row.is_urgent)
-    }
 }
 
 struct Row {
@@ -85,9 +75,8 @@ struct Row {
     name: WebhookName,
     events: String,
     state: StateWithCause,
-    /// Whether it was disabled automatically, and so waits for its owner.
-    is_urgent: bool,
-    undelivered: Undelivered,
+    queued: u64,
+    oldest: Option<Age>,
     chart: SmallChart,
     actions: Option<EndpointActions>,
 }
@@ -117,19 +106,14 @@ async fn list(
     let heading = |by, label, class| selection.sort.heading(by, label, class, |sort| href(sort, ""));
     let headings = [
         heading(Column::Name, texts.terms.webhook, ""),
-        heading(Column::Status, texts.terms.status, "w-status"),
-        heading(Column::Queued, texts.figures.waiting, "w-2 number"),
-        heading(Column::Dropped, texts.figures.dropped, "w-3 number"),
-        heading(Column::Delivered, texts.webhooks.last_24_hours, "w-chart"),
-        heading(Column::ResponseTime, texts.webhooks.response_time, "w-time"),
+        heading(Column::Status, texts.terms.status, "w-4"),
+        heading(Column::Delivered, texts.webhooks.last_24_hours, "w-4"),
+        heading(Column::ResponseTime, texts.webhooks.response_time, "w-3"),
+        heading(Column::Queued, texts.terms.queued, "w-2 number"),
     ];
     let endpoints = list.rows.into_iter().map(|(_, endpoint)| endpoint);
     let rows = stream::iter(endpoints).map(|endpoint| row(&api, &page, &workspace, endpoint));
-    let mut rows: Vec<_> = rows.buffered(CONCURRENT_READS).try_collect().await?;
-    // On several pages, this would break the order from one page to the next.
-    if selection.sort == Column::DEFAULT && total <= PAGE_ROWS {
-        rows.sort_by_key(|row| !row.is_urgent);
-    }
+    let rows = rows.buffered(CONCURRENT_READS).try_collect().await?;
     let (mut found_in_logs, mut log_search) = (search::LogResults::default(), None);
     match selection.text.trim() {
         "" => {}
@@ -151,7 +135,6 @@ async fn list(
             false => (texts.webhooks.total)(total),
             true => (texts.webhooks.matches)(matches, total),
         },
-        has_filters: total > UNFILTERED_MAX || selection.has_filter(),
         path,
         selection,
         found_in_logs,
@@ -160,6 +143,7 @@ async fn list(
         is_entitled,
         current_plan: (texts.webhooks.current_plan)(plan),
         entitled_plans: (texts.webhooks.available_plans)(&api.policy.plans.entitled.join(", ")),
+        event_names: api.event_types.descriptions().iter().map(|it| it.names.get(texts.language).to_owned()).collect(),
         quota,
         page,
     }))
@@ -174,8 +158,8 @@ async fn row(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: Endpoint
         name: WebhookName::of(&endpoint.config),
         events: event_summary(texts, &api.event_types, &endpoint),
         state: StateWithCause::new(api, texts, state, &endpoint),
-        is_urgent: state == State::DisabledAutomatically,
-        undelivered: Undelivered::of(&endpoint, api.now_ms()),
+        queued: endpoint.backlog_events,
+        oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, api.now_ms())),
         chart: chart::small(texts, &hours),
         actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY),
     })

@@ -101,8 +101,6 @@ names! {
         Gone = "gone",
         /// The automatic recovery of an endpoint.
         Recovery = "recovery",
-        /// The last attempt of an event, at an endpoint that holds such events.
-        Exhausted = "exhausted",
     }
 }
 

@@ -15,8 +15,6 @@ pub enum EventState {
     OnHold,
     Queued,
     Skipped,
-    /// A test event that has failed.
-    FailedTest,
 }
 
 impl EventState {
@@ -28,7 +26,6 @@ impl EventState {
         match (last.map(|last| last.row.outcome), queued_ms) {
             (Some(Outcome::Delivered), _) => Self::Delivered,
             (Some(Outcome::Skipped(_)), _) => Self::Skipped,
-            (_, None) if last.is_some_and(Attempt::is_test) => Self::FailedTest,
             (_, None) => Self::Dropped,
             (None, Some(_)) => Self::Queued,
             (Some(Outcome::Failed(_)), Some(_)) if endpoint.disabled.is_some() || endpoint.paused => Self::OnHold,
@@ -49,7 +46,7 @@ impl EventState {
     pub fn class(self) -> &'static str {
         match self {
             Self::Delivered => "healthy",
-            Self::Dropped | Self::FailedTest => "failing",
+            Self::Dropped => "failing",
             Self::Retrying | Self::OnHold => "retrying",
             Self::Queued | Self::Skipped => "new",
         }
@@ -63,7 +60,6 @@ impl EventState {
             Self::OnHold => texts.event.on_hold,
             Self::Queued => texts.event.queued,
             Self::Skipped => texts.event.skipped,
-            Self::FailedTest => texts.outcome.failed,
         }
     }
 }

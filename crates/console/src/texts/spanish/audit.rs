@@ -35,7 +35,6 @@ pub const AUDIT: Audit = Audit {
         ActorKind::Admin => "Administrador",
         ActorKind::Workspace => "Token del espacio de trabajo",
         ActorKind::Quota => "Cuota de errores",
-        ActorKind::Exhausted => "Último intento de un evento",
         ActorKind::Gone => "Receptor (HTTP 410)",
         ActorKind::Recovery => "Recuperación automática",
     },

@@ -169,7 +169,6 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         signing_key: None,
         rate: None,
         recover: false,
-        on_exhausted: None,
         unverified: false,
         contact_key,
         created_ms,
