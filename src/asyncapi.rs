@@ -270,14 +270,21 @@ fn outcome_message(kind: NoticeKind) -> Value {
     let (summary, reasons) = match kind {
         NoticeKind::Disabled => (
             "An endpoint was disabled.",
-            vec![DisableReason::Quota.as_str(), DisableReason::Manual.as_str(), DisableReason::Gone.as_str()],
+            [DisableReason::Quota, DisableReason::Manual, DisableReason::Gone, DisableReason::Exhausted]
+                .map(DisableReason::as_str)
+                .to_vec(),
         ),
         NoticeKind::Enabled => {
             ("An endpoint was enabled.", vec![EnableReason::Manual.as_str(), EnableReason::Recovered.as_str()])
         }
         NoticeKind::Warning => {
-            let reasons = [WarningReason::Quota, WarningReason::Certificate].map(WarningReason::as_str);
-            ("The error quota is half used, or a client certificate expires soon.", reasons.to_vec())
+            let reasons =
+                [WarningReason::Quota, WarningReason::Certificate, WarningReason::Dropped, WarningReason::Expiring]
+                    .map(WarningReason::as_str);
+            (
+                "The error quota is half used, a client certificate expires soon, events are dropped, or dropped events expire soon.",
+                reasons.to_vec(),
+            )
         }
         NoticeKind::Audit => return audit_message(),
         NoticeKind::Dropped => (

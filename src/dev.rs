@@ -46,7 +46,7 @@ use recadero_telemetry::log::LogFormat;
 use self::console::DemoState;
 use self::curl::Curl;
 use self::emails::EmailCapture;
-use self::receivers::{Behaviour, Receivers};
+use self::receivers::{CONNECTED, Receivers};
 use self::terminal::TerminalSink;
 use crate::app::{self, Components};
 use crate::command::{UsageError, stop_on_signals};
@@ -63,7 +63,7 @@ const PARTITIONS: u16 = 16;
 
 /// Run a demo of the whole service, without other servers
 ///
-/// Keeps everything in memory. Sample events go to five receivers: fine, slow, failing, hanging and recovering. The
+/// Keeps everything in memory. Sample events go to five receivers, which work until you make one fail or hang. The
 /// terminal shows what happens and suggests what to try next.
 ///
 /// The demo listens on loopback only, and its data is lost when it ends.
@@ -72,7 +72,7 @@ pub struct Options {
     /// Loopback address of the API and the console
     #[arg(long, default_value = "127.0.0.1:8080", value_parser = crate::input::flags::address)]
     http_addr: SocketAddr,
-    /// Shorten all timeouts and delays, to see an endpoint disabled within a minute
+    /// Shorten all timeouts and delays, so that the endpoint of a broken receiver is disabled within a minute
     #[arg(long)]
     fast: bool,
     /// Require new URLs to answer a challenge before they get events, as RECADERO_VERIFY_URLS does
@@ -139,6 +139,7 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         store: store.clone(),
         policy: Arc::new(timing.policy.clone()),
         public_url: Some(public_url.clone()),
+        platform: recadero_api::ConsoleOptions::default().name,
     };
     let emails = EmailCapture::new(writer.clone(), terminal);
     let curl = Curl {
@@ -232,13 +233,13 @@ async fn create_endpoints(
     };
     store.put_workspace(workspace, &record).await?;
     let mut endpoints = Vec::new();
-    for behaviour in Behaviour::ALL {
+    for (receiver, _) in CONNECTED {
         let now_ms = clock.unix_ms();
         let config = Config {
             version: 1,
-            url: receivers.url(behaviour),
+            url: receivers.url(receiver),
             events: vec![EventType::trusted("*")],
-            description: format!("Demo receiver: {}", behaviour.as_str()),
+            description: format!("Demo receiver: {receiver}"),
             lanes: 1,
             headers: Vec::new(),
             secrets: Secrets::new(Secret::from_random(rand::random()).expose().to_owned()),
@@ -249,15 +250,16 @@ async fn create_endpoints(
             updated_ms: now_ms,
             rate: None,
             recover: false,
+            on_exhausted: None,
             auth: None,
             client_certificate: None,
             signing_key: None,
             unverified: false,
         };
-        let endpoint = EndpointId::trusted(format!("ep_{}", behaviour.as_str()));
+        let endpoint = EndpointId::trusted(format!("ep_{receiver}"));
         let put = store.put_endpoint(workspace, &endpoint, &config).await?;
         anyhow::ensure!(put == PutResult::Done, "cannot create the endpoint {endpoint}: {put:?}");
-        endpoints.push((endpoint, behaviour.as_str()));
+        endpoints.push((endpoint, receiver));
     }
     Ok(endpoints)
 }
@@ -273,12 +275,13 @@ fn print_introduction(curl: &Curl, timing: &Timing) {
     println!("An endpoint is disabled after more than {} failed attempts within {minutes} minutes.", quota.limit);
     println!();
     println!("Console: {}/console", curl.api);
+    println!("All receivers work until you break one: {}/console/demo", curl.api);
     println!();
     println!("Try:");
     println!("  list the endpoints:   {}", curl.endpoints());
     println!("  show the error quota: {}", curl.quota());
-    println!("  break a receiver:     {}", curl.break_receiver("fine"));
-    println!("  repair it:            {}", curl.repair("fine"));
+    println!("  break a receiver:     {}", curl.break_receiver("crm"));
+    println!("  repair it:            {}", curl.repair("crm"));
     println!("  publish an event:     {}", curl.publish());
     println!();
 }

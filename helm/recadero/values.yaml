@@ -150,6 +150,8 @@ config:
   success: "200"
   # What the status 410 (Gone) does: disable the endpoint at once, or fail the attempt like other statuses.
   gone: disable
+  # What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint.
+  on-exhausted: drop
   # Failed attempts allowed within the quota window. The next one disables the endpoint.
   # @schema {minimum: 0}
   quota-limit: 30
@@ -182,7 +184,7 @@ config:
   # Sites that may show the console in a frame, such as https://app.example.com.
   # @schema {$ref: "#/definitions/names"}
   console-embed-origins: ""
-  # Name in the console's header.
+  # Name of the platform in the console's header and in e-mails.
   console-name: Recadero
   # URL of the logo in the console's header.
   console-logo-url: ""
@@ -196,6 +198,8 @@ config:
   console-spanish: es-ES
   # URL of the platform's page that the console links back to.
   console-back-url: ""
+  # URL of the platform's page that signs its users in to the console. Links in e-mails lead there.
+  console-sign-in-url: ""
   # Maximum size of an event. Larger events are rejected.
   # @schema {$ref: "#/definitions/size"}
   max-event-bytes: 262144

@@ -13,9 +13,11 @@ use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
 use recadero_api::{AdminTokens, Api, WorkspaceTokens, serve, swagger_ui};
 use recadero_core::backoff::Backoff;
 use recadero_core::clock::Clock;
-use recadero_core::decide::policy::Policy;
+use recadero_core::decide::policy::{OnExhausted, Policy};
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::store::MembershipStore;
 use recadero_core::store::StoreError;
+use recadero_core::store::format::FORMAT_HOLDING;
 use recadero_core::webhook::Sender;
 use recadero_intake::router::WHOLE_LANES_MAX;
 use recadero_notify::NotificationChannel;
@@ -235,7 +237,11 @@ pub(super) fn refused(error: StoreError) -> anyhow::Error {
 
 /// Opens the store and tries its durability. A missing replica stops only the intake, and only until it is back.
 async fn open_store(options: recadero_redis::Options, telemetry: Telemetry) -> Result<RedisStore, StoreError> {
+    let holds = options.policy.on_exhausted == OnExhausted::Hold;
     let store = RedisStore::open(options, telemetry).await?;
+    if holds && store.format() < FORMAT_HOLDING {
+        tracing::warn!("RECADERO_ON_EXHAUSTED has no effect until `recadero migrate` has finished the upgrade");
+    }
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),
         tried => tried?,
@@ -277,7 +283,7 @@ fn build_components(settings: &Settings, store: Arc<RedisStore>, telemetry: Tele
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender);
     let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
-    let writer = EmailWriter { store: store.clone(), policy, public_url };
+    let writer = EmailWriter { store: store.clone(), policy, public_url, platform: settings.console.name.clone() };
     let notice_urls = UrlChannel::all(&writer, &sender, &clock);
     let mail = settings
         .mail

@@ -14,7 +14,7 @@ use recadero_api::{AccentColor, Spanish, Theme};
 use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::event_types::Description;
 use recadero_core::decide::ids::EventType;
-use recadero_core::decide::policy::{GoneRule, Plans, QuotaScope};
+use recadero_core::decide::policy::{GoneRule, OnExhausted, Plans, QuotaScope};
 use recadero_core::sensitive::Sensitive;
 use recadero_notify::smtp::{Sender, SmtpRelay};
 use recadero_redis::{Durability, EncryptionKey};
@@ -237,7 +237,7 @@ pub struct Console {
     #[arg(long, env = "RECADERO_CONSOLE_EMBED_ORIGINS", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::origin)]
     pub console_embed_origins: Vec<String>,
-    /// Name in the console's header and titles
+    /// Name of the platform in the console's header and titles, and in e-mails
     #[arg(long, env = "RECADERO_CONSOLE_NAME", value_name = "TEXT", default_value = "Recadero")]
     pub console_name: String,
     /// Logo in the console's header
@@ -257,6 +257,9 @@ pub struct Console {
     /// Page of the platform that the console links back to
     #[arg(long, env = "RECADERO_CONSOLE_BACK_URL", value_name = "URL", value_parser = check::web_url)]
     pub console_back_url: Option<Url>,
+    /// Page of the platform that signs its users in to the console; it gets `workspace` and `page` in its query
+    #[arg(long, env = "RECADERO_CONSOLE_SIGN_IN_URL", value_name = "URL", value_parser = check::web_url)]
+    pub console_sign_in_url: Option<Url>,
 }
 
 /// The delivery policy.
@@ -283,6 +286,10 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_GONE", value_name = "RULE", default_value = "disable")]
     #[arg(value_parser = choice(&[("disable", GoneRule::Disable), ("fail", GoneRule::Fail)]))]
     pub gone: GoneRule,
+    /// What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint
+    #[arg(long, env = "RECADERO_ON_EXHAUSTED", value_name = "RULE", default_value = "drop")]
+    #[arg(value_parser = choice(&[("drop", OnExhausted::Drop), ("hold", OnExhausted::Hold)]))]
+    pub on_exhausted: OnExhausted,
     /// Failed attempts allowed within the quota window; the next one disables its endpoint
     #[arg(long, env = "RECADERO_QUOTA_LIMIT", value_name = "COUNT")]
     #[arg(default_value = "30", value_parser = count::<u32>(0..=100_000))]

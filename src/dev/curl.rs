@@ -25,9 +25,9 @@ impl Curl {
         self.request("", "quota")
     }
 
-    /// Enables an endpoint.
+    /// Enables an endpoint, which then also gets the events that were dropped.
     pub fn enable(&self, endpoint: &EndpointId) -> String {
-        self.request("-X POST ", &format!("endpoints/{endpoint}/enable"))
+        self.request("-d '{\"backlog\":\"all\"}' ", &format!("endpoints/{endpoint}/enable"))
     }
 
     /// Makes a receiver answer 200.

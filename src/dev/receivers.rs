@@ -1,7 +1,8 @@
-//! The demo's receivers: one that works, and four with different problems.
+//! The demo's receivers. Those behind the demo's endpoints work until someone breaks them.
 //!
-//! A single server on a loopback port implements all of them. `curl -X PUT http://127.0.0.1:PORT/failing/fine` changes
-//! the behaviour of a receiver while the demo runs.
+//! A single server on a loopback port implements all of them. `curl -X PUT http://127.0.0.1:PORT/crm/failing` changes
+//! the behaviour of a receiver while the demo runs. Each behaviour also has a receiver of its name, for endpoints that
+//! people add.
 
 use std::collections::BTreeMap;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -54,6 +55,15 @@ impl Behaviour {
     }
 }
 
+/// The receivers for which the demo creates endpoints, with their first behaviours.
+pub const CONNECTED: [(&str, Behaviour); 5] = [
+    ("fine", Behaviour::Fine),
+    ("slow", Behaviour::Slow),
+    ("crm", Behaviour::Fine),
+    ("shop", Behaviour::Fine),
+    ("helpdesk", Behaviour::Fine),
+];
+
 /// How long a hanging receiver keeps a request open. It exceeds the timeout of every attempt.
 const HANG_TIME: Duration = Duration::from_secs(60);
 
@@ -79,7 +89,8 @@ impl Receivers {
             Err(_) => TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await?,
         };
         let address = listener.local_addr()?;
-        let behaviours = Behaviour::ALL.map(|behaviour| (behaviour.as_str(), behaviour)).into();
+        let named = Behaviour::ALL.map(|behaviour| (behaviour.as_str(), behaviour));
+        let behaviours = named.into_iter().chain(CONNECTED).collect();
         let receivers = Self { address, behaviours: Arc::new(Mutex::new(behaviours)), slow_delay };
         let app = Router::new()
             .route("/{receiver}", post(receive))
@@ -109,9 +120,9 @@ impl Receivers {
         format!("http://{}", self.address)
     }
 
-    /// The URL of the receiver that starts with this behaviour.
-    pub fn url(&self, behaviour: Behaviour) -> String {
-        format!("{}/{}", self.base_url(), behaviour.as_str())
+    /// The URL of a receiver.
+    pub fn url(&self, receiver: &str) -> String {
+        format!("{}/{receiver}", self.base_url())
     }
 
     fn behaviours(&self) -> MutexGuard<'_, BTreeMap<&'static str, Behaviour>> {

@@ -155,7 +155,11 @@ impl Printer {
                 Line::Failure { receiver, text } => {
                     successes.interrupt(receiver);
                     let used = store.quota(&workspace).await.map(|quota| quota.used).unwrap_or_default();
-                    let text = format!("{text} (error quota: {used} of {})", policy.quota.limit);
+                    // The failures of an endpoint leave the quota when it is disabled.
+                    let text = match used {
+                        0 => text,
+                        _ => format!("{text} (error quota: {used} of {})", policy.quota.limit),
+                    };
                     output.print(receiver, &output.style.paint(Colour::Red, &text));
                 }
                 Line::Disabled { receiver, endpoint } => {

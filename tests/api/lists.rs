@@ -27,7 +27,7 @@ const WEBHOOKS: &str = "/console/workspaces/acme";
 
 /// The rows of a page's table.
 fn rows(page: &str) -> Vec<&str> {
-    let table = page.split("<table class=\"rows\"").nth(1).unwrap_or_else(|| panic!("no table: {page}"));
+    let table = page.split("<table class=\"rows").nth(1).unwrap_or_else(|| panic!("no table: {page}"));
     let table = table.split("</table>").next().unwrap();
     table.split("<th scope=\"row\">").skip(1).map(|row| row.split("</tr>").next().unwrap()).collect()
 }
@@ -119,7 +119,7 @@ async fn paging_back_shows_the_same_audit_entries_after_entries_arrived(kind: St
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await;
     let change = async |number: u32| {
-        let changed = service.patch(&endpoint, &json!({"description": number.to_string()}).to_string()).await;
+        let changed = service.patch(&endpoint, &json!({"rate": {"events": number + 1}}).to_string()).await;
         assert_eq!(changed.status, 200, "{changed:?}");
     };
     for number in 0..110 {
@@ -192,7 +192,7 @@ async fn webhooks_can_be_sorted_by_column(kind: StoreKind) {
     for (heading, first, order, reversed) in [
         ("Webhook", ["a", "b", "c"], "ascending", ["c", "b", "a"]),
         ("Status", ["c", "b", "a"], "ascending", ["a", "b", "c"]),
-        ("Queued", ["b", "a", "c"], "descending", ["c", "a", "b"]),
+        ("Waiting", ["b", "a", "c"], "descending", ["c", "a", "b"]),
         ("Last 24 hours", ["c", "a", "b"], "ascending", ["a", "c", "b"]),
     ] {
         let sorted = browser.get(&link(&page, heading).unwrap_or_else(|| panic!("{heading}: {page}"))).await.text;
@@ -203,6 +203,7 @@ async fn webhooks_can_be_sorted_by_column(kind: StoreKind) {
         let resorted = browser.get(&link(&sorted, heading).unwrap()).await.text;
         assert_eq!(hosts(&resorted), reversed, "{heading}, reversed");
     }
+    assert_eq!(hosts(&browser.get(&link(&page, "Dropped").unwrap()).await.text)[0], "c");
     let unknown = browser.get(&format!("{WEBHOOKS}?sort=secret")).await.text;
     assert_eq!(hosts(&unknown), ["b", "a", "c"]);
 }

@@ -33,7 +33,12 @@ async fn attempts_are_listed_newest_first_and_filtered(kind: StoreKind) {
         "event_id": "e3", "event_type": "message.sent", "sequence": 3, "attempt": 1, "at": "2026-01-01T00:00:00.000Z",
         "duration_ms": 12, "outcome": "failed", "status": 500, "reason": "status", "response_excerpt": "oh",
         "detail": null, "reconnected": false, "response_headers": "", "dns_ms": null, "tcp_ms": null, "tls_ms": null,
-        "next_attempt_at": "2026-01-01T00:00:30.000Z", "resend": false,
+        "next_attempt_at": "2026-01-01T00:00:30.000Z", "resend": false, "test": false,
+        "explanation": {
+            "what": "Your server answered 500: it had an error while it handled the event.",
+            "cause": "Its code, or a service that it needs, probably failed.",
+            "action": "Look for the error in its response and in its own log.",
+        },
     });
     assert_eq!(first["data"], json!([failed]));
     assert_eq!(service.get(&path).await.body["last_attempt"], failed);

@@ -128,7 +128,7 @@ async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {
     let mut browser = Browser::of(&service, "acme", true).await;
     let page = without_links(&browser.get(&path.replace("/v1", "/console")).await.text);
     for words in [
-        "Your endpoint is unavailable",
+        "Your server is unavailable",
         "Next attempt: <time datetime=\"2026-01-01T00:00:40.000Z\">",
         "<b>Lane 1</b> · Event a1 · Attempt 2 at <time datetime=\"2026-01-01T00:00:40.000Z\">",
         "<b>Lane 2</b> · Event b1 · Attempt 2 when the endpoint has recovered",
@@ -182,7 +182,7 @@ async fn the_webhook_form_sets_and_removes_the_rate(kind: StoreKind) {
         let refused = browser.send(&form, new, &fields(events, burst)).await;
         let shown = format!("id=\"{invalid}-error\">{error}</p>");
         assert!(refused.status == 422 && refused.text.contains(&shown), "{shown}: {refused:?}");
-        assert!(refused.text.contains("<details open>"), "{refused:?}");
+        assert!(refused.text.contains("<details class=\"fold advanced\" open>"), "{refused:?}");
     }
     assert_eq!(browser.send(&form, new, &fields("5", "")).await.status, 303);
     let endpoint = service.get(ENDPOINTS).await.body["data"][0].take();
@@ -226,7 +226,7 @@ async fn a_page_explains_how_to_verify_signatures(kind: StoreKind) {
     let console_path = service.endpoint().await.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", true).await;
     let signatures = format!("{console_path}/signatures");
-    assert!(browser.get(&format!("{console_path}/settings")).await.text.contains(&format!("href=\"{signatures}\"")));
+    assert!(browser.get(&format!("{console_path}/settings")).await.text.contains("def is_genuine(headers, body):"));
     let page = browser.get(&signatures).await;
     assert!(page.status == 200 && page.text.contains("def is_genuine(headers, body):"), "{page:?}");
     assert_eq!(browser.get(&signatures.replace("ep_", "ep_x")).await.status, 404);

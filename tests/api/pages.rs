@@ -1,6 +1,6 @@
 //! The console's pages for customers, used without JavaScript.
 
-use recadero::decide::attempt::{AttemptResult, FailureReason, Outcome};
+use recadero::decide::attempt::{FailureReason, Outcome};
 use recadero::decide::retry::AfterFailure;
 use std::time::Duration;
 
@@ -13,7 +13,6 @@ promises!(
     an_edit_of_an_outdated_version_is_refused,
     plans_without_webhooks_are_explained,
     the_webhook_page_shows_the_next_retry_and_the_quota,
-    a_disabled_webhook_shows_the_reason_and_is_tested_when_enabled,
     a_test_event_can_be_sent_edited_and_sent_again,
     a_repeated_form_rotates_the_secret_once,
     a_rotation_shows_its_end_and_can_be_finished_early,
@@ -32,9 +31,13 @@ async fn a_new_webhook_shows_its_secret_once(kind: StoreKind) {
     let service = Service::start(kind).await;
     let mut browser = Browser::of(&service, "acme", false).await;
     let page = browser.get(WEBHOOKS).await;
-    assert!(page.text.contains("retry failed deliveries."), "{}", page.text);
-    assert!(page.text.contains(">Connect</a>") && page.text.contains("Contact Tag Updated"), "{}", page.text);
+    assert!(
+        page.text.contains("Webhooks tell your own systems") && page.text.contains(">Connect</a>"),
+        "{}",
+        page.text
+    );
     let form = browser.get(&format!("{WEBHOOKS}/endpoints/new")).await;
+    assert!(form.text.contains("Contact Tag Updated"), "{}", form.text);
     assert!(form.text.contains("Common uses: score contacts, update mailing lists, start campaigns"), "{}", form.text);
     assert!(form.text.contains("{\n  &#34;contact&#34;: {"), "there is a sample of each event: {}", form.text);
 
@@ -155,7 +158,7 @@ async fn plans_without_webhooks_are_explained(kind: StoreKind) {
     assert!(!page.text.contains("Add Webhook") && !page.text.contains("Connect"), "{}", page.text);
     assert_eq!(browser.get(&format!("{WEBHOOKS}/endpoints/new")).await.status, 403);
     let shown = browser.get(&endpoint.replace("/v1", "/console")).await;
-    assert!(shown.text.contains("the plan does not include webhooks"), "{}", shown.text);
+    assert!(shown.text.contains("your plan does not include webhooks"), "{}", shown.text);
 }
 
 async fn the_webhook_page_shows_the_next_retry_and_the_quota(kind: StoreKind) {
@@ -164,7 +167,7 @@ async fn the_webhook_page_shows_the_next_retry_and_the_quota(kind: StoreKind) {
     let console_path = endpoint.replace("/v1", "/console");
     let mut browser = Browser::of(&service, "acme", false).await;
     let empty = browser.get(&console_path).await;
-    assert!(empty.text.contains("No queued events") && empty.text.contains("No attempts"), "{}", empty.text);
+    assert!(empty.text.contains("Waiting</a></dt><dd>0</dd>") && empty.text.contains("No attempts"), "{}", empty.text);
     for event in ["first", "second", "third"] {
         service.append(&endpoint, event).await;
     }
@@ -173,7 +176,7 @@ async fn the_webhook_page_shows_the_next_retry_and_the_quota(kind: StoreKind) {
         .await;
     let page = browser.get(&console_path).await;
     for words in [
-        "3 queued events",
+        "Waiting</dt><dd>3</dd>",
         "Event first · Attempt 2 at <time datetime=\"2026-01-01T00:00:30.000Z\">",
         " · 2 later events waiting",
         "1 of 30 failures allowed per 30 min",
@@ -195,55 +198,6 @@ async fn the_webhook_page_shows_the_next_retry_and_the_quota(kind: StoreKind) {
     );
     assert!(live.text.contains("Status changed: Disabled manually</div>"), "{live:?}");
     assert!(live.text.contains("<p>Done by: Administrator</p>"), "{live:?}");
-}
-
-async fn a_disabled_webhook_shows_the_reason_and_is_tested_when_enabled(kind: StoreKind) {
-    let service = Service::start(kind).await;
-    let endpoint = service.endpoint().await;
-    let console_path = endpoint.replace("/v1", "/console");
-    let mut browser = Browser::of(&service, "acme", false).await;
-    service.append(&endpoint, "1").await;
-    for _ in 0..31 {
-        service
-            .attempt(&endpoint, Outcome::Failed(FailureReason::Status), AfterFailure::RetryAfter(Duration::ZERO))
-            .await;
-    }
-    assert_eq!(service.get(&endpoint).await.body["disabled"]["reason"], "quota");
-    let page = browser.get(&console_path).await;
-    for words in [
-        "We disabled this webhook after too many failed deliveries",
-        "Since: <time datetime=\"2026-01-01T00:00:00.000Z\">",
-        "This was failure 31 within 30 min.",
-        "<b>31</b> × HTTP 500",
-        "You can then deliver 1 queued event in order.",
-        "No events are sent while the webhook is disabled.",
-    ] {
-        assert!(page.text.contains(words), "{words}: {}", page.text);
-    }
-    *service.receivers.answer.lock().unwrap() = AttemptResult::Response { status: 503, excerpt: String::new() };
-    let enable = format!("{console_path}/enable");
-    let confirmation = browser.get(&enable).await;
-    for words in ["Enable r.example?", "Deliver 1 queued event in order", "Discard 1 queued event", "within 72 h"] {
-        assert!(confirmation.text.contains(words), "{words}: {}", confirmation.text);
-    }
-    let warned = browser.send(&confirmation, &enable, &[("backlog", "deliver")]).await;
-    assert!(warned.text.contains("Your endpoint is still failing: HTTP 503."), "{warned:?}");
-    assert_eq!(service.get(&endpoint).await.body["status"], "disabled", "it stays disabled until this is confirmed");
-    let anyway = [("backlog", "deliver"), ("anyway", "1")];
-    assert_eq!(location(&browser.send(&warned, &enable, &anyway).await), console_path);
-    let page = browser.get(&console_path).await;
-    let response = "Webhook enabled, but the test event failed: HTTP 503.";
-    assert!(page.text.contains(response) && page.text.contains("class=\"note warn\""), "{}", page.text);
-    let shown = service.get(&endpoint).await.body;
-    assert_eq!((&shown["status"], &shown["backlog"]["events"]), (&"enabled".into(), &1.into()));
-
-    service.post(&format!("{endpoint}/disable"), "{}").await;
-    let disabled = browser.get(&console_path).await.text;
-    assert!(disabled.contains("Disabled manually") && disabled.contains("<p>Done by: Administrator</p>"), "{disabled}");
-    *service.receivers.answer.lock().unwrap() = AttemptResult::Response { status: 200, excerpt: String::new() };
-    browser.send(&page, &format!("{console_path}/enable"), &[("backlog", "discard")]).await;
-    let page = browser.get(&console_path).await;
-    assert!(page.text.contains("Webhook enabled. 1 event discarded."));
 }
 
 async fn a_test_event_can_be_sent_edited_and_sent_again(kind: StoreKind) {

@@ -41,7 +41,7 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
         (format!("{console_path}/events/none"), 404, "El registro conserva los eventos hasta 7 d."),
         (format!("{console_path}/attempts?cursor=x"), 422, "La dirección de esta página no es válida."),
         (format!("{console_path}/attempts?a=1&a=2"), 422, "La dirección de esta página no es válida."),
-        ("/console/workspaces/other".to_owned(), 403, "No tiene acceso a este espacio de trabajo."),
+        ("/console/workspaces/other".to_owned(), 403, "No tienes acceso a este espacio de trabajo."),
         ("/console/workspaces/%20".to_owned(), 422, "El ID de un espacio de trabajo"),
         ("/console/workspaces".to_owned(), 403, "Solo los administradores tienen acceso."),
         (format!("{console_path}/replay"), 405, "Esta página no se puede abrir directamente."),
@@ -56,7 +56,7 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
         ("test", vec![("event_type", "no.such")], 422, "No hay ningún evento de muestra del tipo no.such."),
         ("events/waiting/resend", vec![], 409, "Este evento ya está en cola."),
         ("events/none/resend", vec![], 409, "su cuerpo ya no se conserva"),
-        ("replay", vec![("since", "ayer")], 422, "Introduzca una fecha y hora"),
+        ("replay", vec![("since", "ayer")], 422, "Introduce una fecha y hora"),
     ] {
         responses.push((browser.send(&page, &format!("{console_path}/{path}"), &fields).await, status, words));
     }
@@ -68,7 +68,7 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
     responses.push((
         reader.send(&reader_page, &format!("{console_path}/disable"), &[]).await,
         403,
-        "Tiene acceso de solo lectura.",
+        "Tienes acceso de solo lectura.",
     ));
     let large = "x".repeat(70 << 10);
     responses.push((
@@ -87,7 +87,7 @@ async fn error_pages_are_translated_into_spanish(kind: StoreKind) {
     responses.push((
         browser.get(&format!("{WEBHOOKS}/endpoints/new")).await,
         403,
-        "El plan starter no incluye webhooks. Están disponibles en: advanced, enterprise.",
+        "El plan starter no incluye webhooks. Están disponibles en: Avanzado, Enterprise.",
     ));
     let mut visitor = Browser::new(&service);
     visitor.headers = SPANISH.to_owned();
@@ -115,10 +115,10 @@ async fn form_errors_are_translated_into_spanish(kind: StoreKind) {
         (vec![("url", "http://r.example/"), ("events", "*")], "La URL debe empezar por https://."),
         (vec![("url", "https://10.0.0.1/"), ("events", "*")], "Solo se pueden enviar eventos a direcciones públicas."),
         (vec![("url", "https://r.example/#a"), ("events", "*")], "La URL no puede contener un fragmento"),
-        (vec![("url", "https://r.\u{1}example/"), ("events", "*")], "Elimine los caracteres de control."),
-        (vec![("url", ""), ("events", "*")], "Introduzca una URL completa"),
+        (vec![("url", "https://r.\u{1}example/"), ("events", "*")], "Elimina los caracteres de control."),
+        (vec![("url", ""), ("events", "*")], "Introduce una URL completa"),
         (vec![("url", "r.example/hook"), ("events", "*")], "La URL debe empezar por https://."),
-        (vec![("url", "https://"), ("events", "*")], "Introduzca una URL completa"),
+        (vec![("url", "https://"), ("events", "*")], "Introduce una URL completa"),
         (vec![("url", "https://r exa.mple/"), ("events", "*")], "El nombre de host no puede contener espacios."),
         (
             vec![("url", "https://r.example:0/"), ("events", "*")],
@@ -126,16 +126,16 @@ async fn form_errors_are_translated_into_spanish(kind: StoreKind) {
         ),
         (vec![("url", "https://r.example:99999/"), ("events", "*")], "El puerto debe ser un número del 1 al 65535."),
         (vec![("url", "https://r.example/#a"), ("events", "*")], "La URL no puede contener un fragmento"),
-        (vec![valid_url], "Seleccione al menos un evento."),
+        (vec![valid_url], "Selecciona al menos un evento."),
         (vec![valid_url, ("events", "no.such")], "El tipo de evento no.such no existe."),
-        (vec![valid_url, ("events", "*"), ("lanes", "65")], "Introduzca un número del 1 al 64."),
+        (vec![valid_url, ("events", "*"), ("lanes", "65")], "Introduce un número del 1 al 64."),
         (
             vec![valid_url, ("events", "*"), ("description", &description)],
-            "Use como máximo 500 caracteres. Ha introducido 501.",
+            "Usa como máximo 500 caracteres. Has introducido 501.",
         ),
         (
             vec![valid_url, ("events", "*"), ("headers", "no colon")],
-            "Introduzca un encabezado por línea, como Nombre: valor.",
+            "Introduce un encabezado por línea, como Nombre: valor.",
         ),
         (
             vec![valid_url, ("events", "*"), ("headers", "user-agent: me")],
@@ -176,10 +176,7 @@ async fn results_of_forms_are_translated_into_spanish(kind: StoreKind) {
         if path == "events/1/resend" {
             service.pass(Duration::from_secs(150));
             let response = browser.get(&console_path).await.text;
-            assert!(
-                response.contains("Evento en cola más antiguo: <time") && response.contains(">2 min</time>"),
-                "{response}"
-            );
+            assert!(response.contains("El más antiguo: <time") && response.contains(">2 min</time>"), "{response}");
         }
     }
 }
@@ -230,7 +227,7 @@ async fn all_invalid_fields_are_reported_at_once(kind: StoreKind) {
         let page = browser.get(&form).await;
         let refused = browser.send(&page, &form, &fields).await;
         assert_eq!(refused.status, 422, "{refused:?}");
-        let (summary, form) = refused.text.split_once("<form class=\"card\"").unwrap();
+        let (summary, form) = refused.text.split_once("<form class=\"card webhook-form\"").unwrap();
         assert!(summary.contains("The webhook was not saved. Fix 7 errors:"), "{summary}");
         let links: Vec<_> = summary.split("<li><a href=\"#").skip(1).map(|it| it.split('"').next().unwrap()).collect();
         assert_eq!(links, names, "the errors are in the order of the fields");

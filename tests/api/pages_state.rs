@@ -14,7 +14,7 @@ promises!(
     the_quota_shows_failures_by_webhook_and_when_the_oldest_expires,
     a_disabled_webhook_shows_which_webhooks_used_up_the_quota,
     custom_headers_can_be_changed_but_their_values_are_never_shown,
-    the_event_page_shows_the_body_and_then_each_attempt,
+    the_event_page_shows_the_body_and_each_attempt,
     the_event_page_links_to_attempts_of_other_webhooks,
 );
 
@@ -156,7 +156,10 @@ async fn custom_headers_can_be_changed_but_their_values_are_never_shown(kind: St
     ] {
         let refused = browser.send(&form, &new, &fields(headers)).await;
         assert!(refused.status == 422 && refused.text.contains(response), "{response}: {refused:?}");
-        assert!(refused.text.contains("<details open>") && refused.text.contains(headers), "{refused:?}");
+        assert!(
+            refused.text.contains("<details class=\"fold advanced\" open>") && refused.text.contains(headers),
+            "{refused:?}"
+        );
     }
     let added = browser.send(&form, &new, &fields("X-Api-Key: s3cret-one\r\n\r\n Authorization:Bearer a:b \n")).await;
     assert_eq!(added.status, 303, "{added:?}");
@@ -203,7 +206,7 @@ async fn custom_headers_can_be_changed_but_their_values_are_never_shown(kind: St
     assert_eq!(sent(&mut browser).await, ["x-api-key: s3cret-two"], "other headers stay as they are");
 }
 
-async fn the_event_page_shows_the_body_and_then_each_attempt(kind: StoreKind) {
+async fn the_event_page_shows_the_body_and_each_attempt(kind: StoreKind) {
     let service = Service::start(kind).await;
     let endpoint = service.endpoint().await;
     service.append_body(&endpoint, "e1", r#"{"text":"hello"}"#).await;
@@ -215,7 +218,8 @@ async fn the_event_page_shows_the_body_and_then_each_attempt(kind: StoreKind) {
     for (query, open, closed) in [("", 2, 1), ("?attempt=1", 1, 2), ("?attempt=9", 2, 1)] {
         let page = browser.get(&format!("{event}{query}")).await.text;
         let (before, attempts) = page.split_once("id=\"timeline\"").unwrap();
-        assert!(before.contains("&#34;text&#34;: &#34;hello&#34;"), "{before}");
+        let with_body = if open == 1 { attempts } else { before };
+        assert!(with_body.contains(">&#34;hello&#34;<"), "a failure comes before the body: {page}");
         for number in [1, 2] {
             let attempt = attempts.split(&format!("id=\"attempt-{number}\"")).nth(1).unwrap();
             let attempt = attempt.split("id=\"attempt-").next().unwrap();
@@ -224,7 +228,7 @@ async fn the_event_page_shows_the_body_and_then_each_attempt(kind: StoreKind) {
         }
         assert!(attempts.contains(&format!("id=\"attempt-{open}\" open>")), "{query}: {attempts}");
         assert!(attempts.contains(&format!("id=\"attempt-{closed}\">")), "{query}: {attempts}");
-        assert_eq!(attempts.matches("curl &#39;https").count(), 1, "the body is shown once: {attempts}");
+        assert_eq!(attempts.matches("curl --globoff &#39;https").count(), 1, "the body is shown once: {attempts}");
     }
 }
 

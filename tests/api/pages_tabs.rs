@@ -9,15 +9,18 @@ promises!(
     the_activity_tab_shows_the_audit_log_of_the_webhook,
 );
 
-const TABS: [(&str, &str); 8] = [
-    ("", "Overview"),
-    ("/attempts", "Attempts"),
-    ("/queue", "Queue"),
-    ("/dropped", "Dropped"),
-    ("/test", "Test"),
-    ("/signatures", "Signing"),
-    ("/settings", "Settings"),
-    ("/activity", "Activity"),
+const TABS: [(&str, &str); 3] = [("", "Overview"), ("/attempts", "Events"), ("/settings", "Settings")];
+
+/// The pages of a webhook: path, title, and the tab that it is under.
+const PAGES: [(&str, &str, &str); 8] = [
+    ("", "Overview", ""),
+    ("/attempts", "Events", "/attempts"),
+    ("/queue", "Queue", "/attempts"),
+    ("/dropped", "Dropped", "/attempts"),
+    ("/test", "Test", ""),
+    ("/signatures", "Signing", "/settings"),
+    ("/settings", "Settings", "/settings"),
+    ("/activity", "Activity", "/settings"),
 ];
 
 async fn all_tabs_of_a_webhook_have_the_same_navigation(kind: StoreKind) {
@@ -25,15 +28,20 @@ async fn all_tabs_of_a_webhook_have_the_same_navigation(kind: StoreKind) {
     let path = service.endpoint().await.replace("/v1", "/console");
     let (mut browser, mut reader) =
         (Browser::of(&service, "acme", false).await, Browser::of(&service, "acme", true).await);
-    for (tab, label) in TABS {
+    for (tab, label, parent) in PAGES {
         let page = browser.get(&format!("{path}{tab}")).await;
         assert_eq!(page.status, 200, "{page:?}");
         let title =
             if tab.is_empty() { "r.example · acme".to_owned() } else { format!("{label} · r.example · acme") };
         assert!(page.text.contains(&format!("<title>{title}")), "{title}: {}", page.text);
         let tabs = page.text.split("<nav class=\"tabs\"").nth(1).unwrap().split("</nav>").next().unwrap();
+        assert_eq!(tabs.matches("<li>").count(), TABS.len(), "{tabs}");
         for (other, label) in TABS {
-            let current = if other == tab { " aria-current=\"page\"" } else { "" };
+            let current = match (other == tab, other == parent) {
+                (true, _) => " aria-current=\"page\"",
+                (false, true) => " aria-current=\"true\"",
+                (false, false) => "",
+            };
             assert!(
                 tabs.contains(&format!("<a href=\"{path}{other}\"{current}>{label}</a>")),
                 "{tab}: {label}: {tabs}"

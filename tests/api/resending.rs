@@ -326,8 +326,11 @@ async fn test_events_are_signed_and_sent_outside_the_lanes(kind: StoreKind) {
             "outcome": "delivered", "status": 200, "reason": null, "response_excerpt": "thanks",
             "detail": null, "reconnected": false, "sequence": null,
             "response_headers": "", "dns_ms": null, "tcp_ms": null, "tls_ms": null,
-            "next_attempt_at": null, "resend": false,
+            "next_attempt_at": null, "resend": false, "test": true, "explanation": null,
         });
+        assert_eq!(header("x-webhook-test"), "true");
+        assert_eq!(service.get(&format!("{path}/attempts?limit=1")).await.body["data"], json!([shown]));
+        assert_eq!(service.get(&format!("{path}/events/{id}")).await.body["headers"]["x-webhook-test"], "true");
         assert_eq!((row.status, row.body), (200, shown));
     }
     for (wrong, expected) in [
@@ -368,6 +371,16 @@ async fn a_failed_test_event_has_a_reason_and_a_detail(kind: StoreKind) {
         assert_eq!(actual, expected, "a disabled endpoint can be tested as well");
     }
     assert_eq!(service.get("/v1/workspaces/acme/quota").await.body["used"], 0);
+    assert_eq!(service.get(&path).await.body["last_attempt"], Value::Null);
+    let logged = service.get(&format!("{path}/attempts")).await.body;
+    let explained = |row: &Value| json!([row["test"], row["explanation"]["what"]]);
+    assert_eq!(
+        logged["data"].as_array().unwrap().iter().map(explained).collect::<Vec<_>>(),
+        [
+            json!([true, "Your server answered 404: there is nothing at this URL."]),
+            json!([true, "Your server did not answer within 5 seconds."])
+        ]
+    );
 }
 
 async fn pages_of_attempts_are_complete_while_new_rows_arrive(kind: StoreKind) {

@@ -241,7 +241,7 @@ async fn the_signature_check_explains_invalid_signatures(kind: StoreKind) {
     let headers = "webhook-id: e1\r\nwebhook-timestamp: 1767225600\r\n\
                    webhook-signature: v1,MDEyMzQ1Njc4OTAxMjM0NTY3ODkwMTIzNDU2Nzg5MDE=";
     let checked = browser.send(&form, &page, &[("headers", headers), ("body", "{}")]).await;
-    for expected in ["No known secret made this signature", "The request has no x-webhook-signature header"] {
+    for expected in ["No known secret made this signature", "headers do not include x-webhook-signature"] {
         assert!(checked.status == 200 && checked.text.contains(expected), "{checked:?}");
     }
     browser.headers = "Accept-Language: es\r\n".to_owned();

@@ -23,7 +23,11 @@ module.exports = (shared) => describe("demo", { concurrency: false }, () => {
     it("users can make a receiver fail, and get an e-mail when its webhook is disabled", async () => {
         const user = await User.create(shared.browser, service);
         const { page } = user;
-        await user.open("/console/demo");
+        await user.open("/console");
+        await page.getByRole("navigation", { name: "Administration" }).getByRole("link").first().click();
+        await page.getByRole("heading", { name: "Demo" }).waitFor();
+        const pressed = await page.locator("[aria-pressed=true]").allTextContents();
+        assert.deepEqual(pressed, ["Healthy", "Slow", "Healthy", "Healthy", "Healthy"], "no receiver fails by itself");
         await user.checkPage("demo");
         const receiver = page.getByRole("group", { name: "Behaviour of receiver fine" });
         await receiver.getByRole("button", { name: "Failing" }).click();

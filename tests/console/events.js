@@ -73,6 +73,23 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
         assert.equal(await page.getByLabel("Contact ID").inputValue(), "c-whatsapp");
     });
 
+    it("a row opens its event next to the list, with JSON in colour", async () => {
+        const originalSize = page.viewportSize();
+        await page.setViewportSize({ width: 1440, height: 900 });
+        await user.open(`${endpointPath}/attempts`);
+        await page.getByRole("link", { name: "Delivered 3" }).click();
+        await page.waitForURL(/outcome=delivered/);
+        // The link of the row covers its other cells.
+        await page.getByRole("cell", { name: "c-whatsapp" }).click({ force: true });
+        const panel = page.getByRole("complementary", { name: "Event" });
+        await panel.getByText("m-2", { exact: true }).waitFor();
+        assert.match(await page.locator("tr.open").textContent(), /m-2/);
+        const colour = (selector) => panel.locator(selector).first().evaluate((element) => getComputedStyle(element).color);
+        assert.equal(new Set([await colour(".json"), await colour(".json .key"), await colour(".json .string")]).size, 3);
+        await user.checkPage("events-panel");
+        await page.setViewportSize(originalSize);
+    });
+
     it("a webhook receives only the events that match its condition", async () => {
         await user.open(`${endpointPath}/edit`);
         const condition = page.locator("details.condition").filter({ hasText: "message.sent" });

@@ -8,7 +8,7 @@ const { after, before, describe } = require("node:test");
 
 const { launch } = require("./rig/browser");
 
-const FILES = ["demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events"];
+const FILES = ["story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview"];
 
 const shared = {};
 

@@ -51,18 +51,19 @@ module.exports = (shared) => describe("platform", { concurrency: false }, () => 
         assert.equal(await page.getByRole("row").count(), 51);
         await user.checkPage("platform-workspaces");
         await page.getByRole("link", { name: "Next" }).click();
-        await page.getByRole("link", { name: "w-059", exact: true }).waitFor();
+        await page.getByRole("link", { name: "Customer <b>59</b>", exact: true }).waitFor();
         await page.waitForLoadState();
         assert.equal(await page.getByRole("row").count(), 11);
-        await page.getByRole("searchbox", { name: "Workspace ID contains" }).fill("w-03");
+        await page.getByRole("searchbox", { name: "Name, e-mail address or ID" }).fill("w-03");
         await page.getByRole("button", { name: "Search" }).click();
-        await page.getByRole("link", { name: "w-031", exact: true }).waitFor();
+        await page.getByRole("link", { name: "Customer <b>31</b>", exact: true }).waitFor();
         await page.waitForLoadState();
         assert.equal(await page.getByRole("row").count(), 11);
     });
 
     it("administrators can set the maximum rate of a workspace", async () => {
         await user.open("/console/workspaces");
+        await page.getByRole("row", { name: "w-000" }).locator("summary").click();
         await page.getByRole("link", { name: "Maximum rate w-000" }).click();
         await page.getByLabel("Events").fill("10");
         await user.checkPage("platform-rate");

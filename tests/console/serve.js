@@ -59,7 +59,8 @@ module.exports = (shared) => describe("recadero serve", { concurrency: false }, 
         for (let number = 2; number <= 6; number += 1) await service.publish("acme", message(number));
         await page.getByText(/Event m-\d · Attempt [234] at .* · \d later events? waiting/).waitFor();
         await page.getByRole("heading", { name: "We disabled this webhook" }).waitFor({ timeout: 60_000 });
-        await page.getByText("This was failure 6 within 30 min.").waitFor();
+        await page.getByText("Why it was disabled").click();
+        await page.getByText("More than 5 attempts failed within 30 min.").waitFor();
         await page.getByText("HTTP 500").first().waitFor();
         await user.checkPage("serve-disabled");
     });
@@ -67,10 +68,7 @@ module.exports = (shared) => describe("recadero serve", { concurrency: false }, 
     it("users can enable a webhook that still fails, and queued events arrive in order", async () => {
         await page.locator("#live").getByRole("link", { name: "Enable" }).click();
         await page.getByRole("button", { name: "Enable" }).click();
-        await page.getByText("Your endpoint is still failing: HTTP 500.").waitFor();
-        await user.checkPage("serve-enable-anyway");
-        await page.getByRole("button", { name: "Enable anyway" }).click();
-        await page.getByRole("status").filter({ hasText: "the test event failed" }).waitFor();
+        await page.getByRole("status").filter({ hasText: "The first event failed: HTTP 500." }).waitFor();
         // Before taking the screenshot, because more failures would disable the webhook again.
         receiver.status = 200;
         await user.checkPage("serve-enabled");

@@ -69,7 +69,7 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
         await user.open(endpointPath);
         await user.checkPage("no-javascript-disabled");
         await page.locator("#live").getByRole("link", { name: "Enable" }).click();
-        await page.getByLabel("Discard 1 queued event").check();
+        await page.getByLabel("Discards 1 waiting event").check();
         await page.getByRole("button", { name: "Enable" }).click();
         await waitForMessage("Webhook enabled");
     });
@@ -99,8 +99,8 @@ module.exports = (shared) => describe("without JavaScript", { concurrency: false
 
     it("users can filter attempts and change the language", async () => {
         await user.open(`${endpointPath}/attempts`);
-        await page.getByLabel("Result").selectOption({ label: "Failed" });
-        await page.getByRole("button", { name: "Filter" }).click();
+        await page.getByRole("link", { name: /^Failed \d+$/ }).click();
+        await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 500").first().waitFor();
         await user.open(`${endpointPath}/attempts`);
         const retried = page.locator("#rows tbody:has(details.earlier)").first();

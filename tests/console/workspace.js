@@ -71,7 +71,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         assert.equal(await samples.count(), 9);
         await page.getByLabel("Description").fill("Our CRM");
         await page.getByText("Advanced settings").click();
-        await page.getByLabel("Lanes").fill(String(LANES));
+        await page.getByLabel("Simultaneous deliveries").fill(String(LANES));
         await user.checkPage("add-webhook");
         await page.getByRole("button", { name: "Save" }).click();
         const secret = await page.locator("#secret").textContent();
@@ -88,7 +88,6 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
         const tabs = page.getByRole("navigation", { name: "Pages of this webhook" });
         await tabs.getByRole("link", { name: "Settings" }).click();
         await user.checkPage("settings");
-        await tabs.getByRole("link", { name: "Signing" }).click();
         await page.getByRole("button", { name: "Show secret" }).click();
         assert.match(await page.locator("#secret").textContent(), /^whsec_/);
         await user.checkPage("secret-shown");
@@ -104,7 +103,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("a delivery appears without reloading the page", async () => {
         await publish("first", "ana", { text: "hello" });
         await page.getByRole("rowheader", { name: "first" }).waitFor();
-        await page.locator("#live").getByText("Delivered", { exact: true }).waitFor();
+        await page.locator("#live table").getByText("Delivered", { exact: true }).waitFor();
         await page.getByRole("heading", { name: "Events are being delivered" }).waitFor();
         await user.checkPage("endpoint");
     });
@@ -112,6 +111,7 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
     it("users see the request and the response of an event, and can resend it", async () => {
         await page.getByRole("rowheader", { name: "first" }).getByRole("link").click();
         await page.getByText("thank you").waitFor();
+        await page.locator("summary").filter({ hasText: /^Headers$/ }).click();
         await page.getByText("x-webhook-signature", { exact: false }).first().waitFor();
         await user.checkPage("event");
         await page.getByRole("button", { name: "Resend" }).click();
@@ -144,27 +144,36 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
             const contacts = Array.from({ length: 3 * LANES }, (_, contact) => contact);
             await Promise.all(contacts.map((contact) => publish(`c${contact}-${round}`, `contact-${contact}`)));
         }
+        await page.getByText(/[1-9]\d* of 30 failures allowed/).waitFor();
+        const lanes = page.locator("#live summary").filter({ hasText: "Events that will be retried" });
+        await lanes.click();
         await page.getByText(/Lanes waiting for a retry: \d of \d/).waitFor();
         await page.getByText(/Lane \d · Event c\d+-1 · Attempt [234] (at .*|in progress) · \d+ later events? waiting/).first().waitFor();
-        await page.getByText(/[1-9]\d* of 30 failures allowed/).waitFor();
         await user.checkPage("endpoint-failing");
+        // The page does not change while a part of it is unfolded, has the focus or is under the pointer.
+        await lanes.click();
+        await page.getByRole("heading", { level: 1 }).click();
         await page.getByText("We disabled this webhook after too many failed deliveries").waitFor({ timeout: 60_000 });
         await page.locator("#head").getByText("Disabled automatically").waitFor();
         await page.getByText("HTTP 500").first().waitFor();
+        assert.equal(await page.getByText("failures allowed").count(), 0);
+        await page.getByText("Why it was disabled").click();
         await page.getByText("Failures at the same time count as one.").waitFor();
         await user.checkPage("endpoint-disabled");
     });
 
     it("users can enable a webhook that still fails, and queued events arrive in order", async () => {
         await page.locator("#live").getByRole("link", { name: "Enable" }).click();
-        await page.getByLabel(/Deliver \d+ queued events in order/).waitFor();
+        await page.getByLabel(/\d+ waiting events, in order/).check();
         await user.checkPage("enable");
         await page.getByRole("button", { name: "Enable" }).click();
-        await page.getByRole("button", { name: "Enable anyway" }).click();
-        await waitForMessage("the test event failed");
-        await user.checkPage("enabled-still-failing");
+        await waitForMessage("The first event failed: HTTP 500.");
+        // Before taking the screenshot, because more failures would disable the webhook again.
         receiver.status = 200;
-        await page.getByText("No queued events").waitFor();
+        await user.checkPage("enabled-still-failing");
+        // A pointer that rests on a figure does not stop the page.
+        await page.locator("#waiting").hover();
+        await page.locator("#waiting").getByText("0", { exact: true }).waitFor();
         const delivered = receiver.deliveredIds().filter((id) => /^c\d+-\d$/.test(id));
         // Some events were dropped after their last attempt, before the webhook was disabled.
         assert.equal(new Set([...delivered, ...await droppedIds()]).size, 2 * 3 * LANES);
@@ -228,8 +237,8 @@ module.exports = (shared) => describe("workspace", { concurrency: false }, () =>
 
     it("users can filter attempts", async () => {
         await user.open(`${endpointPath}/attempts`);
-        await page.getByLabel("Result").selectOption({ label: "Failed" });
-        await page.getByRole("button", { name: "Filter" }).click();
+        await page.getByRole("link", { name: /^Failed \d+$/ }).click();
+        await page.waitForURL(/outcome=failed/);
         await page.locator("#rows").getByText("HTTP 503").first().waitFor();
         // For an event that was delivered later, the failed attempts are shown.
         for (const event of await page.locator("#rows tbody").all()) {

@@ -374,14 +374,19 @@ fn printed(process: &Process, words: &str) -> String {
 }
 
 #[tokio::test]
-async fn dev_shows_a_disabled_endpoint_within_a_minute_and_its_curl_commands_work() {
+async fn dev_disables_only_a_receiver_that_was_broken_within_a_minute_and_its_curl_commands_work() {
     let port = Port::take();
     let address = format!("127.0.0.1:{}", port.number());
     // `dev` needs no servers and no variables.
     let mut dev = Process::start(&["dev", "--fast", "--http-addr", &address], &[]);
     let minute = Duration::from_secs(60);
-    let started = std::time::Instant::now();
-    until("an event is delivered", TIMEOUT, async || dev.log().contains(": delivered after ")).await;
+    let receivers_that_deliver = || {
+        let log = dev.log();
+        let deliveries = log.lines().filter(|line| line.contains(": delivered after "));
+        deliveries.filter_map(|line| line.split_whitespace().next()).collect::<std::collections::BTreeSet<_>>().len()
+    };
+    until("all five receivers get events", TIMEOUT, async || receivers_that_deliver() == 5).await;
+    assert!(!dev.log().contains(": HTTP "), "no receiver fails by itself: {}", dev.log());
 
     let (ok, endpoints) = paste(&printed(&dev, "list the endpoints:")).await;
     let endpoints: Value = serde_json::from_str(&endpoints).unwrap();
@@ -392,10 +397,12 @@ async fn dev_shows_a_disabled_endpoint_within_a_minute_and_its_curl_commands_wor
     let (ok, published) = paste(&printed(&dev, "publish an event:")).await;
     assert!(ok && published.contains("event_id"), "{published}");
     let (ok, output) = paste(&printed(&dev, "break a receiver:")).await;
-    assert_eq!((ok, output.as_str()), (true, "fine now behaves like failing\n"));
+    assert_eq!((ok, output.as_str()), (true, "crm now behaves like failing\n"));
     let (ok, output) = paste(&printed(&dev, "repair it:")).await;
-    assert_eq!((ok, output.as_str()), (true, "fine now behaves like fine\n"));
+    assert_eq!((ok, output.as_str()), (true, "crm now behaves like fine\n"));
 
+    assert!(paste(&printed(&dev, "break a receiver:")).await.0);
+    let started = std::time::Instant::now();
     until("an endpoint is disabled", minute, async || dev.log().contains("enable the endpoint:")).await;
     for text in ["DISABLED: ", "; next attempt in 1 s (error quota: ", " of 30)"] {
         assert!(dev.log().contains(text), "{text:?} in {}", dev.log());
@@ -406,7 +413,10 @@ async fn dev_shows_a_disabled_endpoint_within_a_minute_and_its_curl_commands_wor
     let (ok, enabled) = paste(&enable).await;
     let enabled: Value = serde_json::from_str(&enabled).unwrap();
     assert!(ok && enabled["status"] == "enabled", "{enable}: {enabled}");
+    assert!(enabled["restored"].as_u64() > Some(0) && enabled["dropped"]["events"] == 0, "{enabled}");
+    assert!(!dev.log().contains("(error quota: 0 of"), "{}", dev.log());
     let name = repair.rsplit('/').nth(1).unwrap().to_owned();
+    assert_eq!((name.as_str(), dev.log().matches("DISABLED: ").count()), ("crm", 1));
     until("the enabled endpoint receives events", TIMEOUT, async || {
         let log = dev.log();
         let after = log.split(" ENABLED: ").nth(1).unwrap_or_default();

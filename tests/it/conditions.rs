@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 
 use crate::rig::receiver::{Receiver, Response};
+use crate::rig::until;
 use crate::service::{Service, TIMEOUT, metric};
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -29,6 +30,16 @@ async fn events_that_do_not_fulfil_a_condition_never_reach_the_endpoint() {
     assert_eq!(service.attempts(&endpoint).await.len(), 2, "and no row in the log");
     let filtered = "recadero_events_filtered_total{event_type=\"message.received\"}";
     assert_eq!(metric(&service.process, filtered).await, 2.0);
+
+    publish("message.received", "image", json!({"message": {"type": "image"}, "source": "user"})).await;
+    publish("message.received", "audio", json!({"message": {"type": "audio"}, "source": "user"})).await;
+    let counts = async || {
+        let hours = service.call_endpoint(&endpoint, "GET", "/stats", Value::Null).await;
+        let hours = hours["data"].as_array().unwrap();
+        ["matched", "excluded"].map(|field| hours.iter().map(|hour| hour[field].as_u64().unwrap()).sum::<u64>())
+    };
+    until("the excluded events are in the statistics", TIMEOUT, async || counts().await[1] >= 3).await;
+    assert_eq!(counts().await, [1, 3], "neither a duplicate nor a type without a condition counts");
 
     service.call_endpoint(&endpoint, "PATCH", "", json!({"conditions": null})).await;
     publish("message.received", "later-image", json!({"message": {"type": "image"}})).await;

@@ -1,5 +1,6 @@
 //! Notices by e-mail (contract, section 4), sent to a real SMTP server and parsed as a mail client does.
 
+mod losses;
 mod on_virtual_time;
 mod replies;
 
@@ -108,7 +109,7 @@ fn text(mail: &Mail) -> String {
 const ACME_NAME: &str = "Añadir «Café» <i>& Söhne</i>";
 
 /// The e-mails after the quota has disabled an endpoint in each of two workspaces: `acme` in English, and `globex` in
-/// Spanish. Each workspace gets a warning first.
+/// Spanish. Each workspace first gets warnings about its dropped events and about the quota.
 struct QuotaMails {
     service: Service,
     receiver: Receiver,
@@ -133,9 +134,9 @@ impl QuotaMails {
         }
 
         let notifier = service.start_another(&server.variables(&[NOTIFIER])).await;
-        until("all notices are sent", TIMEOUT, async || outcomes(&notifier, "sent").await == 4.0).await;
-        let mails = server.wait_for(4).await;
-        assert_eq!(mails.len(), 4, "each is sent once");
+        until("all notices are sent", TIMEOUT, async || outcomes(&notifier, "sent").await == 6.0).await;
+        let mails = server.wait_for(6).await;
+        assert_eq!(mails.len(), 6, "each is sent once");
         Self { service, receiver, acme, globex, mails }
     }
 
@@ -182,6 +183,8 @@ async fn an_e_mail_explains_the_failures_and_contains_no_secret() {
         "5 × HTTP 503",
         "<b>try later</b>",
         "Waiting now: 5 events",
+        "Dropped: 2 events. You can resend all until",
+        "What happened: Your server answered 503",
         &link,
         &format!("{}/in\n", sent.receiver.url()),
     ] {
@@ -225,15 +228,15 @@ async fn a_warning_is_sent_once_per_window_by_all_processes_together() {
     let receiver = Receiver::start(|_| Response::status(500)).await;
     let endpoint = service.connect_with_recipients("acme", &receiver.url(), recipients(&["ana@acme.test"])).await;
     service.publish_each(&endpoint, 1..=2).await;
-    server.wait_for(1).await;
+    server.wait_for(2).await;
     service.until_idle(&endpoint).await;
     // The count starts again, in another process. The store remembers that it has warned.
     service.disable(&endpoint).await;
     service.call_endpoint(&endpoint, "POST", "/enable", Value::Null).await;
     service.process.restart().await;
     service.publish_each(&endpoint, 3..=6).await;
-    let mails = server.wait_for(3).await;
-    let expected = ["failing", "disabled manually", "disabled"];
+    let mails = server.wait_for(4).await;
+    let expected = ["missing events", "failing", "disabled manually", "disabled"];
     let expected = expected.map(|what| format!("Webhook {what}: 127.0.0.1 (Acme)"));
     assert_eq!(subjects(&mails), expected);
 }
@@ -250,10 +253,10 @@ async fn a_notice_of_a_process_that_died_before_sending_is_sent_once_by_the_next
     assert_eq!(server.smtp.mails().len(), 0);
 
     let process = service.start_another(&server.variables(&[])).await;
-    until("all notices are sent", TIMEOUT, async || outcomes(&process, "sent").await == 2.0).await;
+    until("all notices are sent", TIMEOUT, async || outcomes(&process, "sent").await == 3.0).await;
     let mails = server.smtp.mails();
-    assert_eq!(mails.len(), 2, "a warning and a disabled webhook: {:?}", subjects(&mails));
-    assert!(text(&mails[1]).contains("Connection failed"), "{}", text(&mails[1]));
+    assert_eq!(mails.len(), 3, "two warnings and a disabled webhook: {:?}", subjects(&mails));
+    assert!(text(&mails[2]).contains("Connection failed"), "{}", text(&mails[2]));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

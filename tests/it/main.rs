@@ -39,6 +39,7 @@ mod notices;
 mod observability;
 mod options;
 mod other_programs;
+mod outages;
 mod public_port;
 mod quota;
 mod readiness;

@@ -66,6 +66,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("retry-after-max", &["900", "25h"]),
     ("success", &["201", "2xy"]),
     ("gone", &["delete"]),
+    ("on-exhausted", &["keep"]),
     ("quota-limit", &["-1", "many"]),
     ("quota-window", &["0s", "8d"]),
     ("quota-scope", &["global"]),

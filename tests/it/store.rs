@@ -40,4 +40,5 @@ mod redis_encryption;
 mod redis_later_data;
 mod redis_lists;
 mod redis_open;
+mod redis_search;
 mod store_fixture;

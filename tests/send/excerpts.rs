@@ -15,6 +15,7 @@ async fn text_is_decompressed_and_decoded_and_other_data_is_shown_by_type_and_si
         ("content-encoding: gzip", GZIP, "Internal Server Error"),
         ("content-encoding: br", &[0x8b; 512], "br, 512 bytes"),
         ("content-type: text/html; charset=iso-8859-1", b"Ung\xfcltig", "Ung\u{fc}ltig"),
+        ("content-type: text/plain", b"Error\r\n  at crm.js:7\n", "Error\n  at crm.js:7"),
         ("content-type: image/png", &[0x89; 512], "image/png, 512 bytes"),
     ] {
         let receiver = Receiver::start(move |log, mut stream| async move {

@@ -6,7 +6,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt};
+use recadero::decide::policy::Policy;
 use recadero::deliver::send::HttpSender;
+use recadero_core::failures::{Explanation, FailureCause};
+use recadero_core::wording::Locale;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
@@ -259,9 +262,12 @@ async fn a_certificate_for_another_name_or_from_an_unknown_issuer_fails_with_tls
     let (receivers, unrelated) = (Tls::new("other.example", &[]), Tls::new(HOST, &[]));
     let receiver = Receiver::start_tls(&receivers, answering("HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n")).await;
     // If only the unrelated certificate is trusted, the issuer is unknown. Otherwise the name is wrong.
-    for tls in [&unrelated, &receivers] {
+    for (tls, explained) in [(&unrelated, "not from a trusted authority"), (&receivers, "for another host name")] {
         let attempts = attempt_all(Some(tls), receiver.https(HOST)).await;
         assert_all_failed(&attempts, FailureReason::Tls, "invalid server certificate");
+        let cause = FailureCause { reason: FailureReason::Tls, status: None };
+        let explanation = Explanation::with_detail(Locale::En, cause, &attempts[0].detail(), &Policy::default());
+        assert!(explanation.what.contains(explained), "{explanation:?} for {}", attempts[0].detail());
     }
     assert_eq!(receiver.requests().len(), 0);
 }

@@ -61,7 +61,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::StoresForPaused,
         file: "crates/core/src/decide/route.rs",
-        correct: "plans.includes_webhooks(self.routing.plan.as_deref())",
+        correct: "match «plans.includes_webhooks(self.routing.plan.as_deref())»",
         wrong: "true",
     },
     Patch {
@@ -366,8 +366,80 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::RecoversManual,
         file: "crates/memory/src/store/state/health.rs",
-        correct: "recovers && disabled.reason == DisableReason::Quota",
+        correct: "recovers && disabled.reason.allows_recovery()",
         wrong: "recovers",
+    },
+    Patch {
+        bug: Bug::RestoresOvertaken,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "self.is_overtaken(seq, &event)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoresDiscarded,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "reason.is_requested()",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoresDuringAttempt,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "lane.is_leased(now_ms)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoresOneStep,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "examined.len() == request.limit",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoresBeyondLimit,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "self.backlog_events >= limits.backlog_events",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoresToNewestLanes,
+        file: "crates/memory/src/store/state/restore.rs",
+        correct: "self.generations.of_event(seq)",
+        wrong: "self.generations.newest()",
+    },
+    Patch {
+        bug: Bug::RestoresBehindHead,
+        file: "crates/memory/src/store/state/lane.rs",
+        correct: "current.seq > seq",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RestoredExpire,
+        file: "crates/memory/src/store/maintenance.rs",
+        correct: "event.at_ms.max(restored_ms)",
+        wrong: "event.at_ms",
+    },
+    Patch {
+        bug: Bug::HeldWithoutDisabling,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "commit.next == AfterFailure::Hold",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::HoldIgnored,
+        file: "crates/delivery/src/worker.rs",
+        correct: "lease.config.on_exhausted.unwrap_or(context.policy.on_exhausted)",
+        wrong: "recadero_core::decide::policy::OnExhausted::Drop",
+    },
+    Patch {
+        bug: Bug::HeldNeverRecovers,
+        file: "crates/core/src/decide/notice.rs",
+        correct: "matches!(self, Self::Quota | Self::Exhausted)",
+        wrong: "self == Self::Quota",
+    },
+    Patch {
+        bug: Bug::WarnsOfEachDrop,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "self.dropped_list.warnings.warns_of_drop(now_ms)",
+        wrong: "true",
     },
     Patch {
         bug: Bug::ConditionsIgnored,

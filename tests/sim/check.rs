@@ -5,6 +5,7 @@
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
 //!   possible, and [`quota`] counts failures.
 //! - [`memory`] follows the memory of the store.
+//! - [`restoration`] follows dropped events back into their lanes.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
 
 mod at_end;
@@ -13,6 +14,7 @@ mod health;
 mod memory;
 mod model;
 mod quota;
+mod restoration;
 mod state;
 
 use crate::trace::Entry;
@@ -32,6 +34,11 @@ pub struct Settings {
     /// The waits before a disabled endpoint is attempted. The last one repeats.
     pub recovery_s: Vec<u64>,
     pub gentle_enable: bool,
+    /// Whether events are held after their last attempt.
+    pub holds: bool,
+    /// The maximum number of an endpoint's waiting events, and how long they can wait.
+    pub backlog_events: u64,
+    pub backlog_age_ms: u64,
     /// The maximum size of an endpoint's waiting and dropped events.
     pub backlog_bytes: u64,
     /// The memory limit of the store.
@@ -62,7 +69,7 @@ pub enum Invariant {
     /// Section 3, *At least once*: an attempt is repeated only if its process crashed or was paused before the outcome
     /// was recorded.
     Repeats,
-    /// Section 3, *Retries*: retries take place at the right time, and the event is dropped after the last one. While
+    /// Section 3, *Retries*: retries take place at the right time, and the event is dropped or held after the last one. While
     /// the endpoint is failing, they can be later, but never earlier.
     Retries,
     /// Section 3, *Failing endpoints* and *Retries*: while an endpoint is failing, only one of its events is attempted,
@@ -89,6 +96,9 @@ pub enum Invariant {
     /// Section 4, *Automatic recovery*: an endpoint that the quota has disabled is attempted after each wait if it may
     /// recover, and enabled when it has delivered an event. Failures until then use no attempts.
     Recovery,
+    /// Section 4, *Restoring dropped events*: an event is restored if, and only if, the owner has not discarded it, no
+    /// later one of its lane was delivered, and the backlog has room. No event expires soon after that.
+    Restoration,
     /// Section 2, *Outcomes*, and section 4, *Notices*: there is one notice for each disabling, enabling and drop.
     Notices,
     /// Section 4, *Memory*: history gives way first. Events are evicted only from inactive endpoints, and only if the

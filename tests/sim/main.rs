@@ -71,7 +71,10 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         retry_after_max_s: simulation::RETRY_AFTER_MAX.as_secs(),
         recovery_s: scenario.recovery_s.clone(),
         gentle_enable: scenario.gentle_enable,
+        holds: scenario.holds,
+        backlog_events: scenario.backlog_events,
         backlog_bytes: scenario.backlog_bytes,
+        backlog_age_ms: scenario.backlog_age_s * 1000,
         memory_max: scenario.memory_max,
     };
     let violations = check::check(settings, &trace);

@@ -16,6 +16,7 @@ use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Token};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
+use recadero::store::restore::RestoreRequest;
 use recadero::store::seek::Seek;
 use recadero::store::{Result, Store};
 
@@ -40,6 +41,7 @@ pub enum Op {
     DeleteWorkspace(WorkspaceId),
     DeleteEndpoint(WorkspaceId, EndpointId),
     Enable(WorkspaceId, EndpointId, bool),
+    Restore(WorkspaceId, EndpointId, RestoreRequest),
     Disable(WorkspaceId, EndpointId),
     Resend(WorkspaceId, EndpointId, ResendFrom, Vec<EventId>),
     Unblock(LaneId, EventId, Unblock),
@@ -113,6 +115,7 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::DeleteWorkspace(workspace) => format_reply(&store.delete_workspace(workspace).await),
         Op::DeleteEndpoint(workspace, endpoint) => format_reply(&store.delete_endpoint(workspace, endpoint).await),
         Op::Enable(workspace, endpoint, discard) => format_reply(&store.enable(workspace, endpoint, *discard).await),
+        Op::Restore(workspace, endpoint, request) => format_reply(&store.restore(workspace, endpoint, *request).await),
         Op::Disable(workspace, endpoint) => format_reply(&store.disable(workspace, endpoint).await),
         Op::Resend(workspace, endpoint, from, events) => {
             let reply = store.resend(workspace, endpoint, *from, events).await;

@@ -21,6 +21,7 @@ fn empty_scenario() -> Scenario {
         quota_per_endpoint: false,
         recovery_s: Vec::new(),
         gentle_enable: true,
+        holds: false,
         backlog_events: 100_000,
         backlog_bytes: 64 << 20,
         backlog_age_s: 72 * 3_600,

@@ -38,6 +38,8 @@ pub struct Scenario {
     /// The waits before an endpoint is attempted that the quota has disabled. Without any, no endpoint recovers.
     pub recovery_s: Vec<u64>,
     pub gentle_enable: bool,
+    /// Whether events are held after their last attempt.
+    pub holds: bool,
     /// The backlog limits of an endpoint.
     pub backlog_events: u64,
     pub backlog_bytes: u64,
@@ -140,6 +142,12 @@ pub enum Action {
     Enable {
         endpoint: usize,
         discard: bool,
+    },
+    /// Restores dropped events and enables the endpoint. The API's process crashes if that takes more than `steps_max` steps.
+    Restore {
+        endpoint: usize,
+        events_per_step: usize,
+        steps_max: usize,
     },
     DeleteEndpoint {
         endpoint: usize,
@@ -270,6 +278,7 @@ impl Scenario {
             quota_per_endpoint: random.chance(4),
             recovery_s,
             gentle_enable: health.chance(2),
+            holds: false,
             backlog_events: if random.chance(6) { random.range(2, 6) as u64 } else { 100_000 },
             backlog_bytes: 64 << 20,
             backlog_age_s: if random.chance(8) { random.range(30, 150) as u64 } else { 72 * 3_600 },
@@ -285,6 +294,7 @@ impl Scenario {
             scenario.backlog_bytes = bytes.range(64, 400) as u64;
         }
         Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
+        Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
         Generator(StdRng::seed_from_u64(seed | 1 << 60)).add_erasures(&mut scenario);
         scenario
     }
@@ -443,6 +453,48 @@ impl Generator {
                 if self.chance(2) { scenario.endpoints[endpoint] } else { self.pick(&scenario.endpoints) };
             let contacts = (0..self.range(4, 12)).map(|_| Some(self.below(3) as u64)).collect();
             scenario.actions.push((start_ms + self.below(20_000) as u64, Action::Publish { workspace, contacts }));
+        }
+        scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
+    }
+
+    /// A receiver that fails until events are dropped or held, once or twice, and an owner who then wants all of them.
+    fn add_exhaustion(&mut self, scenario: &mut Scenario) {
+        if !self.chance(4) {
+            return;
+        }
+        scenario.holds = self.chance(3);
+        scenario.quota_limit = self.pick(&[3, 7, 11, 30, 30]);
+        if self.chance(4) {
+            scenario.backlog_age_s = self.range(10, 60) as u64;
+        }
+        let endpoint = self.below(scenario.endpoints.len());
+        let (workspace, _) = scenario.endpoints[endpoint];
+        let mut story = Vec::new();
+        for _ in 0..self.range(1, 2) {
+            story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Healthy });
+            story.push(Action::Retry { endpoint });
+            story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Status(500) });
+            let contacts = (0..self.range(3, 9)).map(|_| Some(self.below(3) as u64)).collect();
+            story.push(Action::Publish { workspace, contacts });
+            for _ in 0..self.range(3, 12) {
+                story.push(match self.below(16) {
+                    0 => Action::Skip { endpoint },
+                    1 => Action::ChangeLanes { endpoint, lanes: self.lanes() },
+                    2 => self.publish(workspace + 1),
+                    _ => Action::Retry { endpoint },
+                });
+            }
+        }
+        story.push(Action::Disable { endpoint });
+        story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Slow(self.pick(&[5, 2_000, 4_500])) });
+        for steps_max in [self.range(1, 2), usize::MAX, usize::MAX] {
+            story.push(Action::Restore { endpoint, events_per_step: self.range(1, 3), steps_max });
+        }
+        let mut at_ms = self.time_ms() / 2;
+        for action in story {
+            let pause_ms = self.pick(&[600, 600, 600, 3_000, 12_000]);
+            at_ms += 100 + self.below(pause_ms) as u64;
+            scenario.actions.push((at_ms.min(LENGTH_MS - 1), action));
         }
         scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
     }

@@ -37,7 +37,7 @@ pub fn shrink(scenario: &Scenario, fails: impl Fn(&Scenario) -> bool) -> Scenari
             break;
         }
     }
-    let simplifications: [fn(&mut Scenario); 7] = [
+    let simplifications: [fn(&mut Scenario); 8] = [
         |scenario| scenario.jitter = false,
         |scenario| scenario.slots.iter_mut().for_each(|role| *role = Role::All),
         |scenario| scenario.slots.truncate(1),
@@ -45,6 +45,7 @@ pub fn shrink(scenario: &Scenario, fails: impl Fn(&Scenario) -> bool) -> Scenari
         |scenario| scenario.quota_per_endpoint = false,
         |scenario| scenario.recovery_s.clear(),
         |scenario| scenario.gentle_enable = false,
+        |scenario| scenario.holds = false,
     ];
     for simplify in simplifications {
         let mut candidate = smallest.clone();

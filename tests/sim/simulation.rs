@@ -10,7 +10,7 @@ use recadero::app::{self, Components};
 use recadero::clock::Clock;
 use recadero::consume::router::WHOLE_LANES_MAX;
 use recadero::decide::event_types::EventTypes;
-use recadero::decide::policy::{Limits, Policy, Quota, QuotaScope};
+use recadero::decide::policy::{Limits, OnExhausted, Policy, Quota, QuotaScope};
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::memory::MemoryStore;
 use tokio::task::JoinHandle;
@@ -71,6 +71,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         retry_after_max: RETRY_AFTER_MAX,
         recovery: scenario.recovery_s.iter().copied().map(Duration::from_secs).collect(),
         gentle_enable: scenario.gentle_enable,
+        on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
         ..Policy::default()
     }
@@ -212,6 +213,9 @@ impl Simulation {
             }
             Action::Disable { endpoint } => self.disable(*endpoint).await,
             Action::Enable { endpoint, discard } => self.enable(*endpoint, *discard).await,
+            Action::Restore { endpoint, events_per_step, steps_max } => {
+                self.restore(*endpoint, *events_per_step, *steps_max).await;
+            }
             Action::DeleteEndpoint { endpoint } => self.delete_endpoint(*endpoint).await,
             Action::Recover { endpoint } => self.recover(*endpoint).await,
             Action::Resend { endpoint, back } => self.resend(*endpoint, *back).await,

@@ -36,6 +36,7 @@ use recadero::store::records::{
     Unblock, Workspace,
 };
 use recadero::store::replays::{Replay, ResendableEvent};
+use recadero::store::restore::{RestoreRequest, RestoreStep};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
 use recadero::store::{
@@ -122,7 +123,14 @@ impl SimStore {
             true => TraceEvent::EventSkipped { lease, disabled, dropped },
             false => {
                 let delivered = *outcome == Outcome::Delivered;
-                TraceEvent::AttemptRecorded { lease, delivered, disabled, dropped, recovered }
+                TraceEvent::AttemptRecorded {
+                    lease,
+                    delivered,
+                    disabled,
+                    exhausted: result.exhausted,
+                    dropped,
+                    recovered,
+                }
             }
         });
     }
@@ -450,6 +458,14 @@ impl AdminStore for Connection {
     }
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
         self.memory().enable(workspace, endpoint, discard).await
+    }
+    async fn restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        self.memory().restore(workspace, endpoint, request).await
     }
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         self.memory().disable(workspace, endpoint).await

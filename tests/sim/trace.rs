@@ -108,6 +108,19 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// A dropped event was put back at its place.
+    EventRestored {
+        endpoint: String,
+        event: String,
+    },
+    /// A step of a restoration has ended, and another one has to follow.
+    RestorationContinues {
+        endpoint: String,
+    },
+    /// All dropped events that can be restored have been.
+    RestorationEnded {
+        endpoint: String,
+    },
     /// The owner ended the wait for a retry.
     EventRetried {
         endpoint: String,
@@ -180,11 +193,13 @@ pub enum TraceEvent {
         status: Option<u16>,
         retry_after_s: Option<u64>,
     },
-    /// The store recorded the outcome of an attempt. `recovered` says whether this enabled the endpoint.
+    /// The store recorded the outcome of an attempt. `exhausted` says whether this disabled the endpoint because the event
+    /// is held, and `recovered` whether it enabled the endpoint.
     AttemptRecorded {
         lease: u64,
         delivered: bool,
         disabled: bool,
+        exhausted: bool,
         dropped: bool,
         recovered: bool,
     },

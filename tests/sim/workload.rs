@@ -7,18 +7,20 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use recadero::decide::attempt::Outcome;
 use recadero::decide::conditions::{Conditions, Pattern};
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
-use recadero::decide::notice::{DisableReason, DropReason};
+use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero::decide::notice::DropReason;
 use recadero::decide::pace;
+use recadero::decide::policy::OnExhausted;
 use recadero::decide::signing::Secrets;
 use recadero::publisher::OutgoingMessage;
-use recadero::store::QueryStore;
 use recadero::store::history::EventState;
 use recadero::store::records::{Config, DroppedEvent, Endpoint, ResendFrom, Unblock, Workspace};
+use recadero::store::restore::{RestoreProgress, RestoreRequest};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
+use recadero::store::{AdminStore, QueryStore};
 
-use crate::op_log::{ALL, Op};
+use crate::op_log::{ALL, Op, format_reply};
 use crate::receivers::Behaviour;
 use crate::scenario::{Poison, Scenario};
 use crate::simulation::Simulation;
@@ -270,6 +272,40 @@ impl Simulation {
         self.trace.record(TraceEvent::EndpointEnabled { endpoint: endpoint.id.to_string() });
     }
 
+    /// Restores dropped events and then enables the endpoint. It gives up after `steps_max` steps, and while an attempt is in
+    /// progress.
+    pub async fn restore(&self, number: usize, events_per_step: usize, steps_max: usize) {
+        let Some(endpoint) = self.known_endpoint(number) else { return };
+        if !self.is_disabled(&endpoint).await {
+            return;
+        }
+        let (workspace, id) = (endpoint.workspace_id(), endpoint.id.clone());
+        let mut request = RestoreRequest { below: None, limit: events_per_step, only_counts: false };
+        for _ in 0..steps_max {
+            let before = self.dropped(&endpoint).await;
+            let reply = self.store.memory.restore(&workspace, &id, request).await;
+            self.store.op_log.record(|| (Op::Restore(workspace.clone(), id.clone(), request), format_reply(&reply)));
+            let after = self.dropped(&endpoint).await;
+            for dropped in before.iter().filter(|dropped| !after.contains(dropped)) {
+                self.trace.record(TraceEvent::EventRestored {
+                    endpoint: id.to_string(),
+                    event: dropped.event.id.to_string(),
+                });
+            }
+            match reply.unwrap().progress {
+                RestoreProgress::Below(seq) => {
+                    request.below = Some(seq);
+                    self.trace.record(TraceEvent::RestorationContinues { endpoint: id.to_string() });
+                }
+                RestoreProgress::Leased => return,
+                RestoreProgress::Done { .. } => {
+                    self.trace.record(TraceEvent::RestorationEnded { endpoint: id.to_string() });
+                    return self.enable(number, false).await;
+                }
+            }
+        }
+    }
+
     pub async fn delete_endpoint(&self, number: usize) {
         let Some(endpoint) = self.known_endpoint(number) else { return };
         self.workload.lock().unwrap().endpoints[number].deleted = true;
@@ -307,11 +343,22 @@ impl Simulation {
         }
     }
 
-    /// Skips the event that keeps the longest lane waiting.
+    /// The event of the last attempt and its lane, if it still waits.
+    async fn held_event(&self, endpoint: &KnownEndpoint) -> Option<(LaneId, EventId)> {
+        let event = self.endpoint_state(endpoint).await?.last_attempt?.row.event_id;
+        let located = self.store.memory.locate_event(&endpoint.workspace_id(), &endpoint.id, &event).await.unwrap();
+        Some((located?.place?.lane, event))
+    }
+
+    /// Skips the event that keeps the longest lane waiting, or one that is held.
     pub async fn skip(&self, number: usize) {
         let Some(endpoint) = self.known_endpoint(number) else { return };
         let retrying = self.store.memory.retrying(&endpoint.workspace_id(), &endpoint.id, 1).await.unwrap();
-        let Some(RetryingLane { lane, event, .. }) = retrying.into_iter().next() else { return };
+        let mut blocking = retrying.into_iter().next().map(|RetryingLane { lane, event, .. }| (lane, event));
+        if blocking.is_none() && self.policy.on_exhausted == OnExhausted::Hold {
+            blocking = self.held_event(&endpoint).await;
+        }
+        let Some((lane, event)) = blocking else { return };
         if self.apply(Op::Unblock(lane, event.clone(), Unblock::Skip)).await.contains("true") {
             let (endpoint, event) = (endpoint.id.to_string(), event.to_string());
             self.trace.record(TraceEvent::EventDiscarded { endpoint, event });
@@ -381,8 +428,7 @@ impl Simulation {
         let mut count = 0;
         for endpoint in self.known_endpoints() {
             let Some(state) = self.endpoint_state(&endpoint).await.filter(|state| !state.paused) else { continue };
-            let recovers = !self.policy.recovery.is_empty() && state.config.recover;
-            if state.disabled.is_none_or(|disabled| recovers && disabled.reason == DisableReason::Quota) {
+            if state.disabled.is_none() || state.health.probe.is_some() {
                 count += state.backlog_events;
             }
         }

@@ -1,4 +1,4 @@
-//! The log of an endpoint: its attempts, and the events that were skipped.
+//! The log of an endpoint: its attempts, its test events, and the events that were skipped.
 
 mod filter;
 
@@ -8,9 +8,12 @@ use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::policy::Policy;
+use recadero_core::failures::Explanation;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::records::Attempt;
+use recadero_core::wording::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -67,12 +70,33 @@ pub struct AttemptView {
     pub next_attempt_at: Option<String>,
     /// Whether the event was resent or recovered.
     pub resend: bool,
+    /// Whether this is a test event. It counts neither as a delivery nor as a failure of the endpoint.
+    pub test: bool,
+    /// The failure in plain words, for the owner of the endpoint. Null if the attempt has not failed.
+    #[schema(required = true)]
+    pub explanation: Option<ExplanationView>,
 }
 
-impl From<Attempt> for AttemptView {
-    fn from(attempt: Attempt) -> Self {
-        let row = attempt.row;
+/// Why an attempt failed, in English. The wording can change: programs use `reason` and `status`.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Explanation)]
+pub struct ExplanationView {
+    /// What happened.
+    what: String,
+    /// The likely cause.
+    cause: String,
+    /// What to do.
+    action: String,
+}
+
+impl AttemptView {
+    /// Shows a row of the log. Its explanation depends on the success rule and the time limit of the policy.
+    pub fn new(attempt: Attempt, policy: &Policy) -> Self {
+        let (test, row) = (attempt.is_test(), attempt.row);
+        let explanation = Explanation::of_row(Locale::En, &row, policy);
         Self {
+            test,
+            explanation: explanation.map(|Explanation { what, cause, action }| ExplanationView { what, cause, action }),
             response_excerpt: row.response().to_owned(),
             event_id: row.event_id,
             event_type: row.event_type,
@@ -169,7 +193,8 @@ pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params)
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
     let filter = Filter::from_params(&params, &api.event_types, &endpoint.config)?;
     let rows = api.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
-    let Page { data, next_cursor } = Page::of(rows, limit, |row| row.number.to_string(), AttemptView::from);
+    let view = |row| AttemptView::new(row, &api.policy);
+    let Page { data, next_cursor } = Page::of(rows, limit, |row| row.number.to_string(), view);
     let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?.into();
     Ok(Json(AttemptPage { data, next_cursor, reach }))
 }

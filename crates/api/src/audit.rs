@@ -65,6 +65,7 @@ pub fn describe_change(before: &Config, after: &Config) {
         ("ed25519", before.signing_key.is_some() != after.signing_key.is_some()),
         ("rate", before.rate != after.rate),
         ("recover", before.recover != after.recover),
+        ("on_exhausted", before.on_exhausted != after.on_exhausted),
     ]);
     describe(|details| details.is_void = before.version == after.version);
 }

@@ -49,7 +49,8 @@ pub struct AuditView {
 #[derive(Serialize, ToSchema)]
 #[schema(as = Actor)]
 struct ActorView {
-    /// `admin` or `workspace` for the holder of such a token, `quota`, `gone` or `recovery` for an automatic change.
+    /// `admin` or `workspace` for the holder of such a token, `quota`, `gone`, `exhausted` or `recovery` for an automatic
+    /// change.
     kind: &'static str,
     /// The name of the workspace token.
     token: Option<String>,
@@ -121,7 +122,7 @@ impl AuditFilter {
             description = "Only return entries of this workspace."),
         ("action" = Option<String>, Query, nullable = false, pattern = "^[a-z_]*$",
             description = "Only return entries with this action."),
-        ("actor" = Option<String>, Query, nullable = false, pattern = "^(admin|workspace|quota|gone|recovery)?$",
+        ("actor" = Option<String>, Query, nullable = false, pattern = "^(admin|workspace|quota|gone|recovery|exhausted)?$",
             description = "Only return what this kind of actor did."),
         ("token" = Option<String>, Query, nullable = false,
             description = "Only return what was done with the workspace token of this name."),

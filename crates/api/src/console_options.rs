@@ -27,6 +27,8 @@ pub struct ConsoleOptions {
     pub spanish: Spanish,
     /// The page of the platform that it links back to.
     pub back_url: Option<Url>,
+    /// The page of the platform that signs its users in to the console.
+    pub sign_in_url: Option<Url>,
 }
 
 impl Default for ConsoleOptions {
@@ -39,6 +41,7 @@ impl Default for ConsoleOptions {
             theme: Theme::Auto,
             spanish: Spanish::Spain,
             back_url: None,
+            sign_in_url: None,
         }
     }
 }

@@ -33,6 +33,7 @@ pub mod update;
 mod verification;
 
 pub use shown::EndpointView;
+pub use switch::Enabled;
 
 /// How often an update is tried if other updates get in between.
 const UPDATE_ATTEMPTS_MAX: usize = 4;
@@ -42,17 +43,19 @@ const UPDATE_ATTEMPTS_MAX: usize = 4;
 #[serde(deny_unknown_fields)]
 pub struct Enable {
     /// What to do with the events that are waiting. Defaults to `deliver`.
-    backlog: Option<BacklogAction>,
+    backlog: Option<Backlog>,
 }
 
-/// What to do with the events that are waiting: `deliver` delivers them in order, and `discard` drops them.
-#[derive(Clone, Copy, PartialEq, Eq, Default, Deserialize, ToSchema)]
+/// What to do with the events that are waiting: `deliver` delivers them in order, `all` also restores the events that were
+/// dropped since the last delivery, and `discard` drops them.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Deserialize, ToSchema)]
 #[schema(as = WhatWaited)]
 #[serde(rename_all = "lowercase")]
-enum BacklogAction {
+pub enum Backlog {
     #[default]
     Deliver,
     Discard,
+    All,
 }
 
 /// List endpoints
@@ -80,8 +83,7 @@ pub async fn list(
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
     let endpoints = api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?;
-    let now_ms = api.now_ms();
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::at(endpoint, now_ms))))
+    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -106,7 +108,7 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
     ),
 )]
 pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
 /// Delete an endpoint
@@ -135,7 +137,11 @@ pub async fn delete(State(api): State<Arc<Api>>, at: EndpointPath, known: IfMatc
 /// Enable an endpoint
 ///
 /// Resets the endpoint's failed attempts in the error quota. Events that are waiting are delivered in order, or dropped
-/// if `backlog` is `discard`. If the endpoint is disabled with the reason `unverified`, its receiver gets the event
+/// if `backlog` is `discard`. With `all`, the events that were dropped since the last delivery of their lane are put back
+/// at their places first, as far as the limits of the backlog allow, and the response has `restored`, `left` and `gone`. If
+/// such a request fails, the endpoint stays disabled and nothing is lost: repeat it.
+///
+/// If the endpoint is disabled with the reason `unverified`, its receiver gets the event
 /// `endpoint.verification` first, and must return its `challenge`.
 #[utoipa::path(
     post,
@@ -153,9 +159,13 @@ pub async fn enable(
     at: EndpointPath,
     Body(enable): Body<Enable>,
 ) -> Result<Tagged<EndpointView>, Problem> {
-    let discard = enable.backlog == Some(BacklogAction::Discard);
-    api.enable_endpoint(&at.workspace, &at.endpoint, discard).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    let backlog = enable.backlog.unwrap_or_default();
+    let enabled = api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
+    let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
+    if backlog == Backlog::All {
+        view.body.add_restoration(enabled);
+    }
+    Ok(view)
 }
 
 /// Disable an endpoint
@@ -173,7 +183,7 @@ pub async fn enable(
 )]
 pub async fn disable(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
     api.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, api.now_ms()))
+    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
 fn concurrent_change() -> Problem {

@@ -154,7 +154,7 @@ impl Api {
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
             queue: place.map(QueuePlaceView::from),
             headers,
-            attempts: attempts.into_iter().map(AttemptView::from).collect(),
+            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, &self.policy)).collect(),
         })
     }
 

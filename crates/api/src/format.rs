@@ -1,6 +1,8 @@
 //! Refuses requests that would store what the previous release cannot read, while it may still run.
 
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::receiver_auth::ReceiverAuth;
+use recadero_core::store::format::FORMAT_HOLDING;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 
@@ -18,11 +20,20 @@ impl Api {
         Err(Problem::with_field(Code::Conflict, field, sentence))
     }
 
+    /// The rule that is in force for endpoints without their own.
+    pub fn default_on_exhausted(&self) -> OnExhausted {
+        if self.store.format() >= FORMAT_HOLDING { self.policy.on_exhausted } else { OnExhausted::Drop }
+    }
+
     /// Refuses a configuration that needs a later format.
     pub(crate) fn require_format_of(&self, config: &Config) -> Result<(), Problem> {
         // The release of format 3 fails every delivery to an endpoint that has it.
         if config.headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str()) {
             self.require_format(4, "headers", "an own X-Webhook-Sequence")?;
+        }
+        // It would drop the events.
+        if config.on_exhausted == Some(OnExhausted::Hold) {
+            self.require_format(FORMAT_HOLDING, "on_exhausted", OnExhausted::Hold.as_str())?;
         }
         // It would send token requests without these.
         if let Some(ReceiverAuth::OAuth2(client)) = &config.auth {

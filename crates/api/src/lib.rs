@@ -62,6 +62,7 @@ pub mod body;
 pub mod client_certificate;
 #[doc(hidden)]
 pub mod conditional;
+pub mod console_page;
 #[doc(hidden)]
 pub mod dropped;
 #[doc(hidden)]

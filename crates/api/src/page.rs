@@ -49,6 +49,7 @@ pub struct TimeSpanParams {
 }
 
 /// The query parameters of a request, each at most once and without white space or invisible characters around it.
+#[derive(Default)]
 pub struct Params(BTreeMap<String, String>);
 
 impl<S: Send + Sync> FromRequestParts<S> for Params {

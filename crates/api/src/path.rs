@@ -110,9 +110,7 @@ impl<S: Send + Sync> FromRequestParts<S> for EndpointPath {
         let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
         let endpoint = path_parameter(parts, state, "endpoint").await?;
         // No endpoint has a malformed id, so the store is not asked and never sees odd characters.
-        let is_well_formed =
-            endpoint.strip_prefix("ep_").is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_alphanumeric()));
-        if !is_well_formed || endpoint.len() > recadero_core::decide::ids::ID_BYTES_MAX {
+        if !is_endpoint_id(&endpoint) {
             return Err(Problem::no_endpoint());
         }
         Ok(Self { workspace, endpoint: EndpointId::trusted(endpoint) })
@@ -137,6 +135,12 @@ impl<S: Send + Sync> FromRequestParts<S> for ContactPath {
         let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
         Ok(Self { workspace, contact: path_parameter(parts, state, "contact").await? })
     }
+}
+
+/// Whether a text has the form of an endpoint's id.
+pub(crate) fn is_endpoint_id(text: &str) -> bool {
+    text.len() <= recadero_core::decide::ids::ID_BYTES_MAX
+        && text.strip_prefix("ep_").is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 
 async fn path_parameter<S: Send + Sync>(parts: &mut Parts, state: &S, name: &str) -> Result<String, Problem> {

@@ -10,8 +10,9 @@ use recadero_core::decide::attempt::Postponed;
 use recadero_core::decide::event_types::Description;
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::keyed_permits::{Exhausted, KeyedPermits, Permit};
+use recadero_core::store::format::FORMAT_TEST_ROWS;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, AttemptRow};
 use recadero_core::webhook::BEGIN_WITHIN;
 use recadero_core::webhook::probe::probe;
 use serde::Deserialize;
@@ -46,8 +47,8 @@ pub struct TestEvent {
 /// Send a test event
 ///
 /// Sends a sample event to the endpoint immediately, even if the endpoint is disabled. It is signed like any other
-/// event. It does not wait for other events and is not retried. It does not appear in the list of attempts, and a
-/// failure does not count towards the error quota.
+/// event, and has the header `X-Webhook-Test: true`. It does not wait for other events and is not retried. The list of
+/// attempts has it with `test: true`. It does not count in the endpoint's statistics, its health or the error quota.
 ///
 /// An endpoint whose URL is not verified yet gets no test events.
 #[utoipa::path(
@@ -69,7 +70,7 @@ pub async fn send(
     Body(test_event): Body<TestEvent>,
 ) -> Result<Json<AttemptView>, Problem> {
     let (_, attempt) = api.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
-    Ok(Json(attempt.into()))
+    Ok(Json(AttemptView::new(attempt, &api.policy)))
 }
 
 /// A sample that a user has edited.
@@ -107,7 +108,19 @@ impl Api {
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
         let row = probe(sender, self.policy.success, lane, endpoint, event.clone(), now, begin_by).await;
         let row = row.map_err(|postponed| not_sent(postponed, self.policy.timeout))?;
-        Ok((event, Attempt { number: 0, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
+        let number = self.log_test_event(workspace, id, &row).await.unwrap_or_default();
+        Ok((event, Attempt { number, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
+    }
+
+    /// Returns the number of the row, if the log has it. The event was sent, so its result is shown even if the store fails.
+    async fn log_test_event(&self, workspace: &WorkspaceId, endpoint: &EndpointId, row: &AttemptRow) -> Option<u64> {
+        if self.store.format() < FORMAT_TEST_ROWS {
+            return None;
+        }
+        let recorded = self.store.record_test(workspace, endpoint, row).await;
+        recorded
+            .inspect_err(|error| tracing::warn!(%workspace, %endpoint, %error, "could not log a test event"))
+            .ok()?
     }
 }
 

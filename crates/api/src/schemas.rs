@@ -17,6 +17,7 @@ mod token;
 use recadero_core::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::pace::Rate;
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::subscription::ALL_EVENTS;
 use recadero_core::webhook::custom_headers::{
     CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, reserved_names,
@@ -160,6 +161,15 @@ pub fn notify() -> Schema {
 
 pub fn rate() -> Object {
     rate_of("The highest rate at which events are sent to the endpoint. Null means that the workspace's rate applies.")
+}
+
+pub fn on_exhausted() -> Object {
+    let description = "What follows when the last attempt of an event has failed. `drop` drops the event. `hold` keeps it \
+        and disables the endpoint, so one bad event stops all others until it is skipped. Null means that the operator's \
+        default applies.";
+    let rules = [Some(OnExhausted::Drop.as_str()), Some(OnExhausted::Hold.as_str()), None];
+    let text_or_null = SchemaType::from_iter([Type::String, Type::Null]);
+    ObjectBuilder::new().schema_type(text_or_null).enum_values(Some(rules)).description(Some(description)).build()
 }
 
 pub fn workspace_rate() -> Object {

@@ -7,6 +7,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use recadero_core::clock::rfc3339;
+use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::ephemeral::EphemeralKey;
 use serde::{Deserialize, Serialize};
 use url::Url;
@@ -15,6 +16,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use crate::auth::Admin;
 use crate::body::{Body, integer_or_null, null_as_default};
+use crate::console_page::ConsolePage;
 use crate::grant::{Grant, TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
 use crate::path::WorkspacePath;
 use crate::scopes::Scopes;
@@ -47,6 +49,7 @@ pub struct NewToken {
     name: String,
     scopes: Option<Vec<String>>,
     read_only: Option<bool>,
+    page: Option<String>,
 }
 
 impl PartialSchema for NewToken {
@@ -115,6 +118,7 @@ pub async fn create(
             return Err(Problem::with_field(Code::InvalidBody, "scopes", "cannot be combined with read_only"));
         }
     };
+    let page = settings.page.map(|page| check_page(&page, &workspace, scopes)).transpose()?;
     audit::describe(|details| details.token = Some(name.clone()).filter(|name| !name.is_empty()));
     let until_s = api.clock.unix().as_secs() + ttl_s;
     let generation = api.store.token_generation(&workspace).await?;
@@ -125,11 +129,31 @@ pub async fn create(
     };
     let token = api.tokens.sign(&grant).ok_or_else(no_key)?;
     let console_url = match scopes.include(Scopes::ENDPOINTS_READ) {
-        true => Some(console_url(api.public_url.as_ref(), &api.create_code(&grant).await?.ok_or_else(no_key)?)),
+        true => {
+            let code = api.create_code(&grant).await?.ok_or_else(no_key)?;
+            if let Some(page) = page {
+                api.store.put_if_absent(&page_name(&code), &page.to_string(), CODE_TTL).await?;
+            }
+            Some(console_url(api.public_url.as_ref(), &code))
+        }
         false => None,
     };
     let created = CreatedToken { token: token.reveal().to_owned(), expires_at: rfc3339(until_s * 1000), console_url };
     Ok((StatusCode::CREATED, Json(created)))
+}
+
+fn check_page(text: &str, workspace: &WorkspaceId, scopes: Scopes) -> Result<ConsolePage, Problem> {
+    let sentence = match ConsolePage::parse(text) {
+        None => format!(
+            "must be the path of a page of the workspace, without a query, such as /console/workspaces/{workspace}/notices"
+        ),
+        Some(page) if page.workspace() != workspace => "belongs to another workspace".to_owned(),
+        Some(_) if !scopes.include(Scopes::ENDPOINTS_READ) => {
+            "needs the scope endpoints:read, without which there is no console_url".to_owned()
+        }
+        Some(page) => return Ok(page),
+    };
+    Err(Problem::with_field(Code::InvalidBody, "page", sentence))
 }
 
 /// Revoke all tokens of a workspace
@@ -179,6 +203,12 @@ impl Api {
         self.verify_code(signed).await
     }
 
+    /// Takes the page that was stored with a one-time code of this workspace, if there is one.
+    pub async fn take_page_of_code(&self, code: &str, workspace: &WorkspaceId) -> Result<Option<ConsolePage>, Problem> {
+        let page = self.store.get_and_delete(&page_name(code)).await?;
+        Ok(page.and_then(|page| ConsolePage::parse(&page)).filter(|page| page.workspace() == workspace))
+    }
+
     /// The grant of a one-time code, which can still be redeemed.
     pub async fn peek_code(&self, code: &str) -> Result<Option<SignedGrant>, Problem> {
         let signed = self.store.get(&code_name(code)).await?;
@@ -195,6 +225,11 @@ impl Api {
 
 fn code_name(code: &str) -> EphemeralKey {
     EphemeralKey::of(&["console code", code])
+}
+
+/// The page has a key of its own, so that a process of the previous release still accepts the code.
+fn page_name(code: &str) -> EphemeralKey {
+    EphemeralKey::of(&["page of a console code", code])
 }
 
 /// A link below `RECADERO_PUBLIC_URL`, or a path if that is not set. The link is not built from the `Host` header: a

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::{HOUR_MS, rfc3339};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::condition_counts::ConditionCounts;
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -30,6 +31,10 @@ pub struct HourView {
     pub failed: u64,
     /// The number of events that were dropped after their last attempt.
     pub dropped: u64,
+    /// The number of events that fulfilled a condition of the endpoint. Events of a type without one are not counted.
+    pub matched: u64,
+    /// The number of events that a condition of the endpoint excluded.
+    pub excluded: u64,
     /// The number of attempts by duration.
     pub duration_buckets: Vec<Bucket>,
 }
@@ -43,14 +48,16 @@ pub struct Bucket {
     pub count: u64,
 }
 
-impl From<HourStats> for HourView {
-    fn from(stats: HourStats) -> Self {
+impl HourView {
+    fn new(stats: &HourStats, ConditionCounts { matched, excluded }: ConditionCounts) -> Self {
         let bounds = DURATION_BUCKETS_MS.iter().copied().map(Some).chain([None]);
         Self {
             hour: rfc3339(stats.hour_ms),
             delivered: stats.delivered,
             failed: stats.failed,
             dropped: stats.dropped,
+            matched,
+            excluded,
             duration_buckets: bounds.zip(stats.durations).map(|(le_ms, count)| Bucket { le_ms, count }).collect(),
         }
     }
@@ -70,10 +77,28 @@ impl From<HourStats> for HourView {
 pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<Page<HourView>>, Problem> {
     api.endpoint(&at.workspace, &at.endpoint).await?;
     let hours = api.hours(&at.workspace, &at.endpoint).await?;
-    Ok(Json(Page::whole(hours.into_iter().map(HourView::from).collect())))
+    let conditions = api.store.condition_hours(&at.workspace, &at.endpoint).await?;
+    let view = |stats: &HourStats| {
+        let hour = conditions.iter().find(|hour| hour.hour_ms == stats.hour_ms);
+        HourView::new(stats, hour.map(|hour| hour.counts).unwrap_or_default())
+    };
+    Ok(Json(Page::whole(hours.iter().map(view).collect())))
 }
 
 impl Api {
+    /// How many events the conditions of an endpoint have let through and excluded in the last 24 hours.
+    pub async fn condition_counts(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Result<ConditionCounts, Problem> {
+        let mut sum = ConditionCounts::default();
+        for hour in self.store.condition_hours(workspace, endpoint).await? {
+            sum += hour.counts;
+        }
+        Ok(sum)
+    }
+
     /// The statistics of an endpoint for the last 24 hours, oldest first, including hours without attempts.
     pub async fn hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<HourStats>, Problem> {
         let mut known = self.store.stats(workspace, endpoint).await?;

@@ -46,6 +46,7 @@ pub fn routes(gate: Gate) -> Router<Arc<Api>> {
         .merge(events::event::routes())
         .merge(events::dropped::routes())
         .merge(webhooks::actions::routes())
+        .merge(webhooks::enable::routes())
         .merge(webhooks::test_event::routes())
         .merge(platform::workspaces::routes())
         .merge(workspace::notices::routes())
@@ -63,6 +64,7 @@ pub fn routes(gate: Gate) -> Router<Arc<Api>> {
         .merge(frame::home::root())
         .merge(access::sign_in::routes(gate))
         .merge(frame::language::routes())
+        .merge(setup::help::routes())
         .merge(access::view_as_customer::routes())
         .merge(frame::assets::routes())
 }

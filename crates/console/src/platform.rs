@@ -4,4 +4,5 @@ pub(crate) mod attention;
 pub(crate) mod demo;
 pub(crate) mod rejected;
 pub(crate) mod search;
+mod workspace_link;
 pub(crate) mod workspaces;

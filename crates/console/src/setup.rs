@@ -1,10 +1,14 @@
 //! Adding and editing a webhook, and its secrets.
 
+mod after_last_attempt;
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
 mod condition_warnings;
 pub(crate) mod endpoint_form;
+pub(crate) mod exclusions;
+pub(crate) mod help;
 pub(crate) mod new_endpoint;
+mod pasted_headers;
 pub(crate) mod receiver_auth;
 pub(crate) mod rotation;
 pub(crate) mod secret;

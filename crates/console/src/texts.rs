@@ -17,26 +17,34 @@ use recadero_core::webhook::sign::Mistake;
 pub use recadero_core::wording::Locale;
 
 mod audit;
+mod enable;
 mod english;
 mod erasure;
+mod event_list;
 mod history;
 mod lists;
 mod notices;
+mod overview;
 mod pace;
 mod platform;
 mod receiver;
+mod setup;
 mod spanish;
 mod webhook;
 
 use audit::Audit;
+use enable::Enable;
 use erasure::Erasure;
+use event_list::EventList;
 use history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
 use lists::Lists;
 use notices::Notices;
+use overview::{Figures, Overview};
 use pace::{Delay, Rate};
 use platform::{Attention, Demo, Rejected, Search, Workspaces};
 use receiver::{Auth, Certificate, Signing};
-use webhook::{Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks};
+use setup::{AfterLastAttempt, Exclusions, Help, Setup};
+use webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 
 pub type Text = &'static str;
 
@@ -67,6 +75,8 @@ pub struct Texts {
     pub state: State,
     pub webhooks: Webhooks,
     pub overview: Overview,
+    pub figures: Figures,
+    pub enable: Enable,
     pub test: Test,
     pub settings: Settings,
     pub confirm: Confirm,
@@ -80,6 +90,7 @@ pub struct Texts {
     pub signing: Signing,
     pub quota: Quota,
     pub log: Log,
+    pub event_list: EventList,
     pub charts: Charts,
     pub event: Event,
     pub dropped: Dropped,
@@ -87,6 +98,10 @@ pub struct Texts {
     pub notices: Notices,
     pub erasure: Erasure,
     pub conditions: Conditions,
+    pub setup: Setup,
+    pub after_last_attempt: AfterLastAttempt,
+    pub exclusions: Exclusions,
+    pub help: Help,
     pub check: Check,
     pub search: Search,
     pub audit: Audit,
@@ -204,7 +219,11 @@ pub struct ErrorPage {
 
 pub struct SignIn {
     pub title: Text,
-    pub intro: Text,
+    pub from_platform: Text,
+    pub platform_path: Text,
+    pub with_account: Text,
+    pub to_platform: Text,
+    pub with_token: Text,
     pub token: Text,
     pub token_hint: Text,
     pub invalid_token: Text,

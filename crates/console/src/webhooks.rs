@@ -2,11 +2,13 @@
 
 pub(crate) mod actions;
 pub(crate) mod delay;
+pub(crate) mod enable;
 pub(crate) mod endpoint;
 pub(crate) mod endpoint_head;
 pub(crate) mod endpoint_tab;
 pub(crate) mod endpoints;
 pub(crate) mod failures_by_webhook;
+pub(crate) mod figures;
 pub(crate) mod live;
 pub(crate) mod questions;
 pub(crate) mod quota;

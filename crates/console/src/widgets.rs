@@ -4,6 +4,7 @@ pub(crate) mod body;
 pub(crate) mod chart;
 pub(crate) mod confirm;
 pub(crate) mod event_names;
+pub(crate) mod json_colours;
 pub(crate) mod list_page;
 pub(crate) mod panel;
 pub(crate) mod rate;

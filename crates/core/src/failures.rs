@@ -1,5 +1,8 @@
 //! The failed attempts of an endpoint and their causes, which e-mails and the console show.
 
+mod explanation;
+
+pub use self::explanation::Explanation;
 use crate::clock::millis;
 use crate::decide::attempt::{FailureReason, Outcome};
 use crate::decide::ids::{EndpointId, WorkspaceId};
@@ -32,7 +35,8 @@ impl FailureCause {
     }
 }
 
-/// The endpoint's failed attempts in the quota window that ended at `at_ms` (Unix milliseconds), newest first.
+/// The endpoint's failed attempts in the quota window that ended at `at_ms` (Unix milliseconds), newest first. Test events
+/// are left out.
 ///
 /// # Errors
 ///
@@ -52,7 +56,7 @@ pub async fn recent_failures(
         let (Some(last), full) = (page.last(), page.len() == PAGE_ROWS_MAX) else { break };
         let more = full && last.at_ms > since_ms;
         before = Some(last.number);
-        let is_in_window = |row: &Attempt| row.at_ms > since_ms && row.at_ms <= at_ms;
+        let is_in_window = |row: &Attempt| row.at_ms > since_ms && row.at_ms <= at_ms && !row.is_test();
         failures.extend(page.into_iter().filter(|row| is_in_window(row) && FailureCause::of(row).is_some()));
         if !more {
             break;

@@ -77,6 +77,7 @@
 mod admin;
 pub mod append;
 pub mod audit;
+pub mod condition_counts;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;
@@ -94,7 +95,9 @@ pub mod queue_place;
 pub mod queued_event;
 pub mod records;
 pub mod replays;
+pub mod restore;
 pub mod retrying_lane;
+pub mod search;
 pub mod seek;
 
 pub use admin::AdminStore;

@@ -113,6 +113,30 @@ pub enum Bug {
     RecoveryUsesAttempt,
     /// An endpoint that was disabled manually recovers automatically.
     RecoversManual,
+    /// A dropped event is restored although a later one of its lane was delivered.
+    RestoresOvertaken,
+    /// An event that its owner has skipped is restored.
+    RestoresDiscarded,
+    /// Events are restored in front of one whose attempt is in progress.
+    RestoresDuringAttempt,
+    /// A restoration ends after its first step.
+    RestoresOneStep,
+    /// Events are restored into a full backlog.
+    RestoresBeyondLimit,
+    /// A restored event goes to the newest lane generation, behind the events that wait in older ones.
+    RestoresToNewestLanes,
+    /// A restored event stays behind a newer one that has been attempted.
+    RestoresBehindHead,
+    /// Restored events keep their age.
+    RestoredExpire,
+    /// An endpoint stays enabled although it holds an event.
+    HeldWithoutDisabling,
+    /// An event is dropped although its endpoint holds such events.
+    HoldIgnored,
+    /// An endpoint that holds an event does not recover automatically.
+    HeldNeverRecovers,
+    /// Every drop causes a warning.
+    WarnsOfEachDrop,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.

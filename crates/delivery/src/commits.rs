@@ -283,4 +283,4 @@ impl Drop for Retrying<'_> {
 }
 
 const LOST: CommitResult =
-    CommitResult { next_step: NextStep::Lost, disabled: false, dropped: false, recovered: false };
+    CommitResult { next_step: NextStep::Lost, disabled: false, exhausted: false, dropped: false, recovered: false };

@@ -145,9 +145,10 @@ async fn attempt(
     let attempted = context.endpoints.send(lease, signed_at, begin_by).await?;
     let outcome = attempted.result.outcome(context.policy.success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
+    let on_exhausted = lease.config.on_exhausted.unwrap_or(context.policy.on_exhausted);
     Ok(HandledEvent {
         outcome,
-        next: retry::after_failure(lease.attempt, &context.policy.retry_delays),
+        next: retry::after_failure(lease.attempt, &context.policy.retry_delays).under(on_exhausted),
         attempted: Some(attempted),
         signed_at,
         ended_at: clock.monotonic(),
@@ -303,6 +304,7 @@ fn report(
             workspace: &lane.workspace,
             endpoint: &lane.endpoint,
             reason: match failure_scope(*outcome, status, context.policy.gone) {
+                _ if committed.exhausted => DisableReason::Exhausted,
                 FailureScope::Gone => DisableReason::Gone,
                 FailureScope::Event | FailureScope::Endpoint | FailureScope::TokenServer => DisableReason::Quota,
             },

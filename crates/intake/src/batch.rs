@@ -28,6 +28,7 @@ use recadero_core::store::append::{AppendOutcome, AppendStore, Appender, ReadyNo
 
 pub(super) use self::isolate_poison::Quarantine;
 use self::parts::Parts;
+use crate::condition_tally::ConditionTally;
 use crate::fair::Pause;
 use crate::rejecter::Rejected;
 use crate::routings::RoutingCache;
@@ -40,6 +41,7 @@ pub(super) struct AppendContext<'a> {
     pub(super) ready_notifier: &'a dyn ReadyNotifier,
     pub(super) telemetry: &'a Telemetry,
     pub(super) pause: &'a Pause,
+    pub(super) condition_tally: &'a ConditionTally,
     pub(super) whole_lanes_max: usize,
     /// How long the previous batch took to become durable. A batch appends further parts for as long, or else each part
     /// could have to wait for the disk.

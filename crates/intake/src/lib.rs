@@ -6,6 +6,7 @@
 //! Rejected: several consumers on one queue, or one task per event. Both are simpler, but lose the order.
 
 mod batch;
+mod condition_tally;
 mod event_buffer;
 mod fair;
 pub mod intake_health;

@@ -38,6 +38,7 @@ use tokio_util::sync::CancellationToken;
 
 pub use self::options::{Options, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use crate::batch::{AppendContext, Batch, Decoder, Quarantine};
+use crate::condition_tally::ConditionTally;
 use crate::event_buffer::EventBuffer;
 use crate::fair::Pause;
 use crate::intake_health::IntakeHealth;
@@ -68,6 +69,7 @@ pub struct Router {
     appender: Option<Box<dyn Appender>>,
     quarantine: Quarantine,
     pause: Pause,
+    condition_tally: Arc<ConditionTally>,
     persist_time: Duration,
     broker_backoff: Backoff,
     intake_health: Arc<IntakeHealth>,
@@ -109,6 +111,7 @@ impl Router {
             appender,
             quarantine,
             pause: Pause::default(),
+            condition_tally: Arc::default(),
             persist_time: Duration::ZERO,
             broker_backoff,
             intake_health,
@@ -124,7 +127,17 @@ impl Router {
 
     /// Runs until `stop` is cancelled, through all failures of RabbitMQ and the store. The current batch is then
     /// finished, unless the store does not accept it.
-    pub async fn run(mut self, stop: CancellationToken) {
+    pub async fn run(self, stop: CancellationToken) {
+        let (tally, store) = (Arc::clone(&self.condition_tally), Arc::clone(&self.store));
+        let ended = CancellationToken::new();
+        let routing = async {
+            self.route(stop).await;
+            ended.cancel();
+        };
+        tokio::join!(routing, tally.run(&*store, &ended));
+    }
+
+    async fn route(mut self, stop: CancellationToken) {
         let mut rejecter = Rejecter::new(Arc::clone(&self.broker), self.options.prefetch, self.options.seed);
         while !stop.is_cancelled() {
             let end = match self.subscribe(&mut rejecter, &stop).await {
@@ -307,6 +320,7 @@ impl Router {
             ready_notifier: &*self.ready_notifier,
             telemetry: &self.telemetry,
             pause: &self.pause,
+            condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
             persist_time: self.persist_time,
         };
@@ -360,6 +374,7 @@ impl Router {
             ready_notifier: &*self.ready_notifier,
             telemetry: &self.telemetry,
             pause: &self.pause,
+            condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
             persist_time: self.persist_time,
         }

@@ -6,6 +6,8 @@
 
 mod email_body;
 mod facts;
+mod occasion;
+mod texts;
 
 use std::sync::Arc;
 
@@ -25,6 +27,8 @@ pub struct EmailWriter {
     pub policy: Arc<Policy>,
     /// The base of links to the console. Without it, e-mails contain no links.
     pub public_url: Option<Url>,
+    /// The name by which customers know the platform (`RECADERO_CONSOLE_NAME`).
+    pub platform: String,
 }
 
 impl EmailWriter {
@@ -52,6 +56,6 @@ impl EmailWriter {
     }
 
     async fn read_facts(&self, notice: &Notice) -> Result<Facts, String> {
-        facts::read(&*self.store, &self.policy, notice).await.map_err(|error| error.to_string())
+        facts::read(&*self.store, &self.policy, &self.platform, notice).await.map_err(|error| error.to_string())
     }
 }

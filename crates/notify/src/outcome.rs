@@ -46,8 +46,8 @@ pub struct Outcome<'a> {
     #[schema(nullable = false)]
     #[serde(skip_serializing_if = "Option::is_none")]
     event: Option<&'a str>,
-    /// Why an endpoint was disabled (`quota`, `manual` or `gone`) or enabled (`manual` or `recovered`), or why events were
-    /// dropped.
+    /// Why an endpoint was disabled (`quota`, `manual`, `gone` or `exhausted`) or enabled (`manual` or `recovered`), what its
+    /// owner is warned of, or why events were dropped.
     reason: &'a str,
     /// The number of dropped events or, for a warning, of failed attempts.
     #[schema(nullable = false)]

@@ -48,10 +48,12 @@ impl NotificationChannel for EmailChannel {
             if !progress.count_unconfirmed().await.map_err(unavailable)? {
                 return Err(SendFailure::ChannelUnavailable(detail));
             }
+            let detail = format!("{detail}; it was probably delivered, and is not sent a third time");
             if passing.is_empty() {
-                let detail = format!("{detail}; it was probably delivered, and is not sent a third time");
                 return Err(SendFailure::Undeliverable(detail));
             }
+            let Notice { id, workspace, endpoint, .. } = notice;
+            tracing::warn!(%workspace, %endpoint, notice = id, error = detail, "e-mail not confirmed; others are retried");
         }
         let has_accepted = had_accepted || !accepted.is_empty();
         for Refusal { detail, .. } in lasting.iter().filter(|_| has_accepted || !passing.is_empty()) {

@@ -12,9 +12,10 @@ use recadero_core::decide::pace::{Pace, Rate};
 use recadero_core::decide::route::{Route, Routing, next_routing_version};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::records::{
-    Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, Unblock,
-    WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, TEST_REPEAT_ROWS,
+    Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
+use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
@@ -94,6 +95,20 @@ impl AdminStore for RedisStore {
         self.change(StoreOperation::Enable, self.partition(workspace), enable).await
     }
 
+    async fn restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        let restore =
+            |store: Self| async move { retry_on_change(|| store.try_restore(workspace, endpoint, request)).await };
+        match request.only_counts {
+            true => self.timed(StoreOperation::Restore, restore(self.clone())).await,
+            false => self.change(StoreOperation::Restore, self.partition(workspace), restore).await,
+        }
+    }
+
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
         let exists = self.run_change(StoreOperation::Disable, self.partition(workspace), &call).await?;
@@ -110,6 +125,18 @@ impl AdminStore for RedisStore {
         let resend =
             |store: Self| async move { retry_on_change(|| store.try_resend(workspace, endpoint, from, events)).await };
         self.change(StoreOperation::Resend, self.partition(workspace), resend).await
+    }
+
+    async fn record_test(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        let mut call = self.endpoint_call(&scripts::RECORD_TEST, workspace, endpoint);
+        call.arg(self.log_rows(workspace, endpoint).encode(row, 0)).arg(TEST_REPEAT_ROWS.to_string());
+        let row_number = self.run_change(StoreOperation::RecordTest, self.partition(workspace), &call).await?;
+        Ok(Some(number(row_number)?).filter(|number| *number > 0))
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {
@@ -222,6 +249,26 @@ impl RedisStore {
             "draining" => PutResult::Draining,
             _ => PutResult::Conflict,
         }))
+    }
+
+    async fn try_restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<Option<RestoreStep>> {
+        let generations = self.generations(workspace, endpoint).await?;
+        let mut call = self.all_lanes_call(&scripts::RESTORE, workspace, endpoint, &generations);
+        call.arg(generations.version).arg(request.below.map_or_else(|| "+inf".to_owned(), |seq| format!("({seq}")));
+        call.arg(request.limit.to_string()).arg(flag(request.only_counts));
+        let [result, restored, detail] = array_of(self.connections.run(&call).await?)?;
+        let progress = match string(result)?.as_str() {
+            "changed" => return Ok(None),
+            "leased" => RestoreProgress::Leased,
+            "more" => RestoreProgress::Below(number(detail)?),
+            _ => RestoreProgress::Done { gone: number(detail)? },
+        };
+        Ok(Some(RestoreStep { restored: number(restored)?, progress }))
     }
 
     async fn try_resend(

@@ -4,13 +4,15 @@ use std::cmp::Reverse;
 
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
+use recadero_core::store::records::Workspace;
+use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::{Pipeline, Value};
 
 use crate::append::id_digest;
 use crate::maintenance::split_path;
-use crate::reply::{array, bytes, corrupt, number, string};
+use crate::reply::{array, bytes, corrupt, number, optional_string, string};
 use crate::{RedisStore, stored_config};
 
 /// An endpoint with the time by which it is sorted.
@@ -128,6 +130,40 @@ impl RedisStore {
             }
         }
         found.truncate(limit);
+        Ok(found)
+    }
+
+    pub(super) async fn search_records(&self, search: &Search) -> Result<Found> {
+        let mut position = search.after.as_ref().map_or_else(WorkspacePosition::default, |after| WorkspacePosition {
+            partition: self.partition(after).0,
+            after: Some(after.to_string()),
+        });
+        let mut found = Found::default();
+        while let Some(targets) = self.next_workspaces(&mut position).await? {
+            let records = self.send_to_partitions(&targets, |commands, (partition, workspace)| {
+                commands.cmd("HGET").arg(self.keys.workspace(*partition, workspace)).arg("record");
+            });
+            let records = records.await?;
+            let with_configs = if search.has_endpoints { &targets[..] } else { &[] };
+            let configs = self.send_to_partitions(with_configs, |commands, (partition, workspace)| {
+                commands.cmd("HGETALL").arg(self.keys.configs(*partition, workspace));
+            });
+            let mut replies = configs.await?.into_iter();
+            for ((_, workspace), record) in targets.iter().zip(records) {
+                let record = optional_string(record)?.map(|json| serde_json::from_str::<Workspace>(&json));
+                let record = record.transpose().map_err(|_| corrupt("a workspace"))?;
+                let mut fields = replies.next().map(array).transpose()?.unwrap_or_default().into_iter();
+                let mut configs = Vec::new();
+                while let (Some(id), Some(config)) = (fields.next(), fields.next()) {
+                    let id = EndpointId::trusted(string(id)?);
+                    let config = stored_config::decode(&self.encryption, workspace, &id, &bytes(config)?)?;
+                    configs.push((id, config));
+                }
+                if search.examine(workspace, record.as_ref(), configs, &mut found).is_break() {
+                    return Ok(found);
+                }
+            }
+        }
         Ok(found)
     }
 

@@ -17,6 +17,7 @@ use recadero_core::sha256;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
 };
+use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Mutex;
@@ -63,6 +64,10 @@ impl AppendStore for RedisStore {
             max: nodes.iter().map(|(_, max)| max).sum(),
             fullest: nodes.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max)).unwrap_or_default(),
         })
+    }
+
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
+        self.timed(StoreOperation::CountConditions, self.add_condition_counts(counts)).await
     }
 }
 

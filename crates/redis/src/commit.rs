@@ -24,6 +24,7 @@ use crate::event_reader::HeadRequest;
 use crate::lease::token_bytes;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
+use crate::schema::constants::DISABLED_EXHAUSTED;
 use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, LeaseReply, OutcomeCode, ScopeCode, Step,
 };
@@ -195,7 +196,8 @@ impl RedisStore {
             };
             results.push(CommitResult {
                 next_step,
-                disabled: lane.result.is_disabled == 1,
+                disabled: lane.result.is_disabled != 0,
+                exhausted: lane.result.is_disabled == DISABLED_EXHAUSTED,
                 dropped: lane.result.is_dropped == 1,
                 recovered: lane.result.is_recovered == 1,
             });
@@ -293,7 +295,7 @@ impl CommittedLane {
 fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
     let (is_last_attempt, retry_delay) = match commit.next {
         AfterFailure::RetryAfter(delay) => (false, delay),
-        AfterFailure::Drop => (true, Duration::ZERO),
+        AfterFailure::Drop | AfterFailure::Hold => (true, Duration::ZERO),
     };
     let outcome = match commit.outcome {
         Outcome::Failed(_) => OutcomeCode::Failed,
@@ -320,6 +322,7 @@ fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
         scope: scope as u8,
         retry_after_ms: commit.retry_after.map_or(0, millis),
         is_last_attempt: is_last_attempt.into(),
+        holds: (commit.next == AfterFailure::Hold).into(),
         retry_delay_ms: millis(retry_delay),
         ended_ago_ms: millis(commit.ended_ago),
         duration_bucket: u8::try_from(bucket).expect("there are few buckets"),

@@ -20,6 +20,7 @@ mod audit;
 mod body;
 mod commit;
 mod compression;
+mod condition_counts;
 mod connection;
 mod durability;
 mod encryption;

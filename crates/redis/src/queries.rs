@@ -8,12 +8,14 @@ use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::route::Routing;
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::history::{History, LogReach};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 use redis::Value;
@@ -56,6 +58,10 @@ impl QueryStore for RedisStore {
 
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
         self.timed(StoreOperation::FindEndpoints, self.search_endpoints(text, limit.min(PAGE_ROWS_MAX))).await
+    }
+
+    async fn search(&self, search: &Search) -> Result<Found> {
+        self.timed(StoreOperation::Search, self.search_records(search)).await
     }
 
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
@@ -179,6 +185,10 @@ impl QueryStore for RedisStore {
         let call = self.endpoint_call(&scripts::STATS, workspace, endpoint);
         let [now_ms, hours] = array_of(self.timed(StoreOperation::Stats, self.connections.run(&call)).await?)?;
         sum_hours(array(hours)?, number(now_ms)?)
+    }
+
+    async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
+        self.timed(StoreOperation::ConditionHours, self.read_condition_hours(workspace, endpoint)).await
     }
 
     async fn dropped(
@@ -330,7 +340,10 @@ impl RedisStore {
             match fields.len() {
                 0 => {}
                 1 => return Ok(None),
-                _ => endpoints.push((position, read_endpoint(&rows(&ids[position]), fields, is_paused)?)),
+                _ => endpoints.push((
+                    position,
+                    read_endpoint(&rows(&ids[position]), fields, is_paused, &self.policy, self.registration.format())?,
+                )),
             }
         }
         endpoints.sort_unstable_by_key(|(position, _)| *position);

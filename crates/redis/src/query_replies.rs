@@ -8,11 +8,15 @@ use recadero_core::decide::health::{Health, Probe};
 use recadero_core::decide::ids::{EventId, EventType, LaneId};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::pace::{GentleStart, Pace};
+use recadero_core::decide::policy::{OnExhausted, Policy};
 use recadero_core::store::Result;
+use recadero_core::store::format::FORMAT_HOLDING;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Attempt, Disabled, DroppedEvent, Endpoint, HourStats, STATS_HOURS};
+use recadero_core::store::records::{
+    Attempt, Disabled, DroppedEvent, DroppedSummary, Endpoint, HourStats, STATS_HOURS,
+};
 use recadero_core::store::retrying_lane::RetryingLane;
 use redis::Value;
 
@@ -27,9 +31,17 @@ use crate::unknown_rows::Row;
 use crate::{packed_summary, stored_config};
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
-pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: bool) -> Result<Endpoint> {
-    let [_, config, record, health, waiting, reason, disabled_ms, last_attempt, oldest_ms, next_probe_ms] =
+pub(super) fn read_endpoint(
+    rows: &LogRows<'_>,
+    fields: Vec<Value>,
+    is_paused: bool,
+    policy: &Policy,
+    format: u64,
+) -> Result<Endpoint> {
+    let [_, config, record, health, waiting, reason, disabled_ms, last_attempt, oldest_ms, next_probe_ms, dropped] =
         array_of(Value::Array(fields))?;
+    let [dropped_events, dropped_ms, discarded, gone] = array_of(dropped)?;
+    let dropped_ms = Some(number(dropped_ms)?).filter(|at_ms| *at_ms > 0);
     let record = EndpointRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("an endpoint"))?;
     let disabled = if record.is_enabled == 1 {
         None
@@ -43,6 +55,15 @@ pub(super) fn read_endpoint(rows: &LogRows<'_>, fields: Vec<Value>, is_paused: b
     let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(&last_attempt)?.1 };
     Ok(Endpoint {
         id: rows.endpoint.clone(),
+        dropped: DroppedSummary {
+            discarded: number(discarded)?,
+            gone: number(gone)?,
+            ..DroppedSummary::new(number(dropped_events)?, dropped_ms, policy.limits.dropped_retention)
+        },
+        on_exhausted: match format >= FORMAT_HOLDING {
+            true => config.on_exhausted.unwrap_or(policy.on_exhausted),
+            false => OnExhausted::Drop,
+        },
         config: Arc::unwrap_or_clone(config),
         paused: is_paused,
         disabled,

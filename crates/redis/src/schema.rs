@@ -29,8 +29,9 @@ pub(super) mod texts;
 
 use bytes::Bytes;
 use recadero_core::clock::millis;
+use recadero_core::decide::drop_warnings::expiry_warning_after_ms;
 use recadero_core::decide::policy::{Policy, QuotaScope};
-use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_NEWEST};
+use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
@@ -40,7 +41,8 @@ pub(super) use self::calls::{
 use crate::record::{Narrow, Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
-/// The newest format of all this. Format 4 adds to format 3: compressed bodies, and the record `summary`.
+/// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, and the reasons
+/// `exhausted`, `dropped` and `expiring`.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
@@ -136,6 +138,10 @@ record! {
         gentle_enable: u8,
         /// 1 if the format of the store allows the record `summary`.
         packs_summaries: u8,
+        /// 1 if the format of the store allows held events and warnings of drops.
+        may_hold: u8,
+        /// How long after a drop the owner is warned that the event expires.
+        expiry_warning_after_ms: u64,
         /// The waits before a disabled endpoint is probed, in ms, separated by spaces.
         recovery_waits_ms: String,
         /// The plan of a workspace whose plan was never set.
@@ -198,10 +204,23 @@ record! {
 }
 
 record! {
-    /// The size of an endpoint's dropped list.
+    /// The size of an endpoint's dropped list, and what is remembered about it. A time is 0 if there is none.
     pub(super) struct DroppedListRecord as "dropped_list" {
         events: u64,
         bytes: u64,
+        /// Dropped events that are no longer stored, and the highest of their numbers.
+        gone: u64,
+        gone_seq: u64,
+        /// The fields of `DropWarnings`.
+        warned_ms: u64,
+        expiry_warned_ms: u64,
+        unwarned_since_ms: u64,
+        /// When events were last restored.
+        restored_ms: u64,
+        /// The highest `delivered_below` of the lanes that were deleted.
+        delivered_below: u64,
+        /// The events of the list with the reason `discarded`. Those of the release of format 3 are not counted.
+        discarded: u64,
     }
 }
 
@@ -262,6 +281,8 @@ record! {
         last_commit: LastCommitRecord,
         /// The attempts in the hour of the last one.
         hour: HourRecord,
+        /// The number of the last delivered event plus one. 0 if the lane has not recorded it; see lua/include/delivered.lua.
+        delivered_below: u64,
     }
 }
 
@@ -286,6 +307,7 @@ record! {
 record! {
     pub(super) struct CommitReply as "commit_result" {
         step: u8,
+        /// 1 if the failure disabled the endpoint, `DISABLED_EXHAUSTED` if that is because the event is held.
         is_disabled: u8,
         is_dropped: u8,
         /// 1 if the delivery enabled the endpoint.
@@ -364,6 +386,8 @@ pub(super) fn policy_argument(policy: &Policy, format: u64) -> Bytes {
         outbox_entries: OUTBOX_ENTRIES_MAX as u64,
         gentle_enable: policy.gentle_enable.into(),
         packs_summaries: (format >= FORMAT_COMPACT).into(),
+        may_hold: (format >= FORMAT_HOLDING).into(),
+        expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),
         default_plan: policy.plans.default.clone(),
         entitled_plans: policy.plans.entitled.iter().fold("\n".to_owned(), |plans, plan| plans + plan + "\n"),

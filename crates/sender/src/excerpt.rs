@@ -70,6 +70,11 @@ fn clean_text(text: &str) -> String {
     text.chars().filter_map(visible).collect()
 }
 
+/// Sanitises each line like [`clean_text`]. An error message or a stack trace is hard to read without its line breaks.
+fn clean_lines(text: &str) -> String {
+    text.lines().map(clean_text).collect::<Vec<_>>().join("\n")
+}
+
 #[cfg(test)]
 mod tests {
     use std::time::Duration;

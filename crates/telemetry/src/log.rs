@@ -174,6 +174,9 @@ impl Sink for LogSink {
             TelemetryEvent::Enabled { workspace, endpoint, reason } => {
                 info!(%workspace, %endpoint, reason = reason.as_str(), "endpoint enabled");
             }
+            TelemetryEvent::Restored { workspace, endpoint, count, left, gone } => {
+                info!(%workspace, %endpoint, count, left, gone, "events restored");
+            }
             TelemetryEvent::Resent { workspace, endpoint, count, event_id } => {
                 let event_id = event_id.map(|id| id.as_str());
                 info!(%workspace, %endpoint, event_id, count, "events resent");

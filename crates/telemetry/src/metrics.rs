@@ -42,7 +42,8 @@ const RABBITMQ: &str = "rabbitmq";
 const REDIS: &str = "redis";
 const SMTP: &str = "smtp";
 
-const DISABLE_REASONS: [DisableReason; 3] = [DisableReason::Quota, DisableReason::Manual, DisableReason::Gone];
+const DISABLE_REASONS: [DisableReason; 4] =
+    [DisableReason::Quota, DisableReason::Manual, DisableReason::Gone, DisableReason::Exhausted];
 const QUEUED: [&str; 2] = ["false", "true"];
 const STATUSES: [EndpointStatus; 3] = [EndpointStatus::Enabled, EndpointStatus::Disabled, EndpointStatus::Paused];
 
@@ -371,6 +372,7 @@ impl Sink for Metrics {
                 self.stored_data.record(event);
             }
             TelemetryEvent::Enabled { .. }
+            | TelemetryEvent::Restored { .. }
             | TelemetryEvent::Resent { .. }
             | TelemetryEvent::ContactErased { .. }
             | TelemetryEvent::LeaseLost { .. } => {}

@@ -26,6 +26,7 @@ pub fn configuration(receivers: SocketAddr, path: u64, event_type: EventType, la
         updated_ms: now_ms,
         rate: None,
         recover: false,
+        on_exhausted: None,
         auth: None,
         client_certificate: None,
         signing_key: None,

@@ -20,3 +20,4 @@ workspaces:                       # workspaces that are not listed do not change
         ed25519: true                           # events are also signed with a private key; default: false
         rate: {events: 100, per_seconds: 60, burst: 10}
         recover: true                           # may be enabled again automatically; default: false
+        on_exhausted: hold                      # keep an event after its last attempt, and disable; or drop; default: the operator's

@@ -9,6 +9,7 @@ use std::fmt;
 use recadero_core::decide::conditions::PatternJson;
 use recadero_core::decide::ids::{WORKSPACE_RULE, WorkspaceId};
 use recadero_core::decide::input::typed::clean;
+use recadero_core::decide::policy::OnExhausted;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -131,6 +132,9 @@ pub struct Endpoint {
     /// Whether the endpoint may be enabled automatically.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub recover: bool,
+    /// What follows an event's last attempt. Without it, the operator's default applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_exhausted: Option<OnExhausted>,
     #[serde(default, skip_serializing)]
     status: ReadOnly,
     #[serde(default, skip_serializing)]
@@ -139,6 +143,12 @@ pub struct Endpoint {
     health: ReadOnly,
     #[serde(default, skip_serializing)]
     backlog: ReadOnly,
+    #[serde(default, skip_serializing)]
+    dropped: ReadOnly,
+    #[serde(default, skip_serializing)]
+    on_exhausted_is_default: bool,
+    #[serde(skip)]
+    default_on_exhausted: Option<OnExhausted>,
     #[serde(default, skip_serializing)]
     last_attempt: ReadOnly,
     #[serde(default, skip_serializing)]
@@ -214,6 +224,19 @@ pub enum Headers {
 /// A field of the API's responses that cannot be set. It is accepted and ignored.
 #[derive(Clone, Debug, Default, Deserialize)]
 struct ReadOnly(#[allow(dead_code)] Option<IgnoredAny>);
+
+impl Endpoint {
+    /// Moves the operator's default out of `on_exhausted`, where the API shows it.
+    pub fn set_default_aside(&mut self) {
+        self.default_on_exhausted = self.on_exhausted.take_if(|_| self.on_exhausted_is_default);
+    }
+
+    /// The rule that the endpoint should have as its own. A file can be a response of the API that shows the default.
+    pub fn own_on_exhausted(&self, current: &Self) -> Option<OnExhausted> {
+        let is_copied_default = self.on_exhausted_is_default && self.on_exhausted == current.default_on_exhausted;
+        self.on_exhausted.filter(|_| !is_copied_default)
+    }
+}
 
 impl PartialEq for ReadOnly {
     fn eq(&self, _: &Self) -> bool {

@@ -138,6 +138,7 @@ fn change_endpoint(
             "ed25519": ed25519,
             "rate": rate,
             "recover": recover,
+            "on_exhausted": endpoint.own_on_exhausted(current),
         })
     };
     let (desired_fields, current_fields) = (fields(desired), fields(current));
@@ -220,7 +221,7 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
     if auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
         return Err(Fault::new("auth", "that of a new endpoint needs its password or client_secret"));
     }
-    let body = json!({
+    let mut body = json!({
         "url": url,
         "events": events,
         "conditions": conditions,
@@ -233,6 +234,10 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
         "rate": rate,
         "recover": recover,
     });
+    // An earlier release refuses the field, even if it is null.
+    if let Some(rule) = desired.on_exhausted {
+        body["on_exhausted"] = json!(rule);
+    }
     Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body, url: clean(url).into_owned() })
 }
 

@@ -38,7 +38,9 @@ pub fn workspace(response: Value) -> Result<Workspace, Error> {
 
 /// Reads an endpoint.
 pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
-    Endpoint::deserialize(KnownFields(response))
+    let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
+    endpoint.set_default_aside();
+    Ok(endpoint)
 }
 
 /// A value that gives a struct, and the structs in its fields, only the fields that they have.

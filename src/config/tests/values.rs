@@ -83,6 +83,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("retry-after-max", &["0s", "15m", "24h"], &["900", "25h"]),
     ("success", &["200", "2xx", "2XX"], &["201"]),
     ("gone", &["disable", "fail"], &["delete"]),
+    ("on-exhausted", &["drop", "hold"], &["keep"]),
     ("quota-limit", &["0", "30"], &["-1", "many"]),
     ("quota-window", &["250ms", "30m"], &["0s", "0ms", "8d"]),
     ("quota-scope", &["workspace", "endpoint"], &["global"]),

@@ -38,6 +38,7 @@ class Service {
             RECADERO_AMQP_URL: `amqp://guest:guest@127.0.0.1:${amqpPort}/%2f`,
             RECADERO_REDIS_URL: `redis://127.0.0.1:${redisPort}`,
             RECADERO_HTTP_ADDR: `127.0.0.1:${httpPort}`,
+            RECADERO_PUBLIC_URL: `http://127.0.0.1:${httpPort}`,
             RECADERO_OPS_ADDR: `127.0.0.1:${opsPort}`,
             RECADERO_ADMIN_TOKENS: ADMIN_TOKEN,
             RECADERO_TOKEN_KEYS: "a-key-for-workspace-tokens-of-the-tests",

@@ -108,6 +108,11 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
         assert!(certificate["anyOf"].is_array(), "{certificate}");
         *certificate = json!({"type": "null"});
     }
+    // Nor the pages of the workspace in a request's path.
+    for token in document["components"]["schemas"]["NewToken"]["anyOf"].as_array_mut().unwrap() {
+        assert!(token["properties"]["page"].is_object(), "{token}");
+        token["properties"]["page"] = json!({"type": "null"});
+    }
     // Nor can it describe a network, a range that is not empty, or the escapes of a wildcard.
     let tests = document["components"]["schemas"]["PatternTest"]["anyOf"].as_array_mut().unwrap();
     tests.retain(|test| {

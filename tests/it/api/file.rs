@@ -283,3 +283,22 @@ async fn a_long_number_survives_export_and_apply_and_doubtful_conditions_are_war
     let in_yaml = file("{contact.ID: [123456789012345678901]}");
     assert_eq!(apply(&service, &in_yaml, &[]).await, (0, "no changes\n".to_owned()));
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_file_sets_and_removes_the_rule_for_exhausted_events() {
+    let service = Service::start(&[]).await;
+    let endpoint = service.connect("acme", "https://r.example/").await;
+    let rule = async || {
+        let shown = service.get_endpoint(&endpoint).await;
+        json!([shown["on_exhausted"], shown["on_exhausted_is_default"]])
+    };
+    let mut edited_response = all_workspaces(&service).await;
+    edited_response["workspaces"][0]["endpoints"][0]["on_exhausted"] = json!("hold");
+    assert_eq!(apply(&service, edited_response.to_string(), &[]).await.0, 0);
+    assert_eq!(rule().await, json!(["hold", false]));
+
+    let without = "workspaces: [{id: acme, plan: advanced, endpoints: [{url: 'https://r.example/', events: ['*']}]}]";
+    assert_eq!(apply(&service, without, &[]).await.0, 0);
+    assert_eq!(rule().await, json!(["drop", true]));
+}

@@ -157,5 +157,9 @@ async fn test_events_do_not_wait_for_the_lane_and_return_the_result() {
         (&json!("timeout"), &json!("timed out after 500ms while waiting for the status line"))
     );
     assert_eq!(service.failures("acme").await, 1, "only the attempt of the lane counts");
-    assert_eq!(service.attempts(&endpoint).await.len(), 1);
+    let tests = service.attempts(&endpoint).await.iter().map(|row| row["test"] == true).collect::<Vec<_>>();
+    assert_eq!((tests.len(), tests.iter().filter(|is_test| **is_test).count()), (4, 3));
+    let marks: Vec<_> =
+        receiver.requests().iter().map(|request| request.header("x-webhook-test") == Some("true")).collect();
+    assert_eq!(marks, [false, true, true, true]);
 }

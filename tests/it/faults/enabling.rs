@@ -238,3 +238,59 @@ async fn a_crash_while_thousands_of_lanes_resume_loses_and_reorders_nothing() {
     }
     assert!(most_repeats <= kills, "{most_repeats} repeats for one contact, {kills} kills");
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_crash_while_ten_thousand_dropped_events_are_restored_loses_and_reorders_nothing() {
+    const DROPPED: u64 = 10_000;
+    const WAITING: u64 = 500;
+    let receiver = Receiver::ok().await;
+    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
+    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_GENTLE_ENABLE", "false");
+    let mut limited = installation.clone().with("RECADERO_BACKLOG_MAX_EVENTS", &WAITING.to_string()).serve().await;
+    create_endpoints(&limited, &receiver, &[64]).await;
+    let (_, listed) = limited.api("GET", "/v1/workspaces/w0/endpoints", None).await;
+    let id = listed["data"][0]["id"].as_str().unwrap().to_owned();
+    let path = format!("/v1/workspaces/w0/endpoints/{id}");
+    limited.api("POST", &format!("{path}/disable"), None).await;
+    let plan = TrafficPlan { contacts: 800, ..TrafficPlan::new(1, usize::try_from(DROPPED + WAITING).unwrap()) };
+    let ledger = Traffic::start(rabbit.url(), plan).finish().await;
+    let is_dropped = async || limited.api("GET", &path, None).await.1["dropped"]["events"] == DROPPED;
+    until("the limit has dropped the oldest events", TIMEOUT, is_dropped).await;
+    limited.term(TIMEOUT).await;
+
+    let mut process = installation.serve().await;
+    let (enable, all) = (format!("{path}/enable"), json!({"backlog": "all"}));
+    let mut connection = redis.connection().await;
+    let count_dropped = redis::cmd("HLEN").arg(key(0, &format!("dropped:w0/{id}"))).clone();
+    let (interrupted, ()) = tokio::join!(process.try_api("POST", &enable, Some(&all)), async {
+        while count_dropped.query_async::<u64>(&mut connection).await.unwrap() > DROPPED * 3 / 4 {}
+        process.kill9_during_request();
+    });
+    assert!(interrupted.is_err(), "the restoration ended before the kill: {interrupted:?}");
+    process.wait(TIMEOUT).await;
+    process.restart().await;
+    let (_, shown) = process.api("GET", &path, None).await;
+    let left = shown["dropped"]["events"].as_u64().unwrap();
+    assert!((1..DROPPED).contains(&left), "{shown}");
+    assert_eq!((&shown["status"], &shown["backlog"]["events"]), (&json!("disabled"), &json!(DROPPED + WAITING - left)));
+    assert_eq!(receiver.count(), 0);
+
+    let started = Instant::now();
+    let (status, enabled) = process.api("POST", &enable, Some(&all)).await;
+    let elapsed = started.elapsed();
+    assert_eq!(
+        (status, ["restored", "left", "gone"].map(|name| enabled[name].as_u64())),
+        (200, [left, 0, 0].map(Some))
+    );
+    ledger.wait_for_arrival(&receiver, 2 * TIMEOUT).await;
+    until_idle(&process, 1).await;
+    let findings = ledger.verify(&receiver, &[64]);
+    report(&[
+        ("dropped", DROPPED.into()),
+        ("not restored at the kill", left.into()),
+        ("restored in", format_duration(elapsed)),
+        ("delivered", receiver.count().into()),
+    ]);
+    assert_eq!((findings.lost, findings.repeats, receiver.count()), (0, 0, ledger.0.len()));
+}

@@ -42,7 +42,7 @@ async fn email(service: &InProcessService, workspace: &WorkspaceId, endpoint: &E
         audit: None,
     };
     let (store, policy) = (Arc::new(service.store.clone()), Arc::new(service.policy.clone()));
-    EmailWriter { store, policy, public_url: None }
+    EmailWriter { store, policy, public_url: None, platform: "Chatly".to_owned() }
         .write(&notice)
         .await
         .unwrap()

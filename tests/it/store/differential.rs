@@ -169,6 +169,13 @@ const EXPECTED_RESULTS: &[&str] = &[
     "state: Skipped(Unsubscribed)",
     "signed_ms: 0",
     "ErasedData { waiting_events: 1",
+    "exhausted: true",
+    "reason: \"dropped\"",
+    "reason: \"expiring\"",
+    "restored: 2",
+    "progress: Below(",
+    "progress: Leased",
+    "gone: 1",
 ];
 
 fn setting(name: &str, default: u64) -> u64 {

@@ -11,6 +11,7 @@ use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::Channel;
 use recadero::decide::policy::Policy;
 use recadero::decide::retry::AfterFailure;
+use recadero::decide::search_text::SearchText;
 use recadero::observe::operation::StoreOperation;
 use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::store::append::ReservedPermits;
@@ -19,6 +20,8 @@ use recadero::store::lease::{Commit, Pool};
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{ResendFrom, Unblock};
 use recadero::store::redis::{Durability, Options, RedisStore};
+use recadero::store::restore::restore;
+use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
 use super::backends::{ManualClock, redis_options};
@@ -71,6 +74,10 @@ async fn every_store_operation_is_reported() {
     store.workspaces(Seek::First, None, 10).await.expect("workspaces");
     store.overview(10).await.expect("overview");
     store.find_endpoints("ep_a", 10).await.expect("find_endpoints");
+    store.search(&Search::new(SearchText::new("w").expect("not blank"), 10)).await.expect("search");
+    store.count_conditions(&[]).await.expect("count_conditions");
+    store.condition_hours(&workspace, &endpoint).await.expect("condition_hours");
+    restore(&**store, &workspace, &endpoint, fixture.policy.timeout).await.expect("restore");
     store.find_event(&ev("6")).await.expect("find_event");
     fixture.endpoint("ep_a").await;
     store.endpoints(&workspace).await.expect("endpoints");
@@ -83,7 +90,8 @@ async fn every_store_operation_is_reported() {
     store.notice_urls(&workspace).await.expect("notice_urls");
     store.token_generation(&workspace).await.expect("token_generation");
     store.quota(&workspace).await.expect("quota");
-    store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts");
+    let attempts = store.attempts(&workspace, &endpoint, None, 10).await.expect("attempts");
+    store.record_test(&workspace, &endpoint, &attempts[0].row).await.expect("record_test");
     store.history(&workspace, &endpoint, 0, 10).await.expect("history");
     store.retrying(&workspace, &endpoint, 10).await.expect("retrying");
     store.unblock(&lane("ep_a"), &ev("6"), Unblock::Retry).await.expect("unblock");

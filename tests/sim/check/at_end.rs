@@ -27,7 +27,7 @@ pub fn check(model: &mut Model) {
 const EVENT_BYTES_MAX: u64 = 64;
 
 /// No scenario publishes events of this size in total.
-const REACHABLE_BYTES: u64 = 1 << 20;
+pub const REACHABLE_BYTES: u64 = 1 << 20;
 
 /// The number of rows that a log keeps when memory is short.
 const ROWS_FLOOR: usize = 5;
@@ -35,16 +35,15 @@ const ROWS_FLOOR: usize = 5;
 type Problems = Vec<(Invariant, String)>;
 
 /// An event is first sent after its predecessors are finished.
-fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
+pub fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
     let endpoint = &model.endpoints[endpoint];
     for (later_key, later) in &endpoint.deliveries {
         let Some(first_request) = later.first_request else { continue };
         for (earlier_key, earlier) in &endpoint.deliveries {
             let has_same_contact = model.events[&earlier_key.0].contact == model.events[&later_key.0].contact;
             let is_finished = earlier.finished.is_some_and(|finished| finished < first_request);
-            let was_in_lane = earlier.required || earlier.first_request.is_some();
             if (endpoint.has_total_order() || has_same_contact)
-                && was_in_lane
+                && earlier.is_certain()
                 && !is_finished
                 && precedes(model, (earlier_key, earlier), (later_key, later))
             {
@@ -56,7 +55,7 @@ fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
 }
 
 /// Whether one event certainly precedes the other in their lane.
-fn precedes(model: &Model, earlier: (&DeliveryKey, &Delivery), later: (&DeliveryKey, &Delivery)) -> bool {
+pub fn precedes(model: &Model, earlier: (&DeliveryKey, &Delivery), later: (&DeliveryKey, &Delivery)) -> bool {
     let (earlier_event, later_event) = (&model.events[&earlier.0.0], &model.events[&later.0.0]);
     match (earlier.1.added_by_resend, later.1.added_by_resend) {
         (None, None) => earlier_event.queue_position < later_event.queue_position,
@@ -157,7 +156,13 @@ fn check_repeats(model: &mut Model) {
     for (number, lease) in model.leases.iter().enumerate().filter(|(_, lease)| lease.requested_ms.is_some()) {
         let previous = last_leases.insert((lease.endpoint.clone(), lease.delivery.clone()), number);
         let Some(previous) = previous.map(|previous| &model.leases[previous]) else { continue };
-        if !previous.recorded && !model.processes[&previous.process].allow_repeat(&model.outages, previous, lease) {
+        // A restoration takes over leases that have ended, also while their commits are repeated after an outage.
+        let restored = model.endpoints[&lease.endpoint].restored;
+        let is_taken_over = !model.outages.is_empty() && restored.is_some_and(|(at, _)| at > previous.at);
+        if !previous.recorded
+            && !is_taken_over
+            && !model.processes[&previous.process].allow_repeat(&model.outages, previous, lease)
+        {
             problems.push((lease.at, format!("{previous:?} was not recorded and is repeated by {lease:?}")));
         }
     }
@@ -183,7 +188,7 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
         }
     }
     let count = |kind: &str, reason: &str| counts.get(&(kind, reason)).copied().unwrap_or_default();
-    for reason in ["quota", "manual", "gone"] {
+    for reason in ["quota", "manual", "gone", "exhausted"] {
         let expected = endpoint.disable_reasons.iter().filter(|other| **other == reason).count();
         let (notices, _) = count("endpoint.disabled", reason);
         if notices != expected {
@@ -199,8 +204,14 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
             problems.push((Invariant::Notices, text));
         }
     }
-    let after_retries =
-        endpoint.deliveries.values().filter(|it| it.state == DeliveryState::RetriesExhausted).count() as u64;
+    // A simulation is shorter than a day.
+    let (warnings, _) = count("endpoint.warning", "dropped");
+    if warnings != usize::from(endpoint.dropped_while_enabled) && !endpoint.may_have_dropped_erased() {
+        problems.push((Invariant::Notices, format!("{warnings} warnings of drops")));
+    }
+    let after_retries = endpoint.deliveries.values().filter(|it| it.state == DeliveryState::RetriesExhausted).count()
+        as u64
+        + endpoint.restored_after_retries;
     let by_limit = endpoint.dropped_by_limit.iter().map(|(reason, count)| (reason.as_str(), *count));
     for (reason, expected) in by_limit.chain([("retries", after_retries), ("discarded", endpoint.discard_count)]) {
         let (_, events) = count("event.dropped", reason);

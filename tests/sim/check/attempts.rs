@@ -186,7 +186,15 @@ impl Model {
         endpoint.update_gentle_start();
     }
 
-    pub fn apply_outcome(&mut self, number: u64, delivered: bool, disabled: bool, dropped: bool, recovered: bool) {
+    pub fn apply_outcome(
+        &mut self,
+        number: u64,
+        delivered: bool,
+        disabled: bool,
+        exhausted: bool,
+        dropped: bool,
+        recovered: bool,
+    ) {
         let (at, now_ms) = (self.at, self.now_ms);
         let Some(lease) = usize::try_from(number).ok().and_then(|number| self.leases.get_mut(number)) else {
             self.violation(Invariant::AttemptLog, "an outcome is recorded without a lease".to_owned());
@@ -219,17 +227,27 @@ impl Model {
             true => self.quota.add_failure(&self.endpoints, &lease.endpoint, ended_ms, now_ms),
             false => (is_gone, !is_gone),
         };
-        if (disabled && !may_disable) || (!disabled && !may_stay_enabled) {
+        if !(if disabled && !exhausted { may_disable } else { may_stay_enabled }) {
             let count = self.quota.describe(&self.endpoints, &lease.endpoint, now_ms);
             let text = format!("{attempt} ended with {status:?} and disabled = {disabled}, but {count}");
             self.violation(Invariant::Quota, text);
         }
         let is_last = !delivered && !is_recovery && lease.attempt as usize > RETRY_DELAYS_MS.len();
-        if is_last != dropped {
-            let text = format!("{attempt} is recorded with dropped = {dropped}, expected {is_last}");
+        let holds = self.settings.holds;
+        if (is_last && !holds) != dropped {
+            let text = format!("{attempt} is recorded with dropped = {dropped}");
+            self.violation(Invariant::Retries, text);
+        }
+        // An event that will be skipped does not stop its endpoint.
+        let endpoint = &self.endpoints[&lease.endpoint];
+        let may_be_skipped = endpoint.subscription.1 > lease.at || endpoint.deliveries[&lease.delivery].was_erased;
+        let is_held = holds && is_last && has_failed;
+        if (is_held && !disabled && !may_be_skipped) || (!is_held && exhausted) {
+            let text = format!("{attempt} is recorded with disabled = {disabled} and exhausted = {exhausted}");
             self.violation(Invariant::Retries, text);
         }
         let endpoint = self.endpoint(&lease.endpoint);
+        endpoint.dropped_while_enabled |= dropped && !disabled && endpoint.disabled.is_none();
         let outcome = if delivered { "delivered" } else { "failed" };
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, outcome));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
@@ -238,12 +256,13 @@ impl Model {
             delivery.finished = Some(at);
         } else if has_failed && !disabled {
             delivery.next_attempt += 1;
-            delivery.due_ms = ended_ms + RETRY_DELAYS_MS[lease.attempt as usize - 1];
+            delivery.due_ms = ended_ms + RETRY_DELAYS_MS.get(lease.attempt as usize - 1).unwrap_or(&0);
             delivery.due_since = at;
         } else {
             (delivery.next_attempt, delivery.due_ms) = (1, 0);
         }
         match (disabled, delivered) {
+            (true, _) if exhausted => self.disable(&lease.endpoint, "exhausted"),
             (true, _) => self.disable(&lease.endpoint, if is_gone { "gone" } else { "quota" }),
             (false, true) if recovered => self.enable(&lease.endpoint, "recovered"),
             (false, true) => self.apply_success(&lease),

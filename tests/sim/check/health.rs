@@ -64,6 +64,13 @@ impl Health {
         self.was_paced
     }
 
+    /// Another event may have become the first one of the prober's lane.
+    pub fn forget_prober(&mut self) {
+        if let Some(probe) = &mut self.probe {
+            probe.event = None;
+        }
+    }
+
     pub fn change_rate(&mut self, rate: Option<Rate>) {
         self.rate = rate;
         self.requests_ms.clear();
@@ -134,7 +141,7 @@ impl Endpoint {
     pub fn schedule_recovery(&mut self, settings: &Settings, now_ms: u64) {
         let (health, waits_s) = (&mut self.health, &settings.recovery_s);
         let wait_s = waits_s.get(health.failed_recoveries).or(waits_s.last());
-        let wait_s = wait_s.filter(|_| health.recover && self.disabled == Some("quota"));
+        let wait_s = wait_s.filter(|_| health.recover && matches!(self.disabled, Some("quota" | "exhausted")));
         let event = health.probe.take().and_then(|probe| probe.event).filter(|_| health.failed_recoveries > 0);
         let probe = |wait_s: u64| Probe { event, not_before_ms: now_ms + wait_s * 1000, may_be_over: false };
         health.probe = wait_s.copied().map(probe);

@@ -147,6 +147,9 @@ impl Model {
             TraceEvent::EndpointDisabled { endpoint } => self.disable(endpoint, "manual"),
             TraceEvent::EndpointEnabled { endpoint } => self.enable(endpoint, "manual"),
             TraceEvent::EventDiscarded { endpoint, event } => self.apply_discard(endpoint, event),
+            TraceEvent::EventRestored { endpoint, event } => self.apply_restore(endpoint, event),
+            TraceEvent::RestorationContinues { endpoint } => self.endpoint(endpoint).health.probe = None,
+            TraceEvent::RestorationEnded { endpoint } => self.check_restoration(endpoint),
             TraceEvent::EventErased { endpoint, event } => {
                 let endpoint = self.endpoint(endpoint);
                 endpoint.deliveries.entry((event.clone(), 0)).or_insert_with(Delivery::new);
@@ -197,8 +200,8 @@ impl Model {
                 let ended = EndedAttempt { at_ms: entry.at_ms, status: *status, retry_after_s: *retry_after_s };
                 self.apply_attempt_end(process, url, event, *started_ms, *received, ended);
             }
-            TraceEvent::AttemptRecorded { lease, delivered, disabled, dropped, recovered } => {
-                self.apply_outcome(*lease, *delivered, *disabled, *dropped, *recovered);
+            TraceEvent::AttemptRecorded { lease, delivered, disabled, exhausted, dropped, recovered } => {
+                self.apply_outcome(*lease, *delivered, *disabled, *exhausted, *dropped, *recovered);
             }
             TraceEvent::EventSkipped { lease, disabled, dropped } => self.apply_skip(*lease, *disabled, *dropped),
 
@@ -369,18 +372,25 @@ impl Model {
 
     /// Backlog limits never drop an event whose delivery is in progress. For the limits on the number and size of events,
     /// that is any event that was ever claimed. For the limit on their age, it is one with a recorded attempt, or with a
-    /// request whose lease has not ended. Without a request, the lane may have been given back.
+    /// request whose lease has not ended. Without a request, the lane may have been given back. A restoration can put other
+    /// events in front of it.
     fn apply_limit(&mut self, endpoint_id: &str, event: &str, reason: &str) {
         let at = self.at;
         let key = (event.to_owned(), self.endpoint(endpoint_id).resend_count(event));
-        let mut leases = self.leases.iter().filter(|lease| lease.endpoint == endpoint_id && lease.delivery == key);
+        let (restored, _) = self.endpoints[endpoint_id].restored.unwrap_or_default();
+        let is_for_event = |lease: &&Lease| lease.endpoint == endpoint_id && lease.delivery == key;
+        let mut leases = self.leases.iter().filter(is_for_event).filter(|lease| lease.at > restored);
         let in_progress = match reason {
             "backlog_age" => leases.any(|lease| {
                 lease.recorded || lease.requested_ms.is_some() && lease.granted_ms + LEASE_MS > self.now_ms
             }),
             _ => leases.next().is_some(),
         };
+        if reason == "backlog_age" {
+            self.check_age_drop(endpoint_id, event);
+        }
         let endpoint = self.endpoint(endpoint_id);
+        endpoint.dropped_while_enabled |= endpoint.disabled.is_none();
         *endpoint.dropped_by_limit.entry(reason.to_owned()).or_default() += 1;
         let delivery = endpoint.deliveries.entry(key).or_insert_with(Delivery::new);
         let state_before = std::mem::replace(&mut delivery.state, DeliveryState::DroppedByLimit);

@@ -53,6 +53,12 @@ pub struct Endpoint {
     pub enable_reasons: Vec<&'static str>,
     pub health: Health,
     pub discard_count: u64,
+    /// Whether it has dropped an event against its owner's will while it was not disabled.
+    pub dropped_while_enabled: bool,
+    /// When an event was last restored, and at which time.
+    pub restored: Option<(usize, u64)>,
+    /// How many events were restored that had been dropped after their last attempt.
+    pub restored_after_retries: u64,
     /// Events dropped by backlog limits, by reason.
     pub dropped_by_limit: BTreeMap<String, u64>,
     pub deliveries: BTreeMap<DeliveryKey, Delivery>,
@@ -93,7 +99,10 @@ pub struct Delivery {
     pub due_ms: u64,
     /// When these two were determined.
     pub due_since: usize,
+    /// The first request since events of the endpoint were last restored.
     pub first_request: Option<usize>,
+    /// Whether it was seen at the endpoint before that.
+    pub was_in_lane: bool,
     /// When the delivery left the state `Pending`.
     pub finished: Option<usize>,
     /// When this copy of the event was added by a resend.
@@ -175,12 +184,18 @@ impl Delivery {
             due_ms: 0,
             due_since: 0,
             first_request: None,
+            was_in_lane: false,
             finished: None,
             added_by_resend: None,
             was_resent: false,
             was_erased: false,
             limit: None,
         }
+    }
+
+    /// Whether the event has certainly reached this endpoint.
+    pub fn is_certain(&self) -> bool {
+        self.required || self.first_request.is_some() || self.was_in_lane
     }
 }
 
@@ -201,6 +216,9 @@ impl Endpoint {
             enable_reasons: Vec::new(),
             health: Health::default(),
             discard_count: 0,
+            dropped_while_enabled: false,
+            restored: None,
+            restored_after_retries: 0,
             dropped_by_limit: BTreeMap::new(),
             deliveries: BTreeMap::new(),
             recorded: Vec::new(),
@@ -235,7 +253,12 @@ impl Endpoint {
     /// The number of events that are certainly in the backlog.
     pub fn certainly_waiting(&self) -> usize {
         let waiting = self.deliveries.values().filter(|it| it.state == DeliveryState::Pending && !it.was_resent);
-        waiting.filter(|delivery| delivery.required || delivery.first_request.is_some()).count()
+        waiting.filter(|delivery| delivery.is_certain()).count()
+    }
+
+    /// There is no warning if the dropped event was erased.
+    pub fn may_have_dropped_erased(&self) -> bool {
+        self.deliveries.values().any(|it| it.was_erased && it.state == DeliveryState::RetriesExhausted)
     }
 
     pub fn disable(&mut self, reason: &'static str) {

@@ -103,8 +103,7 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
         Order::Backlog => endpoints.sort_by_key(|(_, endpoint)| Reverse(endpoint.backlog_events)),
         Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| endpoint.oldest_ms.unwrap_or(u64::MAX)),
     }
-    let now_ms = api.now_ms();
-    let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::at(endpoint, now_ms) };
+    let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &api) };
     Ok(Json(Page { data: endpoints.into_iter().take(params.limit()?).map(view).collect(), next_cursor: None }))
 }
 

@@ -8,6 +8,7 @@ use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
 use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::signing::Secrets;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::webhook::sign::Secret;
@@ -74,6 +75,10 @@ pub struct Create {
     #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "std::ops::Not::not")]
     #[schema(value_type = Option<bool>, required = false)]
     pub recover: bool,
+    /// What follows when the last attempt of an event has failed. Without it, the operator's default applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = schemas::on_exhausted, required = false)]
+    pub on_exhausted: Option<OnExhausted>,
 }
 
 fn one() -> u16 {
@@ -120,7 +125,7 @@ pub async fn create(
 ) -> Result<impl IntoResponse, Problem> {
     let (endpoint, unverified) = api.create_endpoint(&workspace, &key, create).await?;
     let location = format!("/v1/workspaces/{workspace}/endpoints/{}", endpoint.id);
-    let mut created = EndpointView::with_secret(endpoint, api.now_ms());
+    let mut created = EndpointView::with_secret(endpoint, &api);
     created.body.add_warnings(&api.event_types);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))
@@ -149,6 +154,7 @@ impl Api {
             client_certificate: None,
             unverified: self.policy.verify_urls,
             recover: create.recover,
+            on_exhausted: create.on_exhausted,
             past_urls: Vec::new(),
             contact_key: rand::random(),
             created_ms: now_ms,

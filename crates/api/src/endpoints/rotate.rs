@@ -39,7 +39,7 @@ pub struct Rotate {
 )]
 pub async fn reveal_secret(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::with_secret(endpoint, api.now_ms()))
+    Ok(EndpointView::with_secret(endpoint, &api))
 }
 
 /// Rotate a secret
@@ -75,7 +75,7 @@ pub async fn rotate_secret(
 ) -> Result<Tagged<EndpointView>, Problem> {
     let overlap_hours = rotate.overlap_hours.unwrap_or(OVERLAP_HOURS);
     let endpoint = api.rotate_secret(&at.workspace, &at.endpoint, &known, overlap_hours).await?;
-    Ok(EndpointView::with_secret(endpoint, api.now_ms()))
+    Ok(EndpointView::with_secret(endpoint, &api))
 }
 
 /// Finish a rotation
@@ -104,7 +104,7 @@ pub async fn finish_secret_rotation(
     known: IfMatch,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = api.finish_secret_rotation(&at.workspace, &at.endpoint, &known).await?;
-    Ok(EndpointView::tagged(endpoint, api.now_ms()))
+    Ok(EndpointView::tagged(endpoint, &api))
 }
 
 impl Api {

@@ -6,11 +6,14 @@ use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::decide::notice::DisableReason;
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use super::Enabled;
 use super::health::{Health, HealthView};
+use crate::Api;
 use crate::attempts::AttemptView;
 use crate::client_certificate::CertificateView;
 use crate::conditional::Tagged;
@@ -50,6 +53,12 @@ pub struct EndpointView {
     rate: Option<RateView>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it.
     recover: bool,
+    /// What follows when the last attempt of an event has failed: `drop` drops the event, and `hold` keeps it and disables
+    /// the endpoint.
+    #[schema(value_type = String)]
+    on_exhausted: OnExhausted,
+    /// Whether `on_exhausted` is the operator's default, because the endpoint has no rule of its own.
+    on_exhausted_is_default: bool,
     /// `enabled`, `disabled`, or `paused` if the workspace's plan does not include webhooks.
     #[schema(value_type = String)]
     status: EndpointStatus,
@@ -59,6 +68,8 @@ pub struct EndpointView {
     health: HealthView,
     /// The events that are waiting for the endpoint.
     backlog: BacklogView,
+    /// The events that were dropped and can still be resent.
+    dropped: DroppedView,
     /// The newest attempt. Skipped events do not count as attempts.
     last_attempt: Option<AttemptView>,
     /// When the endpoint was created.
@@ -84,6 +95,20 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     warnings: Vec<String>,
+    /// How many dropped events wait again. It is only returned when the endpoint is enabled with the backlog `all`, as are
+    /// `left` and `gone`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    restored: Option<u64>,
+    /// How many dropped events were not restored, and can be resent: they are older than a delivered event, were discarded,
+    /// or do not fit the backlog.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    left: Option<u64>,
+    /// How many dropped events could not be restored because they are no longer stored.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    gone: Option<u64>,
 }
 
 /// Why and since when an endpoint is disabled.
@@ -91,7 +116,8 @@ pub struct EndpointView {
 #[schema(as = Disabled)]
 struct DisabledView {
     /// `quota` if there were too many failed attempts, `gone` if the receiver answered with the status 410 (Gone),
-    /// `unverified` if the receiver has not confirmed the URL yet, or `manual`.
+    /// `exhausted` if an event is held after its last attempt, `unverified` if the receiver has not confirmed the URL yet, or
+    /// `manual`.
     #[schema(value_type = String)]
     reason: DisableReason,
     /// When the endpoint was disabled.
@@ -110,9 +136,24 @@ struct BacklogView {
     oldest_at: Option<String>,
 }
 
+/// The events of an endpoint that were dropped and can still be resent.
+#[derive(Serialize, ToSchema)]
+#[schema(as = DroppedSummary)]
+struct DroppedView {
+    /// The number of events.
+    events: u64,
+    /// When the first of them was dropped.
+    #[schema(format = DateTime)]
+    oldest_at: Option<String>,
+    /// When that event is deleted.
+    #[schema(format = DateTime)]
+    expires_at: Option<String>,
+}
+
 impl EndpointView {
-    /// Shows an endpoint at a time (Unix milliseconds), without its secret.
-    pub fn at(endpoint: Endpoint, now_ms: u64) -> Self {
+    /// Shows an endpoint without its secret.
+    pub fn of(endpoint: Endpoint, api: &Api) -> Self {
+        let now_ms = api.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let Config {
@@ -127,6 +168,7 @@ impl EndpointView {
             signing_key,
             rate,
             recover,
+            on_exhausted,
             created_ms,
             updated_ms,
             ..
@@ -144,20 +186,35 @@ impl EndpointView {
             ed25519: signing_key.is_some(),
             rate: rate.map(RateView::from),
             recover,
+            on_exhausted: endpoint.on_exhausted,
+            on_exhausted_is_default: on_exhausted.is_none(),
             status,
             disabled: endpoint
                 .disabled
                 .map(|disabled| DisabledView { reason: disabled.reason, at: rfc3339(disabled.at_ms) }),
             health: health.into(),
             backlog: BacklogView { events: endpoint.backlog_events, oldest_at: endpoint.oldest_ms.map(rfc3339) },
-            last_attempt: endpoint.last_attempt.map(AttemptView::from),
+            dropped: DroppedView {
+                events: endpoint.dropped.events,
+                oldest_at: endpoint.dropped.oldest_ms.map(rfc3339),
+                expires_at: endpoint.dropped.expires_ms.map(rfc3339),
+            },
+            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &api.policy)),
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),
             secret: None,
             verification_error: None,
             warnings: Vec::new(),
+            restored: None,
+            left: None,
+            gone: None,
         }
+    }
+
+    /// Adds what became of the dropped events when the endpoint was enabled.
+    pub(super) fn add_restoration(&mut self, enabled: Enabled) {
+        (self.restored, self.left, self.gone) = (Some(enabled.restored), Some(enabled.left), Some(enabled.gone));
     }
 
     /// Adds the warnings for whoever has saved the endpoint.
@@ -166,14 +223,14 @@ impl EndpointView {
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.
-    pub fn with_secret(endpoint: Endpoint, now_ms: u64) -> Tagged<Self> {
+    pub fn with_secret(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
         let version = endpoint.config.version;
         let secret = endpoint.config.secrets.newest().map(|secret| secret.text.clone());
-        Tagged { version, body: Self { secret, ..Self::at(endpoint, now_ms) } }
+        Tagged { version, body: Self { secret, ..Self::of(endpoint, api) } }
     }
 
     /// Shows an endpoint with the `ETag` of its version.
-    pub fn tagged(endpoint: Endpoint, now_ms: u64) -> Tagged<Self> {
-        Tagged { version: endpoint.config.version, body: Self::at(endpoint, now_ms) }
+    pub fn tagged(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
+        Tagged { version: endpoint.config.version, body: Self::of(endpoint, api) }
     }
 }

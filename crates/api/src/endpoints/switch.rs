@@ -9,7 +9,9 @@ use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::restore::{Restored, count_restorable, restore};
 
+use super::Backlog;
 use crate::conditional::IfMatch;
 use crate::{Api, Code, Problem, ProblemReason, audit};
 
@@ -22,6 +24,19 @@ const CHANGES: Rate = Rate { per_second: 10, burst: 2_000 };
 static CHANGE_LIMITER: LazyLock<(RateLimiter<WorkspaceId>, Clock)> =
     LazyLock::new(|| (RateLimiter::new(CHANGES), Clock::system()));
 
+/// What enabling an endpoint did to its events.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Enabled {
+    /// Waiting events that were dropped on request.
+    pub discarded: u64,
+    /// Dropped events that wait again.
+    pub restored: u64,
+    /// Events that are still in the dropped list.
+    pub left: u64,
+    /// Dropped events that could not be restored because they are no longer stored.
+    pub gone: u64,
+}
+
 impl Api {
     /// Enables an endpoint, once its URL is verified. Returns how many events were discarded on request.
     pub async fn enable_endpoint(
@@ -30,6 +45,17 @@ impl Api {
         endpoint: &EndpointId,
         discard: bool,
     ) -> Result<u64, Problem> {
+        let backlog = if discard { Backlog::Discard } else { Backlog::Deliver };
+        Ok(self.enable_endpoint_with(workspace, endpoint, backlog).await?.discarded)
+    }
+
+    /// Enables an endpoint, once its URL is verified.
+    pub async fn enable_endpoint_with(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        backlog: Backlog,
+    ) -> Result<Enabled, Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         self.require_plan(workspace).await?;
         match before.disabled {
@@ -39,12 +65,27 @@ impl Api {
         if before.config.unverified {
             self.verify_endpoint(workspace, &before).await?;
         }
-        let count = self.store.enable(workspace, endpoint, discard).await?.ok_or_else(Problem::no_endpoint)?;
+        let (mut restored, mut left) = (Restored { events: 0, gone: before.dropped.gone }, before.dropped.events);
+        if backlog == Backlog::All && before.disabled.is_some() {
+            restored = restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
+            left = self.endpoint(workspace, endpoint).await?.dropped.events;
+            let Restored { events: count, gone } = restored;
+            self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
+        }
+        let discarded = self.store.enable(workspace, endpoint, backlog == Backlog::Discard).await?;
+        let discarded = discarded.ok_or_else(Problem::no_endpoint)?;
         if before.disabled.is_some() {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
         }
-        self.report_dropped(workspace, endpoint, DropReason::Discarded, count);
-        Ok(count)
+        self.report_dropped(workspace, endpoint, DropReason::Discarded, discarded);
+        Ok(Enabled { discarded, restored: restored.events, left, gone: restored.gone })
+    }
+
+    /// Returns how many dropped events [`Backlog::All`] would restore.
+    pub async fn restorable_events(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<u64, Problem> {
+        let room =
+            self.policy.limits.backlog_events.saturating_sub(self.endpoint(workspace, endpoint).await?.backlog_events);
+        Ok(count_restorable(&*self.store, workspace, endpoint).await?.events.min(room))
     }
 
     /// Disables an endpoint by hand.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::extract::State;
 use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
 use utoipa::ToSchema;
@@ -69,6 +70,10 @@ pub struct Patch {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
     pub recover: Option<bool>,
+    /// What follows when the last attempt of an event has failed. Null removes it, and the operator's default applies.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(schema_with = schemas::on_exhausted)]
+    pub on_exhausted: Option<Option<OnExhausted>>,
 }
 
 /// Update an endpoint
@@ -102,7 +107,7 @@ pub async fn patch(
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let endpoint = api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
-    let mut changed = EndpointView::tagged(endpoint, api.now_ms());
+    let mut changed = EndpointView::tagged(endpoint, &api);
     changed.body.add_warnings(&api.event_types);
     Ok(changed)
 }
@@ -195,6 +200,7 @@ impl Api {
             config.rate = rate.map(|rate| rate.apply(current.rate)).transpose()?;
         }
         config.recover = patch.recover.unwrap_or(current.recover);
+        config.on_exhausted = patch.on_exhausted.unwrap_or(current.on_exhausted);
         Ok(())
     }
 }

@@ -4,9 +4,10 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::decide::notice::{DisableReason, DropReason};
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::records::Unblock;
+use recadero_core::store::records::{Endpoint, Unblock};
 
 use super::EventView;
 use crate::path::EventPath;
@@ -40,7 +41,7 @@ pub async fn retry(
 /// Skip an event
 ///
 /// Drops an event that waits for a retry, so that the events behind it are sent. It can be resent like other dropped
-/// events.
+/// events. An event that is held after its last attempt can be skipped while the endpoint is disabled.
 #[utoipa::path(
     post,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/skip",
@@ -63,12 +64,16 @@ pub async fn skip(
 }
 
 impl Api {
-    /// Retries an event now, or skips it. Fails if the event does not wait for a retry.
+    /// Retries an event now, or skips it. Fails if the event does not wait for a retry, and is not held.
     pub async fn unblock(&self, at: &EventPath, how: Unblock) -> Result<(), Problem> {
-        self.endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = self.endpoint(&at.workspace, &at.endpoint).await?;
         self.require_plan(&at.workspace).await?;
         let retrying = self.store.retrying(&at.workspace, &at.endpoint, PAGE_ROWS_MAX).await?;
-        let lane = retrying.into_iter().find(|retrying| retrying.event == at.event).map(|retrying| retrying.lane);
+        let mut lane = retrying.into_iter().find(|retrying| retrying.event == at.event).map(|retrying| retrying.lane);
+        if lane.is_none() && how == Unblock::Skip && holds_events(&endpoint) {
+            let located = self.store.locate_event(&at.workspace, &at.endpoint, &at.event).await?;
+            lane = located.and_then(|located| located.place).map(|place| place.lane);
+        }
         let is_done = match lane {
             Some(lane) => self.store.unblock(&lane, &at.event, how).await?,
             None => false,
@@ -82,4 +87,10 @@ impl Api {
         }
         Ok(())
     }
+}
+
+/// Whether the endpoint can have an event that has failed and waits for no retry, only for its owner.
+fn holds_events(endpoint: &Endpoint) -> bool {
+    let holds = |reason| reason == DisableReason::Exhausted || endpoint.on_exhausted == OnExhausted::Hold;
+    endpoint.disabled.is_some_and(|disabled| holds(disabled.reason))
 }

@@ -81,7 +81,14 @@ fn event(description: &Description) -> OperationBuilder {
         .build();
     let delivered =
         ResponseBuilder::new().description("The event is delivered. Any other status means a failed attempt.");
+    let test = ParameterBuilder::new()
+        .name("X-Webhook-Test")
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some("`true` on a test event, whose data is invented. Respond with 200, and do not act on it."))
+        .schema(Some(ObjectBuilder::new().schema_type(Type::String).build()));
     receive(event_type.as_str(), content, delivered)
+        .parameter(test)
         .summary(Some(names.en.as_str()))
         .description(Some(text.trim_start()))
         .deprecated(deprecated.then_some(Deprecated::True))

@@ -130,6 +130,8 @@ pub enum ProblemReason {
     },
     /// A line is not a name, a colon and a value.
     InvalidHeaderLine,
+    /// A form has a condition for an event type that is not selected.
+    ConditionWithoutEvent,
     DuplicateHeader,
     /// A user name for basic authentication is empty or has a colon.
     InvalidUsername,

@@ -34,7 +34,12 @@ fn with(scopes: impl Into<Schema>, read_only: Object) -> Object {
         .minimum(Some(1))
         .maximum(Some(TOKEN_TTL_MAX_S))
         .build();
+    let page = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(
+        "The page that `console_url` opens, as `RECADERO_CONSOLE_SIGN_IN_URL` gets it: the path of a page of this \
+         workspace, such as `/console/workspaces/acme/notices`, without a query. Defaults to the list of its webhooks.",
+    ));
     ObjectBuilder::new()
+        .property("page", page)
         .property("ttl_seconds", ttl)
         .property("name", text("The name of the token. The audit log and the console show it.", TOKEN_NAME_CHARS_MAX))
         .property("scopes", scopes.into())

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
-use axum::response::{IntoResponse, Response};
+use axum::response::{IntoResponse, Redirect, Response};
 use recadero_api::operations::Operation;
 use recadero_api::{Api, Code, Problem, ProblemReason, audit};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};
+use super::platform_sign_in;
 use crate::frame::problem;
 use crate::frame::request_context::RequestContext;
 use crate::page_not_found;
@@ -20,6 +21,9 @@ pub async fn admit(State(api): State<Arc<Api>>, path: MatchedPath, mut request: 
     let Some(context) = request.extensions().get::<RequestContext>().cloned() else {
         return not_signed_in().into_response();
     };
+    if let Some(redirect) = redirect_to_platform(&context, &request) {
+        return redirect;
+    }
     let Some(session) = &context.session else { return redirect_to_sign_in(&context) };
     let Some(operation) = Operation::find(request.method(), path.as_str()) else {
         return page_not_found().into_response();
@@ -52,6 +56,16 @@ async fn read_form(context: &RequestContext, request: Request) -> Result<Request
 
 fn not_signed_in() -> Problem {
     problem::new(Code::Unauthorized, ProblemReason::SignInRequired)
+}
+
+/// Redirects a link to the platform's sign-in, unless the browser has a session for the link's workspace.
+fn redirect_to_platform(context: &RequestContext, request: &Request) -> Option<Response> {
+    let page = platform_sign_in::page_of(context, &context.path)?;
+    let has_access = context.session.as_ref().is_some_and(|session| session.caller.has_access_to(page.workspace()));
+    if has_access || !platform_sign_in::is_link_from_outside(context, request) {
+        return None;
+    }
+    Some(Redirect::to(platform_sign_in::url(context, &page)?.as_str()).into_response())
 }
 
 /// Redirects to the sign-in page, which leads back to the requested page.

@@ -17,8 +17,10 @@ use recadero_api::scopes::Scopes;
 use recadero_api::tokens::SignedGrant;
 use recadero_api::{Api, Code, Problem, ProblemReason};
 use recadero_core::decide::ids::WorkspaceId;
+use url::Url;
 
 use super::form::{self, FormData};
+use super::platform_sign_in;
 use super::session::{Credential, NewSession};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Page, show, show_as};
@@ -47,6 +49,14 @@ struct SignIn {
     error: Option<Text>,
     /// Whether the error is about the token field.
     is_token_invalid: bool,
+}
+
+impl SignIn {
+    /// The platform's sign-in for the page to continue to.
+    fn platform_url(&self) -> Option<Url> {
+        let context = &self.page.context;
+        platform_sign_in::url(context, &platform_sign_in::page_of(context, &self.next)?)
+    }
 }
 
 pub fn routes(gate: Gate) -> Router<Arc<Api>> {
@@ -159,8 +169,10 @@ async fn redeem_code(page: Page, gate: &Gate, code: &str, extensions: &Extension
         let form = SignIn { page, texts, next: String::new(), error, is_token_invalid: false };
         return Ok(show_as(problem.status(), &form));
     };
+    let first_page = gate.api.take_page_of_code(code, &signed.grant.workspace).await?;
     let credential = Credential::Workspace(signed);
-    let response = page.context.redirect(&home::start_path(&credential.caller()));
+    let path = first_page.map_or_else(|| home::start_path(&credential.caller()), |first| first.below_console());
+    let response = page.context.redirect(&path);
     sign_in(&page, &gate.api, &credential, response).await
 }
 

@@ -3,8 +3,8 @@
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Api;
 use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::EventId;
-use recadero_core::store::records::Attempt;
+use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::store::records::{Attempt, Endpoint};
 
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration_ms};
@@ -17,8 +17,10 @@ pub struct AttemptSummary {
     pub event_id: EventId,
     /// The page of the event, with this attempt.
     pub path: String,
-    /// Such as `2 of 4`.
+    pub contact: Option<ContactHash>,
+    /// Such as `Attempt 2 of 4`. Empty unless the attempt or an earlier one has failed.
     pub attempt: String,
+    pub is_test: bool,
     pub is_resend: bool,
     pub class: &'static str,
     pub result: String,
@@ -34,7 +36,7 @@ pub struct Next {
 
 impl Next {
     pub fn of(api: &Api, texts: &Texts, attempt: &Attempt) -> Option<Self> {
-        if !matches!(attempt.row.outcome, Outcome::Failed(_)) {
+        if attempt.is_test() || !matches!(attempt.row.outcome, Outcome::Failed(_)) {
             return None;
         }
         Some(match attempt.next_attempt_ms {
@@ -55,19 +57,35 @@ impl AttemptSummary {
     /// `endpoint_path` is the path of the endpoint's page.
     pub fn new(api: &Api, texts: &Texts, endpoint_path: &str, attempt: Attempt) -> Self {
         let next = Next::of(api, texts, &attempt);
-        let row = attempt.row;
+        let (is_test, row) = (attempt.is_test(), attempt.row);
+        let of_all = || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(api)));
         Self {
             number: attempt.number,
             at: Timestamp(attempt.at_ms),
             event_name: event_names::name(texts, &api.event_types, &row.event_type),
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
-            attempt: (texts.log.attempt_of)(row.attempt, attempts_max(api)),
+            contact: row.contact,
+            attempt: match row.outcome {
+                Outcome::Failed(_) if !is_test => of_all(),
+                Outcome::Delivered if row.attempt > 1 => (texts.event_list.later_attempt)(row.attempt),
+                _ => String::new(),
+            },
+            is_test,
             is_resend: row.resend,
             class: row.outcome.as_str(),
             result: result::label(texts, &row, api.policy.timeout),
             duration: duration_ms(row.duration_ms),
             next,
             event_id: row.event_id,
+        }
+    }
+
+    /// Corrects the last attempt of an event that is in the queue. Its row does not say that the event was held or restored,
+    /// or that the endpoint has stopped since.
+    pub fn still_waits(&mut self, texts: &Texts, endpoint: &Endpoint) {
+        let is_stopped = endpoint.paused || endpoint.disabled.is_some();
+        if let Some(next) = self.next.as_mut().filter(|next| is_stopped || next.at.is_none()) {
+            *next = Next { text: texts.log.on_hold, at: None };
         }
     }
 }

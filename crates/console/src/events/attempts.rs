@@ -23,7 +23,9 @@ use recadero_core::store::records::Config;
 use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
+use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
+use super::views::{View, Views};
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
@@ -96,7 +98,7 @@ impl LogQuery {
         }
     }
 
-    /// The filters with their names in a URL, those in the section with more filters last.
+    /// The filters with their names in a URL, the outcome first.
     fn filters(&self) -> [(&'static str, String); 8] {
         let time = |at_ms: Option<u64>| at_ms.map(rfc3339).unwrap_or_default();
         [
@@ -115,9 +117,17 @@ impl LogQuery {
         self.filters().iter().any(|(_, value)| !value.is_empty())
     }
 
-    /// Whether one of the filters is set that few people need.
+    /// Whether a filter is set that the links above the list do not show.
     fn has_more_filters(&self) -> bool {
-        self.filters()[3..].iter().any(|(_, value)| !value.is_empty())
+        self.outcome == "skipped" || self.filters()[1..].iter().any(|(_, value)| !value.is_empty())
+    }
+
+    fn view(&self) -> View {
+        match self.outcome.as_str() {
+            "delivered" => View::Delivered,
+            "failed" => View::Failed,
+            _ => View::Sent,
+        }
     }
 
     /// The filters and the order as the query of a URL, followed by another parameter.
@@ -132,6 +142,9 @@ struct Attempts {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
+    views: Views,
+    /// Whether the log has anything to filter.
+    has_events: bool,
     query: LogQuery,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
@@ -188,11 +201,12 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
     let log = EventLog::read(&api, &at, &query.filter(&endpoint.config), newest).await?;
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
-    let count = (texts.log.events)(log.count());
+    let (count, totals) = ((texts.log.events)(log.count()), log.totals);
     let Some(mut list) = log.page(&api, texts, path, (&seek, query.sort), PAGE_ROWS) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
+    contacts::complete(&api, &page, (&at, &endpoint), &mut list.rows).await?;
     let sorted = |sort| format!("{path}/attempts?{}", LogQuery { sort, ..query.clone() }.to_url_query("", ""));
     let headings = [
         query.sort.heading(Column::Time, texts.log.time, "w-3", sorted),
@@ -212,6 +226,8 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
     let expired_ms = api.clock.unix_ms().saturating_sub(millis(limits.log_age));
     Ok(show(&Attempts {
         texts,
+        views: Views::new(texts, path, &endpoint, totals, query.view()),
+        has_events: totals.all > 0,
         event_types: event_names::options(texts, &api.event_types),
         reasons: reasons(texts, api.policy.timeout),
         kept: (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),

@@ -2,6 +2,7 @@
 //!
 //! The list is bounded. All of it is read without bodies, to filter and count the events.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use askama::Template;
@@ -19,12 +20,15 @@ use recadero_core::store::replays::ResendableEvent;
 use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
+use super::contacts;
+use super::views::{View, Views};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Page, show_as};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::{ListPage, PageLinks};
+use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::{event_names, list_page, time_field};
 
@@ -43,7 +47,9 @@ struct DroppedEvents {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
-    intro: String,
+    views: Views,
+    /// When the oldest event is deleted.
+    expires: Option<Timestamp>,
     empty_hint: String,
     filters: Filters,
     /// Reasons to filter by, with their names.
@@ -51,7 +57,9 @@ struct DroppedEvents {
     /// How many events match the filters.
     count: String,
     rows: Vec<Row>,
+    has_contacts: bool,
     links: PageLinks,
+    panel: Panel,
     form: ReplayForm,
     /// The last replay, if it is recent.
     progress: Option<Progress>,
@@ -59,6 +67,8 @@ struct DroppedEvents {
     event_types: Vec<(String, String)>,
     /// Whether events can be resent.
     may_resend: bool,
+    /// Whether enabling comes first: it restores the events in order, and resending would put them behind newer ones.
+    is_disabled: bool,
 }
 
 struct Row {
@@ -66,7 +76,7 @@ struct Row {
     event_id: EventId,
     event_path: String,
     reason: Text,
-    received: Timestamp,
+    contact: Option<String>,
     dropped: Timestamp,
 }
 
@@ -84,8 +94,7 @@ pub fn routes() -> Router<Arc<Api>> {
 }
 
 async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
-    let seek = list_page::seek(&params, |text| text.parse().ok())?;
-    show_list(&api, page, &at, Filters::of(&params)?, seek, None).await
+    show_list(&api, page, &at, &params, None).await
 }
 
 /// Shows the list, with the form as it was sent if it had an error.
@@ -93,10 +102,10 @@ async fn show_list(
     api: &Api,
     page: Page,
     at: &EndpointPath,
-    filters: Filters,
-    seek: Seek<u64>,
+    params: &Params,
     sent: Option<ReplayForm>,
 ) -> Result<Response, Problem> {
+    let (seek, filters): (Seek<u64>, _) = (list_page::seek(params, |text| text.parse().ok())?, Filters::of(params)?);
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(api, &at.workspace).await?;
     let texts = page.texts;
@@ -114,19 +123,24 @@ async fn show_list(
     let links = list.links(texts, href);
     let status = if sent.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
     let retention = duration(api.policy.limits.dropped_retention);
+    let names = contacts::of_events(api, &page, at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
     let list = DroppedEvents {
+        views: Views::find(api, texts, (at, &tab.path), &endpoint, View::Dropped).await?,
+        panel: Panel::new(texts, &tab.path, params),
+        has_contacts: !names.is_empty(),
         tab,
-        intro: (texts.dropped.intro)(&retention),
+        expires: endpoint.dropped.expires_ms.map(Timestamp),
         empty_hint: (texts.dropped.empty_hint)(&retention),
         reasons: reasons(texts),
         count,
-        rows: list.rows.into_iter().filter_map(|event| row(api, texts, event)).collect(),
+        rows: list.rows.into_iter().filter_map(|event| row(api, texts, event, &names)).collect(),
         links,
         filters,
         form: sent.unwrap_or_else(ReplayForm::empty),
         progress: Progress::find(api, &page, at).await?,
         event_types: event_names::options(texts, &api.event_types),
         may_resend: page.may_write() && !endpoint.paused,
+        is_disabled: endpoint.disabled.is_some(),
         texts,
         page,
     };
@@ -134,13 +148,13 @@ async fn show_list(
 }
 
 /// `None` if the event was not dropped.
-fn row(api: &Api, texts: &Texts, event: ResendableEvent) -> Option<Row> {
+fn row(api: &Api, texts: &Texts, event: ResendableEvent, contacts: &HashMap<EventId, String>) -> Option<Row> {
     let (reason, dropped_ms) = event.dropped?;
     Some(Row {
         event_name: event_names::name(texts, &api.event_types, &event.event_type),
         event_path: path_segment(&event.id),
         reason: reason_name(texts, reason),
-        received: Timestamp(event.received_ms),
+        contact: contacts.get(&event.id).cloned(),
         dropped: Timestamp(dropped_ms),
         event_id: event.id,
     })

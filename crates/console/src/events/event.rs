@@ -13,6 +13,7 @@ use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
 use recadero_api::{Api, Code, Problem, ProblemReason, audit};
 use recadero_core::decide::ids::EventId;
+use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 
 use self::elsewhere::Elsewhere;
@@ -20,6 +21,7 @@ use self::event_state::EventState;
 use self::exchange::{AttemptDetails, Body};
 use self::place::QueuePlaceView;
 use self::unblock::event_path;
+use super::contacts;
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::frame::problem;
@@ -49,16 +51,22 @@ struct EventPage {
     endpoint_path: String,
     name: String,
     event_id: EventId,
-    received: Option<Timestamp>,
+    contact: Option<String>,
+    /// When it entered the queue, with the name of that time.
+    received: Option<(Text, Timestamp)>,
+    is_test: bool,
     /// The class and the label of the state.
     state: (&'static str, Text),
     can_resend: bool,
-    /// Whether it waits for a retry, and the user may retry or skip it.
-    can_unblock: bool,
+    can_retry: bool,
+    /// Whether it has failed and is first in its lane, and the user may skip it.
+    can_skip: bool,
     is_expired: bool,
     /// `None` if it is no longer stored.
     body: Option<Body>,
     attempts: Vec<AttemptDetails>,
+    /// Whether the open attempt has failed. The attempts then come before the body.
+    shows_failure: bool,
     has_more_attempts: bool,
     newest: String,
     place: Option<QueuePlaceView>,
@@ -93,12 +101,15 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     }
     let state = EventState::of(&endpoint, located.as_ref(), attempts.first());
     let place = located.as_ref().and_then(|located| located.place.as_ref()).filter(|_| state.is_waiting());
+    let is_first = place.is_some_and(|place| place.events_ahead == 0);
     let place = place.map(|place| QueuePlaceView::new(&api, texts, &endpoint, place));
     let stored = located.map(|located| located.event);
     let page = page.in_workspace(&api, &at.workspace).await?;
     let event_type = stored.as_ref().map(|event| &event.event_type).or(attempts.first().map(|it| &it.row.event_type));
     let name = event_type.map(|event_type| event_names::name(texts, &api.event_types, event_type)).unwrap_or_default();
-    let elsewhere = match event_type {
+    let is_test = attempts.first().is_some_and(Attempt::is_test);
+    let received = stored.as_ref().map(|event| received(texts, event, &attempts));
+    let elsewhere = match event_type.filter(|_| !is_test) {
         Some(event_type) => elsewhere::find(&api, &page, &at, event_type).await?,
         None => Elsewhere::default(),
     };
@@ -119,7 +130,11 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
         let is_open = selected == Some(attempt.number);
         AttemptDetails::new(&api, &page, &parent_path, &endpoint, stored.as_ref(), attempt, is_open)
     };
-    let attempts = attempts.into_iter().map(details).collect();
+    let mut attempts: Vec<_> = attempts.into_iter().map(details).collect();
+    if let Some(last) = attempts.first_mut().filter(|_| state.is_waiting()) {
+        last.summary.still_waits(texts, &endpoint);
+    }
+    let may_act = page.may_write() && !endpoint.paused;
     Ok(show(&EventPage {
         breadcrumbs: page.breadcrumbs(vec![
             Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(&parent)) },
@@ -129,12 +144,16 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
         path: format!("{}{}", page.base(), event_path(&at)),
         endpoint_path: parent_path.clone(),
         name,
-        received: stored.as_ref().map(|event| Timestamp(event.at_ms)),
+        contact: stored.as_ref().and_then(contacts::name),
+        received,
+        is_test,
         state: (state.class(), state.label(texts)),
-        can_resend: page.may_write() && !endpoint.paused && stored.is_some() && state.can_be_resent(),
-        can_unblock: page.may_write() && !endpoint.paused && state == EventState::Retrying,
+        can_resend: may_act && stored.is_some() && state.can_be_resent(),
+        can_retry: may_act && state == EventState::Retrying,
+        can_skip: may_act && (state == EventState::Retrying || state == EventState::OnHold && is_first),
         is_expired: stored.is_none(),
         body,
+        shows_failure: attempts.iter().any(|attempt| attempt.is_open && attempt.explanation.is_some()),
         attempts,
         has_more_attempts,
         newest: (texts.event.newest)(ATTEMPTS_MAX),
@@ -146,6 +165,12 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
         event_id: at.event,
         page,
     }))
+}
+
+/// The store has only the last time that an event entered the queue, which a resend or a restore replaces.
+fn received(texts: &Texts, event: &QueuedEvent, attempts: &[Attempt]) -> (Text, Timestamp) {
+    let is_first_time = !event.resend && attempts.iter().all(|attempt| attempt.at_ms >= event.at_ms);
+    (if is_first_time { texts.terms.received } else { texts.event_list.queued_again }, Timestamp(event.at_ms))
 }
 
 /// The body as a file, byte for byte. It is an attachment, so that no browser shows it as a page.

@@ -25,10 +25,27 @@ use crate::widgets::sort::Sort;
 /// An event with its attempts.
 pub struct LoggedEvent {
     pub latest: AttemptSummary,
+    /// The name of its contact, once [`contacts::complete`](super::contacts::complete) has found it.
+    pub contact: Option<String>,
     /// The attempts before the latest one, newest first.
     pub earlier: Vec<AttemptSummary>,
     /// Whether only earlier attempts match the filter, and have to be seen.
     pub is_open: bool,
+}
+
+impl LoggedEvent {
+    /// Whether a list needs a column for contacts.
+    pub fn any_has_contact(events: &[Self]) -> bool {
+        events.iter().any(|event| event.contact.is_some())
+    }
+}
+
+/// How many events the log has, whatever the filter. One that failed and was then delivered counts as both.
+#[derive(Clone, Copy)]
+pub struct Totals {
+    pub all: u64,
+    pub delivered: u64,
+    pub failed: u64,
 }
 
 /// What the log can be sorted by.
@@ -73,6 +90,7 @@ pub struct EventLog {
     pub newest: u64,
     /// Attempts with lower numbers may have been followed by a delivery that the log no longer has.
     complete_from: u64,
+    pub totals: Totals,
 }
 
 struct Event {
@@ -123,11 +141,16 @@ impl EventLog {
                 events.push(Event { attempts: Vec::new(), matching: None });
             }
             let event = &mut events[index];
-            event.matching = event.matching.or_else(|| filter.matches(&attempt).then_some(attempt.number));
+            event.matching = event.matching.or_else(|| matches(filter, &attempt).then_some(attempt.number));
             event.attempts.push(attempt);
         }
+        let count = |outcome| {
+            let filter = Filter { outcome, ..Filter::default() };
+            events.iter().filter(|event| event.attempts.iter().any(|attempt| matches(&filter, attempt))).count() as u64
+        };
+        let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed: count(Some("failed")) };
         events.retain(|event| event.matching.is_some());
-        Self { events, newest, complete_from }
+        Self { events, newest, complete_from, totals }
     }
 
     /// How many events match the filter.
@@ -160,10 +183,15 @@ impl EventLog {
             if latest.number < self.complete_from && latest.next.as_ref().is_some_and(|next| next.at.is_some()) {
                 latest.next = Some(Next { text: texts.log.later_gone, at: None });
             }
-            Some(LoggedEvent { latest, earlier: summaries.collect(), is_open })
+            Some(LoggedEvent { latest, contact: None, earlier: summaries.collect(), is_open })
         };
         Some(page.filter_map(show))
     }
+}
+
+/// A test event is neither a delivery nor a failure of the endpoint.
+fn matches(filter: &Filter<'_>, attempt: &Attempt) -> bool {
+    filter.matches(attempt) && !(attempt.is_test() && filter.outcome.is_some())
 }
 
 #[cfg(test)]

@@ -17,12 +17,15 @@ use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
+use super::contacts;
 use super::retries::{Retries, retries};
+use super::views::{View, Views};
 use crate::frame::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::{ListPage, PageLinks};
+use crate::widgets::panel::Panel;
 use crate::widgets::timestamp::Timestamp;
 use crate::widgets::url_query::url_query;
 use crate::widgets::{event_names, list_page};
@@ -39,6 +42,7 @@ struct Queue {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
+    views: Views,
     /// Why no events are sent.
     held: Option<Text>,
     retries: Retries,
@@ -46,15 +50,18 @@ struct Queue {
     /// How many events there are.
     count: String,
     rows: Vec<Row>,
+    has_contacts: bool,
     links: PageLinks,
+    panel: Panel,
 }
 
 struct Row {
     event_name: String,
     event_id: EventId,
     event_path: String,
-    sequence: u64,
-    received: Timestamp,
+    contact: Option<String>,
+    /// When it was received, resent or restored.
+    since: Timestamp,
 }
 
 pub fn routes() -> Router<Arc<Api>> {
@@ -73,15 +80,19 @@ async fn queue(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
+    let names = contacts::of_events(&api, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
     let row = |event: PastEvent| Row {
+        contact: names.get(&event.id).cloned(),
         event_name: event_names::name(texts, &api.event_types, &event.event_type),
         event_path: path_segment(&event.id),
         event_id: event.id,
-        sequence: event.seq,
-        received: Timestamp(event.at_ms),
+        since: Timestamp(event.at_ms),
     };
     Ok(show(&Queue {
         texts,
+        views: Views::find(&api, texts, (&at, &tab.path), &endpoint, View::Waiting).await?,
+        panel: Panel::new(texts, &tab.path, &params),
+        has_contacts: !names.is_empty(),
         tab,
         held: held(texts, &endpoint),
         retries: retries(&api, texts, &at.workspace, &endpoint).await?,

@@ -31,8 +31,19 @@ macro_rules! asset {
     };
 }
 
+/// The files of the style sheet as one, so that a page needs one request. `base.css` describes them.
+const STYLE_SHEET: &str = concat!(
+    include_str!("../../templates/console/assets/css/base.css"),
+    include_str!("../../templates/console/assets/css/frame.css"),
+    include_str!("../../templates/console/assets/css/controls.css"),
+    include_str!("../../templates/console/assets/css/tables.css"),
+    include_str!("../../templates/console/assets/css/webhooks.css"),
+    include_str!("../../templates/console/assets/css/forms.css"),
+    include_str!("../../templates/console/assets/css/events.css"),
+);
+
 const ASSETS: [Asset; 4] = [
-    asset!("console.css", "console.css", "text/css; charset=utf-8"),
+    Asset { name: "console.css", media_type: "text/css; charset=utf-8", text: STYLE_SHEET },
     asset!("console.js", "console.js", "text/javascript; charset=utf-8"),
     asset!("htmx.js", "htmx-2.0.11.min.js", "text/javascript; charset=utf-8"),
     asset!("icon.svg", "icon.svg", "image/svg+xml"),

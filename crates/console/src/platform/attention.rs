@@ -22,6 +22,7 @@ use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::{Attempt, Endpoint};
 
 use self::selection::{Count, Criterion, Selection, SelectionLink};
+use super::workspace_link::WorkspaceLink;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::state::{State, StateWithCause};
@@ -80,8 +81,7 @@ struct List {
 struct Row {
     path: String,
     name: WebhookName,
-    workspace: String,
-    workspace_path: String,
+    workspace: WorkspaceLink,
     state: StateWithCause,
     /// Whether the owner was told, if the webhook is disabled.
     notices: Vec<String>,
@@ -95,8 +95,7 @@ struct Row {
 
 /// A workspace with the webhooks that are in the lists.
 struct WorkspaceRow {
-    path: String,
-    name: String,
+    link: WorkspaceLink,
     plan: String,
     notified: String,
     failing: usize,
@@ -198,8 +197,7 @@ async fn workspaces(
     let read = async |(id, (failing, disabled, queued)): (&WorkspaceId, (usize, usize, u64))| {
         let record = api.store.workspace(id).await?.unwrap_or_default();
         Ok::<_, Problem>(WorkspaceRow {
-            path: format!("{}/workspaces/{id}", page.base()),
-            name: if record.name.is_empty() { id.to_string() } else { format!("{} ({id})", record.name) },
+            link: WorkspaceLink::new(page, id, &record),
             plan: if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan },
             notified: record.notify.join(", "),
             failing,
@@ -228,8 +226,7 @@ async fn row(api: &Api, page: &Page, (workspace, endpoint): (WorkspaceId, Endpoi
     Ok(Row {
         path: format!("{workspace_path}/endpoints/{}", endpoint.id),
         name: WebhookName::of(&endpoint.config),
-        workspace: workspace.to_string(),
-        workspace_path,
+        workspace: WorkspaceLink::find(api, page, &workspace).await?,
         state: StateWithCause::new(api, texts, state, &endpoint),
         notices: owner::notices(api, texts, &workspace, &endpoint).await?,
         last_error: last_error.map(|last| (result::label(texts, &last.row, api.policy.timeout), Timestamp(last.at_ms))),
@@ -247,10 +244,10 @@ async fn failing_since(
     endpoint: &Endpoint,
 ) -> Result<Option<(Text, Timestamp)>, Problem> {
     let attempts = api.store.attempts(workspace, &endpoint.id, None, ATTEMPTS_MAX).await?;
-    let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered;
+    let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
     let is_older = attempts.len() == ATTEMPTS_MAX && !attempts.iter().any(|attempt| is_delivered(&attempt));
     let label = if is_older { texts.attention.failing_since_before } else { texts.attention.failing_since };
-    let failures = attempts.iter().take_while(|attempt| !is_delivered(attempt));
+    let failures = attempts.iter().filter(|attempt| !attempt.is_test()).take_while(|attempt| !is_delivered(attempt));
     let first = failures.filter(|attempt| matches!(attempt.row.outcome, Outcome::Failed(_))).last();
     Ok(first.map(|first| (label, Timestamp(first.at_ms))))
 }

@@ -1,5 +1,6 @@
 //! The rejected events, for administrators. They can be replayed after their cause is fixed.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use askama::Template;
@@ -12,8 +13,10 @@ use recadero_api::page::{Params, encode_cursor};
 use recadero_api::rejected::RejectedView;
 use recadero_api::{Api, Code, Problem, ProblemReason};
 use recadero_core::decide::event::RejectReason;
+use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::rejects::LIST_MAX;
 
+use super::workspace_link::WorkspaceLink;
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
@@ -31,6 +34,8 @@ struct RejectedEvents {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     rows: Vec<RejectedView>,
+    /// The workspaces of the rows that exist, by id.
+    workspaces: BTreeMap<String, WorkspaceLink>,
     links: PageLinks,
 }
 
@@ -55,9 +60,15 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let previous = (skip > 0).then(|| encode_cursor(&skip.saturating_sub(PAGE_ROWS).to_string()));
     let href = |cursor: &str| format!("{}/rejected?cursor={cursor}", page.base());
     let links = PageLinks::new(texts, previous.as_deref(), next.as_deref(), href);
-    let rows = messages.into_iter().take(PAGE_ROWS).map(RejectedView::from).collect();
+    let rows: Vec<_> = messages.into_iter().take(PAGE_ROWS).map(RejectedView::from).collect();
+    let mut workspaces = BTreeMap::new();
+    for id in rows.iter().filter_map(|row| WorkspaceId::parse(row.workspace.as_deref()?)) {
+        if let Some(record) = api.store.workspace(&id).await? {
+            workspaces.insert(id.to_string(), WorkspaceLink::new(&page, &id, &record));
+        }
+    }
     let breadcrumbs = vec![Breadcrumb::current(texts.rejected.title)];
-    Ok(show(&RejectedEvents { page, breadcrumbs, texts, rows, links }))
+    Ok(show(&RejectedEvents { page, breadcrumbs, texts, rows, workspaces, links }))
 }
 
 async fn replay(page: Page, _: Admin, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {

@@ -1,4 +1,5 @@
-//! The search of administrators. It finds workspaces, webhooks and events, and goes there if there is only one result.
+//! The search of administrators. It finds workspaces, webhooks and events. It goes straight to a workspace whose id was
+//! entered, and to a webhook or event that is the only result.
 //!
 //! Contacts are only found within a workspace, because each webhook's log hashes their ids with a key of its own.
 
@@ -15,16 +16,18 @@ use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
+use recadero_core::decide::search_text::SearchText;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::seek::Seek;
+use recadero_core::store::search::{Found, Search};
 
+use super::workspace_link::WorkspaceLink;
 use crate::events::attempt_summary::path_segment;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
 use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 
-/// Results of each kind.
+/// The number of results after which a page ends.
 const RESULTS_MAX: usize = 25;
 
 /// The number of workspaces that are searched for an event. Usually only one has it.
@@ -41,10 +44,13 @@ struct Results {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     query: String,
-    workspaces: Vec<WorkspaceId>,
-    webhooks: Vec<Webhook>,
+    /// With their e-mail addresses.
+    workspaces: Vec<(WorkspaceLink, String)>,
+    webhooks: Vec<(Webhook, WorkspaceLink)>,
     /// Which logs were searched, if not all of them.
     searched: Option<String>,
+    /// The URL of the next step, if there are workspaces left to search.
+    further: Option<String>,
 }
 
 /// What the logs of a workspace have on an id.
@@ -76,31 +82,51 @@ pub fn routes() -> Router<Arc<Api>> {
 
 async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
     let query = params.get("query").unwrap_or_default().trim().to_owned();
-    let (mut workspaces, mut webhooks, mut searched) = (Vec::new(), Vec::new(), None);
-    if !query.is_empty() {
-        workspaces = api.store.workspaces(Seek::First, Some(&query), RESULTS_MAX).await?;
-        if workspaces.iter().any(|workspace| workspace.as_str() == query) {
-            return Ok(page.context.redirect(&format!("/workspaces/{query}")));
-        }
-        let found = api.store.find_endpoints(&query, RESULTS_MAX).await?;
-        let found = api.read_endpoints(&found).await?;
-        webhooks = found.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)).collect();
-        if workspaces.is_empty() && webhooks.is_empty() {
-            LogResults { webhooks, searched } = find_event(&api, page.texts, &query).await?;
-        }
-        if workspaces.is_empty()
-            && webhooks.is_empty()
-            && let Some(path) = path_within_workspace(&api, &query).await?
-        {
+    let (texts, after) = (page.texts, params.get("after").and_then(WorkspaceId::parse));
+    if let Some(id) = WorkspaceId::parse(&query)
+        && exists(&api, &id).await?
+    {
+        return Ok(page.context.redirect(&format!("/workspaces/{id}")));
+    }
+    let is_first_step = after.is_none();
+    let found = match SearchText::new(&query) {
+        Some(text) => api.store.search(&Search { after, ..Search::new(text, RESULTS_MAX) }).await?,
+        None => Found::default(),
+    };
+    let LogResults { mut webhooks, searched } =
+        if is_first_step { find_event(&api, texts, &query).await? } else { LogResults::default() };
+    let endpoints = api.read_endpoints(&found.endpoints).await?;
+    webhooks.extend(endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)));
+    if is_first_step && found.workspaces.is_empty() {
+        let path = match &*webhooks {
+            [] => path_within_workspace(&api, &query).await?,
+            [only] if searched.is_none() && found.next.is_none() => Some(only.path.clone()),
+            _ => None,
+        };
+        if let Some(path) = path {
             return Ok(page.context.redirect(&path));
         }
     }
-    if let ([], [only], None) = (&*workspaces, &*webhooks, &searched) {
-        return Ok(page.context.redirect(&only.path));
-    }
-    let texts = page.texts;
+    let with_addresses = async |id: WorkspaceId| {
+        let record = api.store.workspace(&id).await?.unwrap_or_default();
+        Ok::<_, Problem>((WorkspaceLink::new(&page, &id, &record), record.notify.join(", ")))
+    };
+    let with_workspace = async |webhook: Webhook| {
+        let workspace = WorkspaceLink::find(&api, &page, &webhook.workspace).await?;
+        Ok::<_, Problem>((webhook, workspace))
+    };
+    let workspaces =
+        stream::iter(found.workspaces).map(with_addresses).buffered(CONCURRENT_READS).try_collect().await?;
+    let webhooks = stream::iter(webhooks).map(with_workspace).buffered(CONCURRENT_READS).try_collect().await?;
+    let further = found.next.map(|after| url_query([("query", &*query), ("after", after.as_str())]));
+    let further = further.map(|step| format!("{}/search?{step}", page.base()));
     let breadcrumbs = vec![Breadcrumb::current(texts.search.title)];
-    Ok(show(&Results { page, breadcrumbs, texts, query, workspaces, webhooks, searched }))
+    Ok(show(&Results { page, breadcrumbs, texts, query, workspaces, webhooks, searched, further }))
+}
+
+/// Whether a workspace was set or has endpoints.
+async fn exists(api: &Api, workspace: &WorkspaceId) -> Result<bool, Problem> {
+    Ok(api.store.workspace(workspace).await?.is_some() || !api.store.routing(workspace).await?.routes.is_empty())
 }
 
 /// The pages of an event at each webhook that has a record of it.

@@ -1,5 +1,6 @@
 //! All workspaces, for administrators.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use askama::Template;
@@ -13,7 +14,11 @@ use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::search_text::SearchText;
+use recadero_core::store::search::Search;
+use recadero_core::store::seek::Seek;
 
+use super::workspace_link::WorkspaceLink;
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
@@ -40,8 +45,7 @@ struct Workspaces {
 }
 
 struct Row {
-    id: WorkspaceId,
-    name: String,
+    link: WorkspaceLink,
     plan: String,
     /// Whether the plan includes webhooks.
     is_entitled: bool,
@@ -63,13 +67,12 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let href =
         |cursor: &str| format!("{}/workspaces?{}", page.base(), url_query([("query", &*query), ("cursor", cursor)]));
     let seek = list_page::seek(&params, WorkspaceId::parse)?;
-    let filter = Some(query.as_str()).filter(|query| !query.is_empty());
-    let ids = api.store.workspaces(seek.as_ref(), filter, PAGE_ROWS + 1).await?;
+    let ids = matching(&api, seek.as_ref(), query.trim()).await?;
     let Some(list) = ListPage::new(&seek, ids, PAGE_ROWS, ToString::to_string) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let rows = stream::iter(list.rows).map(|id| row(&api, id)).buffered(CONCURRENT_READS).try_collect().await?;
+    let rows = stream::iter(list.rows).map(|id| row(&api, &page, id)).buffered(CONCURRENT_READS).try_collect().await?;
     let breadcrumbs = vec![Breadcrumb::current(texts.workspaces.title)];
     Ok(show(&Workspaces { page, breadcrumbs, texts, query, rows, links }))
 }
@@ -99,13 +102,25 @@ async fn revoke(
     Ok(Flash::success((page.texts.workspaces.revoked)(workspace.as_str())).redirect(&page, "/workspaces"))
 }
 
-async fn row(api: &Api, id: WorkspaceId) -> Result<Row, Problem> {
+/// The workspaces of a page, and one more. Names and addresses are matched in one step of a search, ids in all workspaces.
+async fn matching(api: &Api, seek: Seek<&WorkspaceId>, query: &str) -> Result<Vec<WorkspaceId>, Problem> {
+    let Some(text) = SearchText::new(query) else { return Ok(api.store.workspaces(seek, None, PAGE_ROWS + 1).await?) };
+    let found = api.store.search(&Search { has_endpoints: false, ..Search::new(text, usize::MAX) }).await?;
+    let mut ids = BTreeSet::from_iter(found.workspaces);
+    if found.next.is_some() {
+        ids.extend(api.store.workspaces(seek, Some(query), PAGE_ROWS + 1).await?);
+    }
+    Ok(seek.select(ids.iter(), PAGE_ROWS + 1, Ord::cmp).into_iter().cloned().collect())
+}
+
+async fn row(api: &Api, page: &Page, id: WorkspaceId) -> Result<Row, Problem> {
     let record = api.store.workspace(&id).await?;
     // The routing table lists the endpoints, so they need not be read to count them.
     let endpoints = api.store.routing(&id).await?.routes.len();
     let is_entitled = api.policy.plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str()));
     let is_set = record.is_some();
     let record = record.unwrap_or_default();
+    let link = WorkspaceLink::new(page, &id, &record);
     let plan = if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan };
-    Ok(Row { id, name: record.name, plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
+    Ok(Row { link, plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
 }

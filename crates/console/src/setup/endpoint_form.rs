@@ -23,6 +23,7 @@ use uuid::Uuid;
 use self::conditions::ConditionForm;
 use self::errors::FormErrors;
 use self::fields::Fields;
+use super::after_last_attempt::AfterLastAttempt;
 use super::client_certificate::CertificateFields;
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
@@ -67,6 +68,7 @@ struct Form {
     auth: AuthFields,
     certificate: CertificateFields,
     rate: RateFields,
+    after_last_attempt: AfterLastAttempt,
     /// Whether endpoints can be enabled automatically.
     can_recover: bool,
     errors: FormErrors,
@@ -257,8 +259,9 @@ async fn show_form(
         auth: AuthFields::new(&page, texts, &fields.auth, problem.as_ref()),
         certificate: CertificateFields::new(&page, texts, &fields.certificate, problem.as_ref()),
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
+        after_last_attempt: AfterLastAttempt::new(texts, api, fields.on_exhausted),
         can_recover: can_recover(api),
-        errors: problem.map(|problem| FormErrors::new(texts, &problem)).unwrap_or_default(),
+        errors: problem.map(|problem| FormErrors::new(texts, &api.event_types, &problem)).unwrap_or_default(),
         action,
         cancel,
         key,

@@ -92,7 +92,9 @@ struct Secret<'a> {
     secret: &'a str,
     warnings: Vec<String>,
     overlap: Option<Overlap>,
-    next_steps: Text,
+    /// Whether the webhook is new and can be tested.
+    offers_test: bool,
+    is_unverified: bool,
     endpoint_path: String,
     snippets: Snippets,
 }
@@ -120,7 +122,8 @@ pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint,
             Vec::new()
         },
         overlap: Overlap::of(&page, workspace, endpoint, api.now_ms()),
-        next_steps: if endpoint.config.unverified { texts.secret.next_verify } else { texts.secret.next_steps },
+        offers_test: occasion == Occasion::EndpointAdded && !endpoint.config.unverified,
+        is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
         snippets: Snippets::new(texts),
         page,

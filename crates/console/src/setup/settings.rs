@@ -1,4 +1,4 @@
-//! The settings of an endpoint: what it is subscribed to, and how to disable or delete it.
+//! The settings of an endpoint: what it is subscribed to, its signing secret, and how to disable or delete it.
 
 use std::sync::Arc;
 
@@ -9,16 +9,22 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
+use recadero_core::decide::conditions::Pattern;
+use recadero_core::decide::ids::EventType;
 use recadero_core::decide::receiver_auth::ReceiverAuth;
-use recadero_core::store::records::Endpoint;
+use recadero_core::decide::subscription::is_subscribed;
+use recadero_core::store::records::{Config, Endpoint};
 
+use super::after_last_attempt::Rule;
 use super::condition_warnings::condition_warnings;
+use super::endpoint_form::conditions::ConditionFields;
+use super::exclusions::Exclusions;
+use super::signing::Signing;
 use crate::frame::page::{Page, show};
-use crate::texts::Texts;
+use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
-use crate::webhooks::endpoints::all_event_names;
-use crate::widgets::event_names::name;
+use crate::widgets::event_names::{includes_all, name};
 use crate::widgets::timestamp::Timestamp;
 
 #[derive(Template)]
@@ -28,14 +34,28 @@ struct SettingsPage {
     texts: &'static Texts,
     tab: EndpointTab,
     endpoint: Endpoint,
-    event_names: String,
-    /// The names of event types with conditions, and their patterns.
-    conditions: Vec<(String, String)>,
+    has_all_events: bool,
+    event_types: Vec<ListedType>,
     warnings: Vec<String>,
+    exclusions: Option<Exclusions>,
+    after_last_attempt: Rule,
+    signing: Signing,
     header_names: String,
     /// The rate of the endpoint, or of its workspace.
     rate: Option<String>,
+    /// Whether endpoints can be enabled automatically.
+    can_recover: bool,
     changed: Timestamp,
+}
+
+/// An event type that the endpoint is subscribed to by name, or has a condition for.
+struct ListedType {
+    name: String,
+    is_subscribed: bool,
+    /// The condition as the fields of the form have it.
+    fields: Vec<(Text, String)>,
+    /// What the fields cannot show, as JSON.
+    pattern: String,
 }
 
 pub fn routes() -> Router<Arc<Api>> {
@@ -51,20 +71,36 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         None => api.store.workspace(&at.workspace).await?.and_then(|workspace| workspace.rate),
     };
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();
-    let conditions = endpoint.config.conditions.clone();
-    let conditions = conditions
-        .iter()
-        .map(|(event_type, pattern)| (name(texts, &api.event_types, event_type), pattern.as_str().to_owned()));
     Ok(show(&SettingsPage {
         texts,
         tab: EndpointTab::find(&api, &page, &at, &endpoint, Tab::Settings).await?,
-        event_names: all_event_names(texts, &api.event_types, &endpoint),
-        conditions: conditions.collect(),
+        has_all_events: includes_all(&endpoint.config.events),
+        event_types: listed_types(&api, texts, &endpoint.config),
         warnings: condition_warnings(&api, texts, &endpoint),
+        exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
+        after_last_attempt: Rule::new(texts, &api.policy, endpoint.on_exhausted),
+        signing: Signing::new(&api, &page, &at, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),
+        can_recover: !api.policy.recovery.is_empty(),
         changed: Timestamp(endpoint.config.updated_ms),
         endpoint,
         page,
     }))
+}
+
+fn listed_types(api: &Api, texts: &Texts, config: &Config) -> Vec<ListedType> {
+    let named = if includes_all(&config.events) { &[] } else { &config.events[..] };
+    let others = config.conditions.iter().map(|(event_type, _)| event_type).filter(|it| !named.contains(it));
+    let listed = |event_type: &EventType| {
+        let pattern = config.conditions.get(event_type).map(Pattern::as_str);
+        let condition = ConditionFields::from_pattern(event_type.as_str(), pattern);
+        ListedType {
+            name: name(texts, &api.event_types, event_type),
+            is_subscribed: is_subscribed(&config.events, event_type),
+            fields: condition.in_words(texts),
+            pattern: condition.pattern,
+        }
+    };
+    named.iter().chain(others).map(listed).collect()
 }

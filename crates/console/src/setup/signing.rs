@@ -1,9 +1,10 @@
-//! The signing secret, receivers that verify signatures, and the check of a request that a receiver got. E-mails about
-//! rejected requests link to this page.
+//! The signing secret, receivers that verify signatures, and the check of a request that a receiver got. They are a part
+//! of the settings, and also a page of their own, to which e-mails about rejected requests link.
 
 use std::sync::Arc;
 
 use askama::Template;
+use askama::filters::HtmlSafe;
 use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
@@ -12,8 +13,10 @@ use recadero_api::endpoints::public_key::public_key;
 use recadero_api::path::EndpointPath;
 use recadero_api::verify::signature_headers;
 use recadero_api::{Api, Problem};
-use recadero_core::webhook::sign::Verdict;
+use recadero_core::store::records::Endpoint;
+use recadero_core::webhook::sign::{Mistake, Verdict};
 
+use super::pasted_headers::pasted_headers;
 use super::rotation::Overlap;
 use super::secret::Snippets;
 use crate::access::form::FormData;
@@ -21,27 +24,65 @@ use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
+use crate::webhooks::questions::endpoint_path;
 
 #[derive(Template)]
 #[template(path = "console/signing.html")]
-struct Signing {
+struct SigningPage {
     page: Page,
     texts: &'static Texts,
     tab: EndpointTab,
+    signing: Signing,
+}
+
+/// A part of a page.
+#[derive(Template)]
+#[template(path = "console/signing_section.html")]
+pub struct Signing {
+    page: Page,
+    texts: &'static Texts,
+    /// The path of the endpoint's page.
+    path: String,
     overlap: Option<Overlap>,
     /// The key for Ed25519 signatures.
     public_key: Option<String>,
     snippets: Snippets,
+    /// Whether the check and the code are unfolded.
+    is_open: bool,
+    check: Check,
+}
+
+/// The template escapes its values.
+impl HtmlSafe for Signing {}
+
+/// A pasted request, and what was found.
+#[derive(Default)]
+struct Check {
     headers: String,
     body: String,
     results: Vec<CheckResult>,
 }
 
-/// The result for one signature.
+/// The result for one signature, or for a request without any.
 struct CheckResult {
-    header: &'static str,
+    header: Option<&'static str>,
     is_valid: bool,
     text: String,
+}
+
+impl Signing {
+    pub fn new(api: &Api, page: &Page, at: &EndpointPath, endpoint: &Endpoint) -> Self {
+        Self {
+            page: page.clone(),
+            texts: page.texts,
+            path: format!("{}{}", page.base(), endpoint_path(at)),
+            overlap: Overlap::of(page, &at.workspace, endpoint, api.now_ms()),
+            public_key: public_key(endpoint),
+            snippets: Snippets::new(page.texts),
+            is_open: false,
+            check: Check::default(),
+        }
+    }
 }
 
 impl CheckResult {
@@ -49,9 +90,11 @@ impl CheckResult {
         let text = match verdict {
             Ok(secrets) if secrets.contains(&0) => texts.check.valid.to_owned(),
             Ok(_) => texts.check.valid_with_earlier.to_owned(),
+            // People often paste only some headers, so this says nothing about the request.
+            Err(Mistake::MissingHeader(name)) => (texts.setup.missing_header)(name.as_str()),
             Err(mistake) => (texts.mistake)(mistake),
         };
-        Self { header, is_valid: verdict.is_ok(), text }
+        Self { header: Some(header), is_valid: verdict.is_ok(), text }
     }
 }
 
@@ -60,43 +103,34 @@ pub fn routes() -> Router<Arc<Api>> {
 }
 
 async fn show_empty(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    show_page(&api, page, &at, [String::new(), String::new()], Vec::new()).await
+    show_page(&api, page, &at, Check::default()).await
 }
 
 async fn check(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
     // Not trimmed, because whitespace matters. Browsers send line breaks as CR LF.
     let text = |name| form.get_all(name).next().unwrap_or_default().replace("\r\n", "\n");
     let (headers, body) = (text("headers"), text("body"));
-    let pairs = headers.lines().filter_map(|line| line.split_once(':'));
-    let (headers_map, sent) = (signature_headers(pairs), body.clone().into());
-    let diagnosis = api.diagnose_signatures(&at.workspace, &at.endpoint, headers_map, sent, api.now_ms()).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    let results = vec![
-        CheckResult::of(page.texts, "webhook-signature", &diagnosis.standard),
-        CheckResult::of(page.texts, "X-Webhook-Signature", &diagnosis.body),
-    ];
-    show_page(&api, page, &at, [headers, body], results).await
+    let known = signature_headers(pasted_headers(&headers).iter().map(|(name, value)| (&**name, &**value)));
+    let results = if known.is_empty() {
+        vec![CheckResult { header: None, is_valid: false, text: page.texts.setup.no_headers.to_owned() }]
+    } else {
+        let sent = body.clone().into();
+        let diagnosis = api.diagnose_signatures(&at.workspace, &at.endpoint, known, sent, api.now_ms()).await?;
+        vec![
+            CheckResult::of(page.texts, "webhook-signature", &diagnosis.standard),
+            CheckResult::of(page.texts, "X-Webhook-Signature", &diagnosis.body),
+        ]
+    };
+    show_page(&api, page, &at, Check { headers, body, results }).await
 }
 
-async fn show_page(
-    api: &Api,
-    page: Page,
-    at: &EndpointPath,
-    [headers, body]: [String; 2],
-    results: Vec<CheckResult>,
-) -> Result<Response, Problem> {
-    let texts = page.texts;
+async fn show_page(api: &Api, page: Page, at: &EndpointPath, check: Check) -> Result<Response, Problem> {
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(show(&Signing {
-        texts,
+    let page = page.in_workspace(api, &at.workspace).await?;
+    Ok(show(&SigningPage {
+        texts: page.texts,
         tab: EndpointTab::find(api, &page, at, &endpoint, Tab::Signing).await?,
-        overlap: Overlap::of(&page, &at.workspace, &endpoint, api.now_ms()),
-        public_key: public_key(&endpoint),
-        snippets: Snippets::new(texts),
-        headers,
-        body,
-        results,
+        signing: Signing { is_open: true, check, ..Signing::new(api, &page, at, &endpoint) },
         page,
     }))
 }

@@ -3,14 +3,18 @@
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod enable;
 mod erasure;
+mod event_list;
 mod history;
 mod lists;
 mod mistakes;
 mod notices;
+mod overview;
 mod platform;
 mod problems;
 mod receiver;
+mod setup;
 mod webhook;
 
 pub static TEXTS: Texts = Texts {
@@ -50,7 +54,7 @@ pub static TEXTS: Texts = Texts {
         event: "Event",
         event_type: "Event type",
         events: "Events",
-        lanes: "Lanes",
+        lanes: "Simultaneous deliveries",
         next_attempt: "Next attempt",
         none: "None",
         oldest_event: "Oldest queued event",
@@ -97,7 +101,11 @@ pub static TEXTS: Texts = Texts {
     },
     sign_in: SignIn {
         title: "Sign in",
-        intro: "Open the console from your platform's settings, or sign in with a token.",
+        from_platform: "To see your webhooks, sign in to your account and open your workspace's",
+        platform_path: "Settings → Integrations → Webhooks",
+        with_account: "Sign in with your account, and you will be back on the page that you opened.",
+        to_platform: "Continue to your account",
+        with_token: "For developers and support",
         token: "Token",
         token_hint: "Workspace tokens start with rwt_.",
         invalid_token: "Invalid or expired token",
@@ -117,7 +125,9 @@ pub static TEXTS: Texts = Texts {
     demo: platform::DEMO,
     state: webhook::STATE,
     webhooks: webhook::WEBHOOKS,
-    overview: webhook::OVERVIEW,
+    overview: overview::OVERVIEW,
+    figures: overview::FIGURES,
+    enable: enable::ENABLE,
     test: webhook::TEST,
     settings: webhook::SETTINGS,
     confirm: webhook::CONFIRM,
@@ -131,6 +141,7 @@ pub static TEXTS: Texts = Texts {
     signing: receiver::SIGNING,
     quota: history::QUOTA,
     log: history::LOG,
+    event_list: event_list::EVENT_LIST,
     charts: history::CHARTS,
     event: history::EVENT,
     dropped: history::DROPPED,
@@ -138,6 +149,10 @@ pub static TEXTS: Texts = Texts {
     notices: notices::NOTICES,
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
+    setup: setup::SETUP,
+    after_last_attempt: setup::AFTER_LAST_ATTEMPT,
+    exclusions: setup::EXCLUSIONS,
+    help: setup::HELP,
     check: webhook::CHECK,
     search: platform::SEARCH,
     audit: audit::AUDIT,

@@ -11,7 +11,6 @@ pub struct Queue {
     pub blocked: Text,
     pub next: Text,
     pub order_in_lanes: Text,
-    pub sequence: Text,
     pub empty: Text,
     pub queued: fn(u64) -> String,
     pub held_by_disabling: Text,
@@ -56,7 +55,6 @@ pub struct Log {
     pub attempt: Text,
     /// The number of an attempt, and how many there can be.
     pub attempt_of: fn(u32, usize) -> String,
-    pub then: Text,
     pub retry_at: Text,
     pub dropped: Text,
     pub on_hold: Text,
@@ -83,8 +81,11 @@ pub struct Charts {
     pub response_times_unit: Text,
     pub no_attempts: Text,
     pub rate: fn(&str, u64) -> String,
-    pub short_rate: fn(&str, u64) -> String,
-    pub peak: fn(u64) -> String,
+    /// The share of attempts that succeeded.
+    pub short_rate: fn(&str) -> String,
+    /// A response time below a bound, and one above it.
+    pub under: fn(&str) -> String,
+    pub over: fn(&str) -> String,
     pub hour: fn(&str, u64, u64) -> String,
     pub percentiles: fn(&str, &str) -> String,
     pub show_table: Text,
@@ -135,7 +136,8 @@ pub struct Event {
 }
 
 pub struct Dropped {
-    pub intro: fn(&str) -> String,
+    /// Followed by a time.
+    pub intro: Text,
     pub empty: Text,
     pub empty_hint: fn(&str) -> String,
     pub no_matches: Text,

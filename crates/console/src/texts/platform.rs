@@ -85,6 +85,9 @@ pub struct Search {
     pub label: Text,
     pub hint: Text,
     pub no_results: Text,
+    /// The search has reached a bound, and can be continued.
+    pub is_partial: Text,
+    pub further: Text,
     /// Followed by webhooks.
     pub in_logs: Text,
     /// The link that searches for these events.

@@ -1,19 +1,23 @@
-//! The console in Spanish (formal, as used in Spain). Only words that differ have other texts for Latin America, so
+//! The console in Spanish (with *tú*, as used in Spain). Only words that differ have other texts for Latin America, so
 //! sentences avoid such words.
 
 use super::webhook::Webhooks;
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod enable;
 mod erasure;
+mod event_list;
 mod history;
 mod lists;
 mod mistakes;
 mod notices;
+mod overview;
 mod platform;
 mod problems;
 mod receiver;
 mod remarks;
+mod setup;
 mod webhook;
 
 pub static TEXTS: Texts = SPANISH;
@@ -58,7 +62,7 @@ const SPANISH: Texts = Texts {
         event: "Evento",
         event_type: "Tipo de evento",
         events: "Eventos",
-        lanes: "Carriles",
+        lanes: "Envíos simultáneos",
         next_attempt: "Próximo intento",
         none: "Ninguno",
         oldest_event: "Evento en cola más antiguo",
@@ -87,10 +91,10 @@ const SPANISH: Texts = Texts {
         breadcrumbs: "Ruta de navegación",
         administration: "Administración",
         back: "Volver",
-        workspace: |name, plan| format!("{name} (plan {plan})"),
+        workspace: |name, plan| format!("{name} (plan {})", plan_names(plan)),
         read_only: "Solo lectura",
         view_as_customer: "Ver como cliente",
-        viewing_as_customer: "Ve este espacio de trabajo como lo ve el cliente. No puede cambiar nada.",
+        viewing_as_customer: "Ves este espacio de trabajo como lo ve el cliente. No puedes cambiar nada.",
         end_view: "Volver a la vista de administración",
         sign_out: "Cerrar sesión",
         time_zone: "Zona horaria:",
@@ -105,17 +109,21 @@ const SPANISH: Texts = Texts {
     },
     sign_in: SignIn {
         title: "Iniciar sesión",
-        intro: "Abra la consola desde los ajustes de su plataforma o inicie sesión con un token.",
+        from_platform: "Para ver tus webhooks, inicia sesión en tu cuenta y, en tu espacio de trabajo, ve a",
+        platform_path: "Ajustes → Integraciones → Webhooks",
+        with_account: "Inicia sesión con tu cuenta y volverás a la página que abriste.",
+        to_platform: "Ir a tu cuenta",
+        with_token: "Para desarrolladores y soporte",
         token: "Token",
         token_hint: "Los tokens de espacio de trabajo empiezan por rwt_.",
         invalid_token: "Token no válido o caducado",
-        invalid_link: "Este enlace ha caducado o ya se ha utilizado. Vuelva a abrir la consola desde los ajustes de su \
+        invalid_link: "Este enlace ha caducado o ya se ha utilizado. Vuelve a abrir la consola desde los ajustes de tu \
                        plataforma.",
-        rate_limited: "Demasiados intentos fallidos desde esta dirección. Inténtelo de nuevo en un minuto.",
+        rate_limited: "Demasiados intentos fallidos desde esta dirección. Inténtalo de nuevo en un minuto.",
         switch_title: "¿Cambiar de espacio de trabajo?",
-        signed_in_to: |workspace| format!("Ha iniciado sesión en {workspace}."),
-        signed_in_as_admin: "Ha iniciado sesión como administrador.",
-        switch_effect: |workspace| format!("Este enlace inicia sesión en {workspace} y cierra su sesión actual."),
+        signed_in_to: |workspace| format!("Has iniciado sesión en {workspace}."),
+        signed_in_as_admin: "Has iniciado sesión como administrador.",
+        switch_effect: |workspace| format!("Este enlace inicia sesión en {workspace} y cierra tu sesión actual."),
         switch_to: |workspace| format!("Cambiar a {workspace}"),
         keep_session: "Mantener la sesión actual",
     },
@@ -125,7 +133,9 @@ const SPANISH: Texts = Texts {
     demo: platform::DEMO,
     state: webhook::STATE,
     webhooks: webhook::WEBHOOKS,
-    overview: webhook::OVERVIEW,
+    overview: overview::OVERVIEW,
+    figures: overview::FIGURES,
+    enable: enable::ENABLE,
     test: webhook::TEST,
     settings: webhook::SETTINGS,
     confirm: webhook::CONFIRM,
@@ -139,6 +149,7 @@ const SPANISH: Texts = Texts {
     signing: receiver::SIGNING,
     quota: history::QUOTA,
     log: history::LOG,
+    event_list: event_list::EVENT_LIST,
     charts: history::CHARTS,
     event: history::EVENT,
     dropped: history::DROPPED,
@@ -146,10 +157,24 @@ const SPANISH: Texts = Texts {
     notices: notices::NOTICES,
     erasure: erasure::ERASURE,
     conditions: webhook::CONDITIONS,
+    setup: setup::SETUP,
+    after_last_attempt: setup::AFTER_LAST_ATTEMPT,
+    exclusions: setup::EXCLUSIONS,
+    help: setup::HELP,
     check: webhook::CHECK,
     search: platform::SEARCH,
     audit: audit::AUDIT,
 };
+
+/// The names of plans, separated by commas. An operator's own plans have no translation.
+fn plan_names(plans: &str) -> String {
+    let name = |plan| match plan {
+        "advanced" => "Avanzado",
+        "enterprise" => "Enterprise",
+        other => other,
+    };
+    plans.split(", ").map(name).collect::<Vec<_>>().join(", ")
+}
 
 fn events(events: u64) -> String {
     count(events, "evento", "eventos")

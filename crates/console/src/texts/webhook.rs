@@ -6,6 +6,7 @@ use super::Text;
 pub struct State {
     pub new: Text,
     pub healthy: Text,
+    pub dropped: Text,
     pub retrying: Text,
     pub failing: Text,
     pub disabled_automatically: Text,
@@ -15,6 +16,7 @@ pub struct State {
     pub no_attempts: Text,
     pub by_quota: Text,
     pub by_gone: Text,
+    pub by_event: Text,
     pub not_in_plan: Text,
     pub last_delivery: Text,
     /// What a screen reader says when the state changes.
@@ -26,6 +28,8 @@ pub struct Webhooks {
     pub add: Text,
     pub connect: Text,
     pub search_label: Text,
+    /// Unfolds the search of a short list.
+    pub find: Text,
     pub total: fn(usize) -> String,
     pub matches: fn(usize, usize) -> String,
     pub no_matches: Text,
@@ -34,46 +38,10 @@ pub struct Webhooks {
     pub and_more: fn(&str, usize) -> String,
     pub test: Text,
     pub intro: Text,
-    pub how_it_works: Text,
-    pub available_events: Text,
     pub available_plans: fn(&str) -> String,
     pub not_in_plan: Text,
     pub current_plan: fn(&str) -> String,
     pub paused_by_plan: Text,
-}
-
-/// The first page of a webhook: its state in one sentence, and what to do next.
-pub struct Overview {
-    pub tabs: Text,
-    pub title: Text,
-    pub latest_attempts: Text,
-    pub all_attempts: Text,
-    pub new: Text,
-    pub new_next: Text,
-    pub healthy: Text,
-    pub retrying: Text,
-    pub retrying_next: Text,
-    pub unavailable: Text,
-    pub unavailable_next: Text,
-    pub dropped: Text,
-    pub dropped_next: Text,
-    pub failed: Text,
-    pub failed_next: Text,
-    pub disabled_by_quota: Text,
-    /// The number of the failure, and the time window.
-    pub quota_exceeded: fn(u32, &str) -> String,
-    /// Why the log has more failures than that.
-    pub overlapping: Text,
-    pub disabled_by_gone: Text,
-    pub disabled_manually: Text,
-    pub disabled_next: fn(u64) -> String,
-    pub unverified: Text,
-    pub unverified_next: Text,
-    pub receivers: Text,
-    pub recovers: Text,
-    pub paused: Text,
-    pub paused_next: Text,
-    pub show_attempt: Text,
 }
 
 pub struct Test {
@@ -93,9 +61,6 @@ pub struct Settings {
     pub remove: Text,
     pub disable_hint: Text,
     pub delete_hint: Text,
-    pub enabled: Text,
-    pub enabled_and_discarded: fn(u64) -> String,
-    pub enabled_but_failing: fn(&str) -> String,
     pub disabled: Text,
     pub already_disabled: Text,
     pub deleted: Text,
@@ -105,15 +70,6 @@ pub struct Settings {
 /// Questions before an action, and what it does.
 pub struct Confirm {
     pub cannot_undo: Text,
-    pub enable: fn(&str) -> String,
-    pub enable_effect: Text,
-    pub verify: fn(&str) -> String,
-    pub verify_effect: Text,
-    pub deliver: fn(u64) -> String,
-    pub discard: fn(u64) -> String,
-    pub discard_effect: fn(&str) -> String,
-    pub still_failing: fn(&str) -> String,
-    pub enable_anyway: Text,
     pub disable: fn(&str) -> String,
     pub disable_effect: fn(u64) -> String,
     pub disable_undo: Text,
@@ -163,7 +119,6 @@ pub struct Secret {
     pub shown: Text,
     pub keep: Text,
     pub show: Text,
-    pub next_steps: Text,
     pub next_verify: Text,
     pub verify: Text,
     pub verify_intro: Text,

@@ -10,80 +10,22 @@ use axum::routing::{get, post};
 use recadero_api::conditional::IfMatch;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Code, Problem, audit};
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_api::{Api, Problem};
 use recadero_core::decide::signing::OVERLAP_HOURS;
-use recadero_core::store::records::Config;
 
 use super::questions;
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
 use crate::frame::page::Page;
-use crate::frame::problem::explain;
 use crate::setup::secret;
-use crate::widgets::result;
 
 pub fn routes() -> Router<Arc<Api>> {
     Router::new()
-        .route("/console/workspaces/{workspace}/endpoints/{endpoint}/enable", get(ask_enable).post(enable))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/disable", get(ask_disable).post(disable))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/reveal-secret", post(reveal_secret))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret", get(ask_rotate).post(rotate))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/rotate-secret/finish", post(finish_rotation))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/delete", get(ask_delete).post(delete))
-}
-
-async fn ask_enable(
-    page: Page,
-    at: EndpointPath,
-    State(api): State<Arc<Api>>,
-    params: Params,
-) -> Result<Response, Problem> {
-    page.require_write()?;
-    api.require_plan(&at.workspace).await?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let back = origin(&at, params.get("from"));
-    if endpoint.disabled.is_none() {
-        return Ok(page.context.redirect(&back));
-    }
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(questions::enable(&api, page, &at, &endpoint, questions::Enable { back, ..Default::default() }))
-}
-
-/// Sends a test event first. If it fails, the user decides whether to enable the endpoint anyway: its failures would use
-/// up the quota of all webhooks.
-async fn enable(
-    page: Page,
-    at: EndpointPath,
-    State(api): State<Arc<Api>>,
-    form: FormData,
-) -> Result<Response, Problem> {
-    let discard = form.get("backlog") == "discard";
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    // If no test event can be sent now, the endpoint is enabled without one.
-    let test = api.send_test_event(&at.workspace, &at.endpoint, sample_type(&endpoint.config), None).await.ok();
-    let failure = test.map(|(_, attempt)| attempt).filter(|attempt| attempt.row.outcome != Outcome::Delivered);
-    let failure = failure.map(|attempt| result::label(page.texts, &attempt.row, api.policy.timeout));
-    let back = origin(&at, Some(form.get("from")));
-    if failure.is_some() && form.get("anyway").is_empty() {
-        let page = page.in_workspace(&api, &at.workspace).await?;
-        return Ok(questions::enable(&api, page, &at, &endpoint, questions::Enable { back, discard, failure }));
-    }
-    let discarded = match api.enable_endpoint(&at.workspace, &at.endpoint, discard).await {
-        Err(problem) if problem.code() == Code::UnverifiedUrl => {
-            audit::describe_void();
-            return Ok(Flash::failure(explain(page.texts, &problem).text).redirect(&page, &back));
-        }
-        enabled => enabled?,
-    };
-    let texts = &page.texts.settings;
-    let flash = match (failure, discard) {
-        (Some(failure), _) => Flash::warning((texts.enabled_but_failing)(&failure)),
-        (None, true) => Flash::success((texts.enabled_and_discarded)(discarded)),
-        (None, false) => Flash::success(texts.enabled),
-    };
-    Ok(flash.redirect(&page, &back))
 }
 
 async fn ask_disable(
@@ -176,15 +118,8 @@ async fn delete(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Re
     Ok(Flash::success(text).redirect(&page, &format!("/workspaces/{}", at.workspace)))
 }
 
-/// The first event type that the endpoint is subscribed to and that has a sample, or any sample.
-fn sample_type(config: &Config) -> &'static str {
-    let is_subscribed = |event_type: &str| config.events.iter().any(|event| event.as_str() == event_type);
-    let known = KNOWN_EVENT_TYPES.iter().find(|known| is_subscribed(known.event_type));
-    known.map_or(KNOWN_EVENT_TYPES[0].event_type, |known| known.event_type)
-}
-
 /// The page where the action was chosen: the workspace's list or the endpoint's page.
-fn origin(at: &EndpointPath, from: Option<&str>) -> String {
+pub fn origin(at: &EndpointPath, from: Option<&str>) -> String {
     let EndpointPath { workspace, endpoint } = at;
     match from {
         Some(questions::FROM_LIST) => format!("/workspaces/{workspace}"),

@@ -16,8 +16,10 @@ use recadero_api::{Api, Problem};
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
 use super::live::{self, Live};
+use super::state::State as WebhookState;
 use crate::frame::page::{Page, show};
 use crate::setup::client_certificate::expiry;
+use crate::setup::exclusions::Exclusions;
 use crate::setup::secret::Snippets;
 use crate::texts::{Text, Texts};
 use crate::widgets::chart;
@@ -33,7 +35,10 @@ struct EndpointPage {
     tab: EndpointTab,
     /// When the client certificate expires, if that is soon.
     certificate: Option<(Text, Timestamp)>,
+    exclusions: Option<Exclusions>,
     live: Live,
+    /// Whether the charts have anything to show.
+    has_attempts: bool,
     attempts_per_hour: Chart,
     durations: Chart,
     /// Receivers that confirm the URL, while it has to be verified.
@@ -62,7 +67,13 @@ async fn endpoint(
         panel: Panel::new(texts, &tab.path, &params),
         tab,
         certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), api.now_ms()),
+        exclusions: match live.state {
+            // The headline says it.
+            WebhookState::Excluding => None,
+            _ => Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
+        },
         live,
+        has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),
         durations: chart::durations(texts, &hours),
         snippets: endpoint.config.unverified.then(|| Snippets::new(texts)),

@@ -12,6 +12,7 @@ use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::webhook_name::WebhookName;
 
+/// A page of an endpoint.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Tab {
     Overview,
@@ -25,16 +26,17 @@ pub enum Tab {
 }
 
 impl Tab {
-    const ALL: [Self; 8] = [
-        Self::Overview,
-        Self::Attempts,
-        Self::Queue,
-        Self::Dropped,
-        Self::Test,
-        Self::Signing,
-        Self::Settings,
-        Self::Activity,
-    ];
+    /// The pages that the bar of tabs links to.
+    const BAR: [Self; 3] = [Self::Overview, Self::Attempts, Self::Settings];
+
+    /// The tab of the bar that this page is under.
+    fn parent(self) -> Self {
+        match self {
+            Self::Overview | Self::Test => Self::Overview,
+            Self::Attempts | Self::Queue | Self::Dropped => Self::Attempts,
+            Self::Settings | Self::Signing | Self::Activity => Self::Settings,
+        }
+    }
 
     /// The path below the endpoint's.
     fn path(self) -> &'static str {
@@ -53,7 +55,7 @@ impl Tab {
     pub fn label(self, texts: &Texts) -> Text {
         match self {
             Self::Overview => texts.overview.title,
-            Self::Attempts => texts.terms.attempts,
+            Self::Attempts => texts.terms.events,
             Self::Queue => texts.queue.tab,
             Self::Dropped => texts.dropped.dropped,
             Self::Test => texts.webhooks.test,
@@ -73,8 +75,8 @@ pub struct EndpointHead {
     state: State,
     label: Text,
     actions: Option<EndpointActions>,
-    /// Path, label and whether it is the current one.
-    tabs: Vec<(String, Text, bool)>,
+    /// Path, label and the value of `aria-current` for the current page or the tab that it is under.
+    tabs: [(String, Text, Option<&'static str>); 3],
     /// Whether this replaces the head of an open page, because the state has changed.
     is_update: bool,
 }
@@ -92,15 +94,16 @@ impl EndpointHead {
             actions.has_enable = current == Tab::Overview;
             actions.has_test = current == Tab::Test;
         }
-        // Only users who may write can send test events.
-        let tabs = Tab::ALL.into_iter().filter(|tab| *tab != Tab::Test || page.may_write());
-        let tab = |tab: Tab| (format!("{path}{}", tab.path()), tab.label(texts), tab == current);
+        let tab = |tab: Tab| {
+            let mark = if tab == current { "page" } else { "true" };
+            (format!("{path}{}", tab.path()), tab.label(texts), (tab == current.parent()).then_some(mark))
+        };
         Self {
             texts,
             name: WebhookName::of(&endpoint.config),
             state,
             label: state.label(texts),
-            tabs: tabs.map(tab).collect(),
+            tabs: Tab::BAR.map(tab),
             actions,
             is_update: false,
         }

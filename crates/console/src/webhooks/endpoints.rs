@@ -17,6 +17,7 @@ use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::EndpointActions;
+use super::figures::Undelivered;
 use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
 use super::state::{State, StateWithCause};
@@ -25,8 +26,7 @@ use crate::platform::search;
 use crate::texts::Texts;
 use crate::widgets::chart::SmallChart;
 use crate::widgets::list_page::{ListPage, PageLinks};
-use crate::widgets::sort::Heading;
-use crate::widgets::timestamp::Age;
+use crate::widgets::sort::{Column as _, Heading};
 use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{chart, event_names, list_page};
 
@@ -36,6 +36,9 @@ use selection::{Column, Position, Selection};
 
 /// Endpoints per page.
 const PAGE_ROWS: usize = 25;
+
+/// The number of endpoints that are easier to look through than to filter.
+const UNFILTERED_MAX: usize = 5;
 
 /// The number of endpoints whose statistics are read at the same time.
 const CONCURRENT_READS: usize = 16;
@@ -51,7 +54,7 @@ struct Endpoints {
     texts: &'static Texts,
     path: String,
     rows: Vec<Row>,
-    headings: [Heading; 5],
+    headings: [Heading; 6],
     links: PageLinks,
     selection: Selection,
     /// What the logs have on the text, which may be the id of an event or a contact.
@@ -66,8 +69,15 @@ struct Endpoints {
     is_entitled: bool,
     current_plan: String,
     entitled_plans: String,
-    event_names: Vec<String>,
+    /// Whether the list is long enough to be filtered, or is filtered.
+    has_filters: bool,
     quota: Option<Quota>,
+}
+
+impl Endpoints {
+    fn has_urgent_rows(&self) -> bool {
+        self.rows.iter().any(|row| row.is_urgent)
+    }
 }
 
 struct Row {
@@ -75,8 +85,9 @@ struct Row {
     name: WebhookName,
     events: String,
     state: StateWithCause,
-    queued: u64,
-    oldest: Option<Age>,
+    /// Whether it was disabled automatically, and so waits for its owner.
+    is_urgent: bool,
+    undelivered: Undelivered,
     chart: SmallChart,
     actions: Option<EndpointActions>,
 }
@@ -106,14 +117,19 @@ async fn list(
     let heading = |by, label, class| selection.sort.heading(by, label, class, |sort| href(sort, ""));
     let headings = [
         heading(Column::Name, texts.terms.webhook, ""),
-        heading(Column::Status, texts.terms.status, "w-4"),
-        heading(Column::Delivered, texts.webhooks.last_24_hours, "w-4"),
-        heading(Column::ResponseTime, texts.webhooks.response_time, "w-3"),
-        heading(Column::Queued, texts.terms.queued, "w-2 number"),
+        heading(Column::Status, texts.terms.status, "w-status"),
+        heading(Column::Queued, texts.figures.waiting, "w-2 number"),
+        heading(Column::Dropped, texts.figures.dropped, "w-3 number"),
+        heading(Column::Delivered, texts.webhooks.last_24_hours, "w-chart"),
+        heading(Column::ResponseTime, texts.webhooks.response_time, "w-time"),
     ];
     let endpoints = list.rows.into_iter().map(|(_, endpoint)| endpoint);
     let rows = stream::iter(endpoints).map(|endpoint| row(&api, &page, &workspace, endpoint));
-    let rows = rows.buffered(CONCURRENT_READS).try_collect().await?;
+    let mut rows: Vec<_> = rows.buffered(CONCURRENT_READS).try_collect().await?;
+    // On several pages, this would break the order from one page to the next.
+    if selection.sort == Column::DEFAULT && total <= PAGE_ROWS {
+        rows.sort_by_key(|row| !row.is_urgent);
+    }
     let (mut found_in_logs, mut log_search) = (search::LogResults::default(), None);
     match selection.text.trim() {
         "" => {}
@@ -135,6 +151,7 @@ async fn list(
             false => (texts.webhooks.total)(total),
             true => (texts.webhooks.matches)(matches, total),
         },
+        has_filters: total > UNFILTERED_MAX || selection.has_filter(),
         path,
         selection,
         found_in_logs,
@@ -143,7 +160,6 @@ async fn list(
         is_entitled,
         current_plan: (texts.webhooks.current_plan)(plan),
         entitled_plans: (texts.webhooks.available_plans)(&api.policy.plans.entitled.join(", ")),
-        event_names: api.event_types.descriptions().iter().map(|it| it.names.get(texts.language).to_owned()).collect(),
         quota,
         page,
     }))
@@ -158,8 +174,8 @@ async fn row(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: Endpoint
         name: WebhookName::of(&endpoint.config),
         events: event_summary(texts, &api.event_types, &endpoint),
         state: StateWithCause::new(api, texts, state, &endpoint),
-        queued: endpoint.backlog_events,
-        oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, api.now_ms())),
+        is_urgent: state == State::DisabledAutomatically,
+        undelivered: Undelivered::of(&endpoint, api.now_ms()),
         chart: chart::small(texts, &hours),
         actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY),
     })

@@ -1,4 +1,4 @@
-//! The part of an endpoint's first page that changes: its state, queued events, error quota and latest attempts.
+//! The part of an endpoint's first page that changes: its state, figures, error quota and latest attempts.
 //!
 //! The browser polls it every two seconds. An open page therefore costs a few bounded reads, holds no connection, and
 //! misses nothing after a pause. Rejected: pushing updates over a connection. If the state has changed, the response
@@ -23,16 +23,16 @@ use recadero_core::store::seek::Seek;
 
 use super::delay::Delay;
 use super::endpoint_head::{EndpointHead, Tab};
+use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
 use super::state::State;
 use super::story::Story;
+use crate::events::contacts;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
-use crate::events::queue::held;
 use crate::events::retries::{Retries, retries};
 use crate::frame::page::{Page, show};
-use crate::texts::{Text, Texts};
+use crate::texts::Texts;
 use crate::widgets::sort::{Column as _, Heading};
-use crate::widgets::timestamp::Age;
 
 /// The number of events on the page: those with the latest attempts.
 const EVENTS: usize = 5;
@@ -47,13 +47,10 @@ pub struct Live {
     path: String,
     pub state: State,
     story: Story,
-    queued: String,
-    oldest: Option<Age>,
-    /// Why no events are sent.
-    held: Option<Text>,
+    figures: Figures,
     delay: Option<Delay>,
     retries: Retries,
-    quota: Quota,
+    quota: Option<Quota>,
     headings: [Heading; 2],
     events: Vec<LoggedEvent>,
     /// The new head and a sentence about the change, if the state is not the one that the page shows.
@@ -90,19 +87,20 @@ impl Live {
         let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
-        let queued = endpoint.backlog_events;
+        let mut events = events.map_or(Vec::new(), |page| page.rows);
+        let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
+        contacts::complete(api, page, (&at, endpoint), &mut events).await?;
+        let figures = Figures::new(texts, path.clone(), Undelivered::of(endpoint, api.now_ms()));
         Ok(Self {
             texts,
             state,
             story: Story::tell(api, page, workspace, endpoint, state).await?,
-            queued: if queued == 0 { texts.queue.empty.to_owned() } else { (texts.queue.queued)(queued) },
-            oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, api.now_ms())),
-            held: held(texts, endpoint),
+            figures: figures.with_attempts(&api.hours(workspace, &endpoint.id).await?),
             delay: Delay::of(texts, &Health::of(endpoint, api.now_ms())),
             retries: retries(api, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(api, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],
-            events: events.map_or(Vec::new(), |page| page.rows),
+            events,
             change: None,
             path,
         })

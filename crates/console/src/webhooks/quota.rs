@@ -1,4 +1,7 @@
 //! The gauge of the error quota: how much is used, by which webhooks, and when the next failure expires.
+//!
+//! It is shown only while failures count. Those of a disabled webhook have left the quota, so next to it the gauge would
+//! contradict the reason for disabling.
 
 use std::cmp::Reverse;
 
@@ -22,8 +25,8 @@ const LISTED_MAX: usize = 10;
 #[template(path = "console/quota.html")]
 pub struct Quota {
     texts: &'static Texts,
-    used: u32,
-    limit: u32,
+    /// How much of the quota is used, from 0 to 100.
+    percent: u64,
     /// The same in words.
     summary: String,
     /// Whether all webhooks of the workspace share the quota.
@@ -53,7 +56,10 @@ impl Quota {
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
-    ) -> Result<Self, Problem> {
+    ) -> Result<Option<Self>, Problem> {
+        if endpoint.disabled.is_some() || endpoint.paused {
+            return Ok(None);
+        }
         let mut quota = api.store.quota(workspace).await?;
         if api.policy.quota.scope == QuotaScope::Endpoint {
             quota.by_endpoint.retain(|(id, _)| *id == endpoint.id);
@@ -70,7 +76,7 @@ impl Quota {
             return Ok(None);
         }
         let quota = api.store.quota(workspace).await?;
-        Self::new(api, page, workspace, quota, None).await.map(Some)
+        Self::new(api, page, workspace, quota, None).await
     }
 
     async fn new(
@@ -79,7 +85,10 @@ impl Quota {
         workspace: &WorkspaceId,
         mut quota: QuotaUse,
         current: Option<&Endpoint>,
-    ) -> Result<Self, Problem> {
+    ) -> Result<Option<Self>, Problem> {
+        if quota.used == 0 {
+            return Ok(None);
+        }
         let (texts, rule) = (page.texts, api.policy.quota);
         quota.by_endpoint.sort_by_key(|(_, count)| Reverse(*count));
         let others = quota.by_endpoint.split_off(quota.by_endpoint.len().min(LISTED_MAX));
@@ -87,15 +96,14 @@ impl Quota {
         let others: u32 = others.iter().map(|(_, count)| count).sum();
         let other_webhooks = || Share { count: others, name: texts.quota.other_webhooks.to_owned(), link: None };
         shares.extend((others > 0).then(other_webhooks));
-        Ok(Self {
+        Ok(Some(Self {
             texts,
-            used: quota.used,
-            limit: rule.limit,
+            percent: (u64::from(quota.used) * 100).div_ceil(u64::from(rule.limit).max(1)).min(100),
             summary: (texts.quota.used)(quota.used, rule.limit, &duration(rule.window)),
             is_shared: rule.scope == QuotaScope::Workspace,
             shares,
             next_expiry: quota.next_leaves_ms.map(Timestamp),
-        })
+        }))
     }
 }
 

@@ -21,6 +21,10 @@ pub enum State {
     /// There was no attempt in the time that the log covers.
     New,
     Healthy,
+    /// Nothing fails, but dropped events can still be recovered.
+    Dropped,
+    /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
+    Excluding,
     /// An event has failed and will be retried.
     Retrying,
     /// The endpoint is unavailable, or its last event was not delivered.
@@ -35,8 +39,10 @@ pub enum State {
 
 impl State {
     /// All states, in the order in which they can be selected.
-    pub const ALL: [Self; 8] = [
+    pub const ALL: [Self; 10] = [
         Self::Healthy,
+        Self::Dropped,
+        Self::Excluding,
         Self::Retrying,
         Self::Failing,
         Self::DisabledAutomatically,
@@ -57,6 +63,14 @@ impl State {
         {
             return Ok(Self::Retrying);
         }
+        let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.missed() > 0;
+        if is_missing_events {
+            return Ok(Self::Dropped);
+        }
+        let may_exclude = matches!(state, Self::New | Self::Healthy) && !endpoint.config.conditions.is_empty();
+        if may_exclude && api.condition_counts(workspace, &endpoint.id).await?.excludes_all() {
+            return Ok(Self::Excluding);
+        }
         Ok(state)
     }
 
@@ -66,7 +80,7 @@ impl State {
             (_, Some(disabled), _) => match disabled.reason {
                 DisableReason::Manual => Self::DisabledManually,
                 DisableReason::Unverified => Self::Unverified,
-                DisableReason::Quota | DisableReason::Gone => Self::DisabledAutomatically,
+                DisableReason::Quota | DisableReason::Gone | DisableReason::Exhausted => Self::DisabledAutomatically,
             },
             _ if endpoint.health.probe.is_some() => Self::Failing,
             (_, None, None) => Self::New,
@@ -81,6 +95,8 @@ impl State {
         match self {
             Self::New => "new",
             Self::Healthy => "healthy",
+            Self::Dropped => "dropped",
+            Self::Excluding => "excluding",
             Self::Retrying => "retrying",
             Self::Failing => "failing",
             Self::DisabledAutomatically => "disabled-automatically",
@@ -94,6 +110,8 @@ impl State {
         match self {
             Self::New => texts.state.new,
             Self::Healthy => texts.state.healthy,
+            Self::Dropped => texts.state.dropped,
+            Self::Excluding => texts.exclusions.state,
             Self::Retrying => texts.state.retrying,
             Self::Failing => texts.state.failing,
             Self::DisabledAutomatically => texts.state.disabled_automatically,
@@ -129,7 +147,11 @@ impl StateWithCause {
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {
             State::New => (texts.state.no_attempts.to_owned(), None),
-            State::Healthy => (String::new(), last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)))),
+            State::Healthy | State::Dropped => {
+                let delivery = last.map(|last| (texts.state.last_delivery, Timestamp(last.at_ms)));
+                (String::new(), delivery)
+            }
+            State::Excluding => (texts.exclusions.title.to_owned(), None),
             State::Retrying | State::Failing => (failure().unwrap_or_default(), next),
             State::DisabledAutomatically => (disable_cause(texts, endpoint).to_owned(), since),
             State::DisabledManually | State::Unverified => (String::new(), since),
@@ -143,6 +165,7 @@ impl StateWithCause {
 fn disable_cause(texts: &Texts, endpoint: &Endpoint) -> Text {
     match endpoint.disabled.map(|disabled| disabled.reason) {
         Some(DisableReason::Quota) => texts.state.by_quota,
+        Some(DisableReason::Exhausted) => texts.state.by_event,
         Some(DisableReason::Gone) => texts.state.by_gone,
         Some(DisableReason::Manual | DisableReason::Unverified) | None => "",
     }

@@ -1,12 +1,13 @@
-//! The state of an endpoint in a sentence: why it is so, and what its owner can do.
+//! The state of an endpoint in a headline, its cause, and what its owner can do.
 
+use askama::Template;
+use askama::filters::HtmlSafe;
 use recadero_api::{Api, Problem};
-use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::audit::{AuditAction, AuditEntry};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::ids::{EventId, WorkspaceId};
 use recadero_core::decide::notice::DisableReason;
 use recadero_core::decide::policy::QuotaScope;
-use recadero_core::failures::{count_causes, recent_failures};
+use recadero_core::failures::{Explanation, count_causes, recent_failures};
 use recadero_core::store::records::{Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
 
@@ -15,32 +16,56 @@ use super::state::State;
 use crate::events::attempt_summary::{attempts_max, path_segment};
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
-use crate::widgets::result;
-use crate::widgets::timestamp::{Age, Timestamp, duration};
+use crate::widgets::timestamp::{Timestamp, duration};
+use crate::widgets::{body, result};
 
 /// The number of entries of the audit log, newest first, that may say who disabled an endpoint.
 const AUDIT_ENTRIES: usize = 100;
 
-#[derive(Default)]
+/// A part of a page.
+#[derive(Template)]
+#[template(path = "console/story.html")]
 pub struct Story {
-    pub title: Text,
-    /// A time that belongs to the state: what it means, and how long ago it was.
-    pub time: Option<(Text, Timestamp, Age)>,
-    /// Why the endpoint is in this state.
-    pub facts: Vec<String>,
-    /// The most frequent errors before the endpoint was disabled.
-    pub errors: Vec<(u32, String)>,
-    pub next_attempt: Option<Timestamp>,
-    /// What happens next, or what to do.
-    pub advice: String,
-    pub action: Option<Action>,
+    texts: &'static Texts,
+    state: State,
+    title: String,
+    /// The last attempt, if it has failed.
+    failure: Option<Failure>,
+    /// What else the owner should know, such as what happens next.
+    facts: Vec<String>,
+    /// Times that belong to the state, and what they mean.
+    times: Vec<(Text, Timestamp)>,
+    /// The most important one is first.
+    actions: Vec<Action>,
+    quota: Option<ExceededQuota>,
 }
 
-/// A link to the page where the owner can do something.
-pub struct Action {
-    pub label: Text,
-    pub path: String,
-    pub is_main: bool,
+/// The template escapes its values.
+impl HtmlSafe for Story {}
+
+struct Failure {
+    explanation: Explanation,
+    /// The result in a few words.
+    label: String,
+    has_response: bool,
+    /// What the receiver wrote, or what the log says about an attempt without a response.
+    text: String,
+    /// The page of the attempt.
+    path: String,
+}
+
+enum Action {
+    /// Leads to the page where the owner can do something.
+    Link { label: Text, path: String },
+    /// Asks whether to resend all dropped events.
+    Recover { label: String, path: String, csrf: String },
+}
+
+/// The failures for which an endpoint was disabled.
+struct ExceededQuota {
+    facts: Vec<String>,
+    /// The most frequent errors.
+    errors: Vec<(u32, String)>,
 }
 
 impl Story {
@@ -51,92 +76,178 @@ impl Story {
         endpoint: &Endpoint,
         state: State,
     ) -> Result<Self, Problem> {
-        let texts = &page.texts.overview;
-        if let Some(disabled) = endpoint.disabled.filter(|_| state != State::Paused) {
-            return Self::of_disabled(api, page, workspace, endpoint, disabled).await;
-        }
-        let (title, advice) = match state {
-            State::New => (texts.new, texts.new_next),
-            State::Healthy => (texts.healthy, ""),
-            State::Retrying => (texts.retrying, texts.retrying_next),
-            State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, texts.unavailable_next),
-            State::Failing if was_dropped(api, endpoint) => (texts.dropped, texts.dropped_next),
-            State::Failing => (texts.failed, texts.failed_next),
-            State::DisabledAutomatically | State::DisabledManually | State::Unverified => (texts.disabled_manually, ""),
-            State::Paused => (texts.paused, texts.paused_next),
-        };
-        let mut story = Self { title, advice: advice.to_owned(), ..Self::default() };
         let path = endpoint_path(page, workspace, endpoint);
-        match (&endpoint.last_attempt, state) {
-            (Some(last), State::Healthy) => {
-                let age = Age::new(last.at_ms, api.now_ms());
-                story.time = Some((page.texts.state.last_delivery, Timestamp(last.at_ms), age));
-            }
-            (Some(last), State::Retrying | State::Failing) if last.row.outcome != Outcome::Delivered => {
-                story.facts.push(result::label(page.texts, &last.row, api.policy.timeout));
-                let next_ms = endpoint.next_probe_ms.or(last.next_attempt_ms).filter(|at_ms| *at_ms > api.now_ms());
-                story.next_attempt = next_ms.map(Timestamp);
-                let event = path_segment(&last.row.event_id);
-                let path = format!("{path}/events/{event}?attempt={}", last.number);
-                story.action = Some(Action { label: texts.show_attempt, path, is_main: false });
-            }
-            _ => {}
+        let is_about_failure = !matches!(state, State::Paused | State::Unverified);
+        let mut story = Self {
+            texts: page.texts,
+            state,
+            title: String::new(),
+            failure: Failure::of_last_attempt(api, page, &path, endpoint).filter(|_| is_about_failure),
+            facts: Vec::new(),
+            times: Vec::new(),
+            actions: Vec::new(),
+            quota: None,
+        };
+        match endpoint.disabled.filter(|_| state != State::Paused) {
+            Some(disabled) => story.tell_disabled(api, page, workspace, endpoint, disabled).await?,
+            None => story.tell_enabled(api, page, &path, endpoint),
+        }
+        if state == State::Excluding {
+            let (texts, counts) = (&page.texts.exclusions, api.condition_counts(workspace, &endpoint.id).await?);
+            story.facts.push((texts.all)(counts.excluded));
+            story.actions.push(Action::Link { label: texts.review, path: format!("{path}/settings") });
+        }
+        if !page.may_write() {
+            story.actions.clear();
         }
         Ok(story)
     }
 
-    async fn of_disabled(
+    /// Whether it may take reading the logs of the quota's window.
+    pub fn is_costly(&self) -> bool {
+        self.state == State::DisabledAutomatically
+    }
+
+    fn tell_enabled(&mut self, api: &Api, page: &Page, path: &str, endpoint: &Endpoint) {
+        let (texts, dropped) = (&page.texts.overview, endpoint.dropped.events);
+        let missing = (texts.missing)(dropped);
+        let (title, next) = match self.state {
+            State::New => (texts.new, Some(texts.new_next)),
+            State::Healthy => (texts.healthy, None),
+            State::Dropped => (missing.as_str(), Some(texts.missing_next)),
+            State::Excluding => (page.texts.exclusions.title, None),
+            State::Retrying => (texts.retrying, None),
+            State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
+            State::Failing if was_last_attempt(api, endpoint) => (texts.dropped, None),
+            State::Failing => (texts.failed, None),
+            State::DisabledAutomatically | State::DisabledManually | State::Unverified => {
+                (texts.disabled_manually, None)
+            }
+            State::Paused => (texts.paused, Some(texts.paused_next)),
+        };
+        title.clone_into(&mut self.title);
+        self.facts.extend(next.map(str::to_owned));
+        match (&endpoint.last_attempt, self.state) {
+            (_, State::New) => self.actions.push(Action::Link { label: texts.send_test, path: format!("{path}/test") }),
+            (Some(last), State::Healthy | State::Dropped) => {
+                self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
+            }
+            (Some(last), State::Retrying | State::Failing) => {
+                self.add_next_attempt(api, endpoint.next_probe_ms.or(last.next_attempt_ms));
+            }
+            _ => {}
+        }
+        // While other events fail, recovered ones would only wait behind them.
+        let is_idle = self.state == State::Failing && endpoint.backlog_events == 0;
+        if endpoint.dropped.missed() > 0 && (self.state == State::Dropped || is_idle) {
+            let (label, path) = ((texts.recover)(dropped), format!("{path}/replay"));
+            self.actions.push(Action::Recover { label, path, csrf: page.csrf() });
+        }
+    }
+
+    async fn tell_disabled(
+        &mut self,
         api: &Api,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         Disabled { reason, at_ms }: Disabled,
-    ) -> Result<Self, Problem> {
-        let (texts, rule) = (&page.texts.overview, api.policy.quota);
-        let mut story = Self {
-            title: match reason {
-                DisableReason::Quota => texts.disabled_by_quota,
-                DisableReason::Gone => texts.disabled_by_gone,
-                DisableReason::Manual => texts.disabled_manually,
-                DisableReason::Unverified => texts.unverified,
-            },
-            time: Some((page.texts.terms.since, Timestamp(at_ms), Age::new(at_ms, api.now_ms()))),
-            advice: match reason {
-                DisableReason::Unverified => texts.unverified_next.to_owned(),
-                _ => (texts.disabled_next)(endpoint.backlog_events),
-            },
-            ..Self::default()
+    ) -> Result<(), Problem> {
+        let (texts, path) = (&page.texts.overview, endpoint_path(page, workspace, endpoint));
+        let (title, next) = match reason {
+            DisableReason::Quota => (texts.disabled_by_quota, None),
+            DisableReason::Gone => (texts.disabled_by_gone, None),
+            DisableReason::Exhausted => (texts.disabled_by_event, None),
+            DisableReason::Manual => (texts.disabled_manually, Some(texts.disabled_next)),
+            DisableReason::Unverified => (texts.unverified, Some(texts.unverified_next)),
         };
-        if reason == DisableReason::Quota {
-            let failures = recent_failures(&*api.store, &api.policy, workspace, &endpoint.id, at_ms).await?;
-            let total = rule.limit + 1;
-            // Attempts that overlap are in the log, but count only once.
-            let own = u32::try_from(failures.len()).unwrap_or(total).min(total);
-            story.facts.push((texts.quota_exceeded)(total, &duration(rule.window)));
-            if failures.len() > total as usize {
-                story.facts.push(texts.overlapping.to_owned());
+        title.clone_into(&mut self.title);
+        self.facts.extend(next.map(str::to_owned));
+        self.times.push((page.texts.terms.since, Timestamp(at_ms)));
+        self.actions.push(Action::Link { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
+        match reason {
+            DisableReason::Quota => {
+                self.quota = Some(ExceededQuota::find(api, page, workspace, endpoint, at_ms).await?);
             }
-            if rule.scope == QuotaScope::Workspace && own < total {
-                let by_webhook =
-                    failures_by_webhook::describe(api, page, workspace, endpoint, at_ms, (own, total)).await?;
-                story.facts.push(by_webhook);
+            DisableReason::Manual => self.facts.extend(disabled_by(api, page.texts, workspace, endpoint).await?),
+            DisableReason::Exhausted => {
+                if let Some(held) = held_event(api, workspace, endpoint, at_ms).await? {
+                    self.facts.push(texts.disabled_by_event_next.to_owned());
+                    let path = format!("{path}/events/{}/skip", path_segment(&held));
+                    self.actions.push(Action::Link { label: texts.skip, path });
+                }
             }
-            let error = |(cause, count)| (count, result::failure(page.texts, cause, api.policy.timeout));
-            story.errors = count_causes(&failures).into_iter().map(error).collect();
-        }
-        if reason == DisableReason::Manual {
-            story.facts.extend(disabled_by(api, page.texts, workspace, endpoint).await?);
+            DisableReason::Gone | DisableReason::Unverified => {}
         }
         // The endpoint is tried again automatically.
         if endpoint.health.probe.is_some() {
-            story.facts.push(texts.recovers.to_owned());
-            story.next_attempt = endpoint.next_probe_ms.filter(|at_ms| *at_ms > api.now_ms()).map(Timestamp);
+            self.facts.push(texts.recovers.to_owned());
+            self.add_next_attempt(api, endpoint.next_probe_ms);
         }
-        let path = format!("{}/enable", endpoint_path(page, workspace, endpoint));
-        let enable = Action { label: page.texts.enable_label(endpoint), path, is_main: true };
-        story.action = page.may_write().then_some(enable);
-        Ok(story)
+        Ok(())
     }
+
+    fn add_next_attempt(&mut self, api: &Api, at_ms: Option<u64>) {
+        let future_ms = at_ms.filter(|at_ms| *at_ms > api.now_ms());
+        self.times.extend(future_ms.map(|at_ms| (self.texts.terms.next_attempt, Timestamp(at_ms))));
+    }
+}
+
+impl Failure {
+    fn of_last_attempt(api: &Api, page: &Page, endpoint_path: &str, endpoint: &Endpoint) -> Option<Self> {
+        let last = endpoint.last_attempt.as_ref()?;
+        let (row, has_response) = (&last.row, last.row.status.is_some());
+        let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.detail) };
+        Some(Self {
+            explanation: Explanation::of_row(page.context.locale, row, &api.policy)?,
+            label: result::label(page.texts, row, api.policy.timeout),
+            has_response,
+            text: body::format_text(text.trim()).text,
+            path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), last.number),
+        })
+    }
+}
+
+impl ExceededQuota {
+    /// `at_ms` is the time at which the endpoint was disabled.
+    async fn find(
+        api: &Api,
+        page: &Page,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        at_ms: u64,
+    ) -> Result<Self, Problem> {
+        let (texts, rule) = (&page.texts.overview, api.policy.quota);
+        let failures = recent_failures(&*api.store, &api.policy, workspace, &endpoint.id, at_ms).await?;
+        let total = rule.limit + 1;
+        // Attempts that overlap are in the log, but count only once.
+        let own = u32::try_from(failures.len()).unwrap_or(total).min(total);
+        let mut facts = vec![(texts.quota_exceeded)(rule.limit, &duration(rule.window))];
+        if failures.len() > total as usize {
+            facts.push(texts.overlapping.to_owned());
+        }
+        if rule.scope == QuotaScope::Workspace && own < total {
+            facts.push(page.texts.quota.shared.to_owned());
+            facts.push(failures_by_webhook::describe(api, page, workspace, endpoint, at_ms, (own, total)).await?);
+        }
+        let error = |(cause, count)| (count, result::failure(page.texts, cause, api.policy.timeout));
+        Ok(Self { facts, errors: count_causes(&failures).into_iter().map(error).collect() })
+    }
+}
+
+/// The event whose last attempt disabled an endpoint at `at_ms`, unless it has been skipped since.
+async fn held_event(
+    api: &Api,
+    workspace: &WorkspaceId,
+    endpoint: &Endpoint,
+    at_ms: u64,
+) -> Result<Option<EventId>, Problem> {
+    let failures = recent_failures(&*api.store, &api.policy, workspace, &endpoint.id, at_ms).await?;
+    // Other lanes may have failed in the same millisecond, at an earlier attempt.
+    let last = failures.into_iter().max_by_key(|failure| (failure.at_ms, failure.row.attempt));
+    let Some(event) = last.map(|failure| failure.row.event_id) else { return Ok(None) };
+    let located = api.store.locate_event(workspace, &endpoint.id, &event).await?;
+    Ok(located.and_then(|located| located.place).map(|_| event))
 }
 
 /// Who disabled an endpoint, if the audit log still says so.
@@ -161,6 +272,6 @@ fn endpoint_path(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> S
 }
 
 /// Whether the last attempt was the last one of its event.
-fn was_dropped(api: &Api, endpoint: &Endpoint) -> bool {
+fn was_last_attempt(api: &Api, endpoint: &Endpoint) -> bool {
     endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(api))
 }

@@ -37,10 +37,8 @@ pub struct SmallChart {
     description: String,
     /// The share of delivered attempts.
     rate: String,
-    /// The height of the highest bar.
-    peak: Option<String>,
-    /// The durations that 50 % and 95 % of the attempts did not exceed.
-    pub percentiles: Option<(String, String)>,
+    /// The duration that 95 % of the attempts did not exceed.
+    pub response_time: Option<String>,
 }
 
 /// The template escapes its values.
@@ -104,9 +102,8 @@ pub fn small(texts: &Texts, hours: &[HourStats]) -> SmallChart {
         height: HEIGHT,
         bars,
         description: describe(texts, hours),
-        rate: rate.map_or(texts.charts.no_attempts.to_owned(), |rate| (texts.charts.short_rate)(&rate, attempts)),
-        peak: (peak > 0).then(|| (texts.charts.peak)(peak)),
-        percentiles: percentile(hours, 50).zip(percentile(hours, 95)),
+        rate: rate.map_or(texts.charts.no_attempts.to_owned(), |rate| (texts.charts.short_rate)(&rate)),
+        response_time: percentile(texts, hours, 95),
     }
 }
 
@@ -156,7 +153,7 @@ pub fn durations(texts: &'static Texts, hours: &[HourStats]) -> Chart {
         Bar { class: "plain", x: x(index), y: HEIGHT - height, width: BAR_WIDTH, height, title, hour: None }
     };
     let label = |index| Label { x: x(index) + BAR_WIDTH / 2, text: short_bucket_label(index), hour: None };
-    let percentiles = percentile(hours, 50).zip(percentile(hours, 95));
+    let percentiles = percentile(texts, hours, 50).zip(percentile(texts, hours, 95));
     Chart {
         texts,
         id: "durations-chart",
@@ -248,8 +245,12 @@ pub fn delivered_permille(hours: &[HourStats]) -> Option<u64> {
     (delivered * 1000).checked_div(attempts)
 }
 
-fn percentile(hours: &[HourStats], percent: u64) -> Option<String> {
-    percentile_bucket(hours, percent).map(bucket_label)
+/// The bucket of a percentile in words. `None` without attempts.
+fn percentile(texts: &Texts, hours: &[HourStats], percent: u64) -> Option<String> {
+    Some(match DURATION_BUCKETS_MS.get(percentile_bucket(hours, percent)?) {
+        Some(bound_ms) => (texts.charts.under)(&duration_ms(*bound_ms)),
+        None => (texts.charts.over)(&duration_ms(DURATION_BUCKETS_MS[DURATION_BUCKETS_MS.len() - 1])),
+    })
 }
 
 /// The bucket that contains a percentile of all durations. `None` without attempts.
@@ -288,10 +289,11 @@ mod tests {
     #[test]
     fn a_percentile_is_the_bucket_that_contains_it() {
         let hours = |durations| [HourStats { durations, ..HourStats::default() }];
-        let both = |hours: &[HourStats]| percentile(hours, 50).zip(percentile(hours, 95));
+        let texts = Texts::of(Locale::En);
+        let both = |hours: &[HourStats]| percentile(texts, hours, 50).zip(percentile(texts, hours, 95));
         assert_eq!(both(&hours([0; 8])), None);
         let shown = |p50: &str, p95: &str| Some((p50.to_owned(), p95.to_owned()));
-        assert_eq!(both(&hours([10, 0, 0, 0, 9, 0, 0, 1])), shown("≤ 50 ms", "≤ 1 s"));
-        assert_eq!(both(&hours([0, 0, 0, 0, 0, 0, 0, 1])), shown("> 5 s", "> 5 s"));
+        assert_eq!(both(&hours([10, 0, 0, 0, 9, 0, 0, 1])), shown("under 50 ms", "under 1 s"));
+        assert_eq!(both(&hours([0, 0, 0, 0, 0, 0, 0, 1])), shown("over 5 s", "over 5 s"));
     }
 }

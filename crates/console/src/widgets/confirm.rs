@@ -9,6 +9,7 @@ use recadero_api::audit;
 
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
+use crate::webhooks::figures::Figures;
 
 #[derive(Template)]
 #[template(path = "console/confirm.html")]
@@ -25,6 +26,8 @@ pub struct Question {
     pub title: String,
     /// What speaks against it.
     pub warning: Option<String>,
+    /// The numbers of the events that it is about.
+    pub figures: Option<Figures>,
     /// What will happen, one sentence or more in each.
     pub effects: Vec<String>,
     /// What the choices are about.

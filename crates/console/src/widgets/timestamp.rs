@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use askama::filters::HtmlSafe;
+use askama::filters::{HtmlSafe, Safe};
 use recadero_core::clock::{TimeUnit, in_whole_unit, rfc3339};
 
 /// A point in time in Unix milliseconds, shown to the second.
@@ -17,6 +17,12 @@ impl Timestamp {
     pub fn text(self) -> String {
         let iso = rfc3339(self.0);
         format!("{} {} UTC", &iso[..10], &iso[11..19])
+    }
+
+    /// The time without its seconds, for a deadline.
+    pub fn to_the_minute(self) -> Safe<String> {
+        let iso = rfc3339(self.0);
+        Safe(format!("<time datetime=\"{iso}\" data-minute>{} {} UTC</time>", &iso[..10], &iso[11..16]))
     }
 }
 

@@ -11,6 +11,9 @@ use url::Url;
 /// The longest path that is shown whole, in characters.
 const PATH_CHARS_MAX: usize = 32;
 
+/// The number of characters at the end of a URL that are shown at any width.
+const URL_END_CHARS: usize = 14;
+
 /// A part of a page, usually the text of a link.
 #[derive(Template)]
 #[template(path = "console/webhook_name.html")]
@@ -29,6 +32,20 @@ impl WebhookName {
     pub fn of(config: &Config) -> Self {
         let (host, path) = split_url(&config.url);
         Self { url: config.url.clone(), description: config.description.clone(), host, path: cut_middle(&path) }
+    }
+
+    /// The name above the URL: the description, or the host.
+    pub fn title(&self) -> &str {
+        if self.description.is_empty() { &self.host } else { &self.description }
+    }
+
+    /// The URL in two parts. If it does not fit on a line, the first one is cut.
+    pub fn url_parts(&self) -> (&str, &str) {
+        split_end(&self.url)
+    }
+
+    fn path_parts(&self) -> (&str, &str) {
+        split_end(&self.path)
     }
 
     /// The name as plain text, for titles, breadcrumbs and the labels of buttons.
@@ -50,6 +67,11 @@ fn split_url(text: &str) -> (String, String) {
     let query = url.query().map(|query| format!("?{query}")).unwrap_or_default();
     let path = format!("{}{query}", url.path());
     (host, if path == "/" { String::new() } else { path })
+}
+
+fn split_end(text: &str) -> (&str, &str) {
+    let end = text.char_indices().rev().nth(URL_END_CHARS - 1);
+    text.split_at(end.map_or(0, |(index, _)| index))
 }
 
 fn cut_middle(text: &str) -> String {

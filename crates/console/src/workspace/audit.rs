@@ -1,5 +1,6 @@
 //! The audit log of a workspace or an endpoint, and for administrators the entries that belong to no workspace.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use askama::Template;
@@ -25,6 +26,7 @@ use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::url_query::url_query;
+use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{list_page, time_field};
 
 /// Entries per page.
@@ -62,6 +64,8 @@ struct AuditLog {
     endpoints: String,
     filter: AuditFilter,
     rows: Vec<AuditRow>,
+    /// The names of the rows' webhooks, unless they were deleted.
+    names: BTreeMap<EndpointId, WebhookName>,
     /// How much of the past the log has.
     kept: String,
     links: PageLinks,
@@ -124,7 +128,12 @@ async fn list(
     let Some(list) = ListPage::new(&seek, rows, PAGE_ROWS, |row| row.number.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
+    let names = match workspace.filter(|_| endpoint.is_none()) {
+        Some(workspace) => webhook_names(api, workspace, &list.rows).await?,
+        None => BTreeMap::new(),
+    };
     let log = AuditLog {
+        names,
         texts,
         is_of_endpoint: endpoint.is_some(),
         links: list.links(texts, href),
@@ -140,6 +149,16 @@ async fn list(
     }
     let breadcrumbs = page.breadcrumbs(vec![Breadcrumb::current(texts.audit.title)]);
     Ok(show(&AuditPage { page, breadcrumbs, texts, log }))
+}
+
+async fn webhook_names(
+    api: &Api,
+    workspace: &WorkspaceId,
+    rows: &[AuditRow],
+) -> Result<BTreeMap<EndpointId, WebhookName>, Problem> {
+    let ids: BTreeSet<_> = rows.iter().filter_map(|row| row.entry.endpoint.clone()).collect();
+    let endpoints = api.store.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
+    Ok(endpoints.into_iter().map(|endpoint| (endpoint.id, WebhookName::of(&endpoint.config))).collect())
 }
 
 /// Reads the query of the page's URL. An unknown action or actor is ignored.

@@ -101,6 +101,8 @@ names! {
         Gone = "gone",
         /// The automatic recovery of an endpoint.
         Recovery = "recovery",
+        /// The last attempt of an event, at an endpoint that holds such events.
+        Exhausted = "exhausted",
     }
 }
 

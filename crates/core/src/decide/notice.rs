@@ -53,6 +53,11 @@ impl DropReason {
         !matches!(self, Self::BacklogBytes | Self::EndpointDeleted)
     }
 
+    /// Whether the owner has asked for the drop. Such events cause no warning, and are not restored.
+    pub fn is_requested(self) -> bool {
+        matches!(self, Self::Discarded | Self::EndpointDeleted)
+    }
+
     /// Parses the name on the wire.
     pub fn parse(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|reason| reason.as_str() == name)
@@ -76,6 +81,8 @@ pub enum DisableReason {
     Gone,
     /// The endpoint is new, and its URL has not answered a challenge yet. There is no notice about it.
     Unverified,
+    /// The last attempt of an event failed, and the endpoint holds such events.
+    Exhausted,
 }
 
 impl DisableReason {
@@ -86,12 +93,20 @@ impl DisableReason {
             Self::Manual => "manual",
             Self::Gone => "gone",
             Self::Unverified => "unverified",
+            Self::Exhausted => "exhausted",
         }
+    }
+
+    /// Whether an endpoint that is disabled for this reason can recover automatically.
+    pub fn allows_recovery(self) -> bool {
+        matches!(self, Self::Quota | Self::Exhausted)
     }
 
     /// Parses the name on the wire.
     pub fn parse(name: &str) -> Option<Self> {
-        [Self::Quota, Self::Manual, Self::Gone, Self::Unverified].into_iter().find(|reason| reason.as_str() == name)
+        [Self::Quota, Self::Manual, Self::Gone, Self::Unverified, Self::Exhausted]
+            .into_iter()
+            .find(|reason| reason.as_str() == name)
     }
 }
 
@@ -121,6 +136,10 @@ pub enum WarningReason {
     Quota,
     /// The endpoint's client certificate expires soon.
     Certificate,
+    /// The endpoint drops events although it is not disabled.
+    Dropped,
+    /// Dropped events will soon be deleted.
+    Expiring,
 }
 
 impl WarningReason {
@@ -129,6 +148,8 @@ impl WarningReason {
         match self {
             Self::Quota => "quota",
             Self::Certificate => "certificate",
+            Self::Dropped => "dropped",
+            Self::Expiring => "expiring",
         }
     }
 }
@@ -231,7 +252,8 @@ pub struct Notice {
     pub event: Option<EventId>,
     /// The [`DisableReason`], [`EnableReason`], [`WarningReason`], [`DropReason`] or audited action by name.
     pub reason: String,
-    /// The number of events; for a warning about the quota, the number of failures.
+    /// The number of events; for a warning about the quota, the number of failures. A warning that an endpoint drops
+    /// events has none.
     pub count: Option<u64>,
     /// The new entry of the audit log.
     pub audit: Option<Box<AuditEntry>>,

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use serde::{Deserialize, Serialize};
+
 use super::attempt::SuccessRule;
 use super::input::typed;
 use super::text::check_name;
@@ -20,6 +22,8 @@ pub struct Policy {
     pub success: SuccessRule,
     /// What a response with the status 410 means.
     pub gone: GoneRule,
+    /// What follows an event's last attempt, at endpoints without a rule of their own.
+    pub on_exhausted: OnExhausted,
     pub quota: Quota,
     /// The waits before a disabled endpoint is probed. The last one repeats. Without any, no endpoint recovers
     /// automatically.
@@ -43,6 +47,27 @@ pub enum GoneRule {
     Disable,
     /// The attempt failed, as with other statuses.
     Fail,
+}
+
+/// What follows when the last attempt of an event has failed (`RECADERO_ON_EXHAUSTED`).
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum OnExhausted {
+    /// The event is dropped, and the next one is sent.
+    #[default]
+    Drop,
+    /// The event stays, and the endpoint is disabled.
+    Hold,
+}
+
+impl OnExhausted {
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Drop => "drop",
+            Self::Hold => "hold",
+        }
+    }
 }
 
 /// The error quota (contract, section 4).
@@ -130,6 +155,7 @@ impl Default for Policy {
             retry_after_max: Duration::from_secs(15 * 60),
             success: SuccessRule::Exactly200,
             gone: GoneRule::Disable,
+            on_exhausted: OnExhausted::Drop,
             quota: Quota { limit: 30, window: Duration::from_secs(30 * 60), scope: QuotaScope::Workspace },
             recovery: Vec::new(),
             gentle_enable: true,

@@ -79,6 +79,8 @@ pub struct RoutingTable {
     by_type: HashMap<EventType, Vec<usize>>,
     /// The indexes of the routes that subscribe to all event types.
     to_all_types: Vec<usize>,
+    /// For each event type, the indexes of the subscribed routes that have a condition for it.
+    with_condition: HashMap<EventType, Vec<usize>>,
 }
 
 impl From<Routing> for RoutingTable {
@@ -86,7 +88,11 @@ impl From<Routing> for RoutingTable {
         let named = routing.routes.iter().flat_map(|route| &route.events);
         let mut by_type: HashMap<EventType, Vec<usize>> = named.map(|name| (name.clone(), Vec::new())).collect();
         let mut to_all_types = Vec::new();
+        let mut with_condition: HashMap<EventType, Vec<usize>> = HashMap::new();
         for (index, route) in routing.routes.iter().enumerate() {
+            for (event_type, _) in route.conditions.iter().filter(|(event_type, _)| route.is_subscribed(event_type)) {
+                with_condition.entry(event_type.clone()).or_default().push(index);
+            }
             if route.is_subscribed(&EventType::trusted(ALL_EVENTS)) {
                 by_type.values_mut().for_each(|routes| routes.push(index));
                 to_all_types.push(index);
@@ -96,7 +102,7 @@ impl From<Routing> for RoutingTable {
                 by_type.entry(event_type.clone()).or_default().push(index);
             }
         }
-        Self { by_type, to_all_types, routing }
+        Self { by_type, to_all_types, with_condition, routing }
     }
 }
 
@@ -120,6 +126,13 @@ impl RoutingTable {
     /// The number of endpoints that subscribe to an event type, whatever their conditions.
     pub fn subscriber_count(&self, event_type: &EventType, plans: &Plans) -> usize {
         self.subscribed(event_type, plans).len()
+    }
+
+    /// The endpoints that subscribe to an event type and have a condition for it.
+    pub fn with_condition(&self, event_type: &EventType, plans: &Plans) -> impl Iterator<Item = &EndpointId> {
+        let indexes = self.with_condition.get(event_type);
+        let indexes = indexes.filter(|_| plans.includes_webhooks(self.routing.plan.as_deref()));
+        indexes.into_iter().flatten().map(|index| &self.routing.routes[*index].endpoint)
     }
 
     fn receivers<'a>(&'a self, event: &'a Event, plans: &Plans) -> impl Iterator<Item = &'a Route> {

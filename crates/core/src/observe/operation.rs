@@ -39,6 +39,10 @@ operations! {
     Claim = "claim",
     "Record the outcomes of attempts."
     Commit = "commit",
+    "Read how many events the conditions of an endpoint have excluded."
+    ConditionHours = "condition_hours",
+    "Count the events that conditions have let through or excluded."
+    CountConditions = "count_conditions",
     "Cut the history of an endpoint to free memory."
     CutHistory = "cut_history",
     "Delete an endpoint."
@@ -123,6 +127,8 @@ operations! {
     Quota = "quota",
     "Add an entry to the audit log."
     RecordAudit = "record_audit",
+    "Add a test event to an attempts log."
+    RecordTest = "record_test",
     "Read the last replay of an endpoint."
     Replay = "replay",
     "Find endpoints with a running replay."
@@ -131,12 +137,16 @@ operations! {
     Resend = "resend",
     "Find the events that can be resent."
     Resendable = "resendable",
+    "Put dropped events back into their lanes."
+    Restore = "restore",
     "Read the lanes of an endpoint that wait for a retry."
     Retrying = "retrying",
     "Revoke a workspace's tokens."
     RevokeTokens = "revoke_tokens",
     "Read the routing of a workspace."
     Routing = "routing",
+    "Search workspaces and endpoints for a text."
+    Search = "search",
     "Record the result of sending a notice."
     Settle = "settle",
     "Read an endpoint's statistics."

@@ -228,6 +228,8 @@ pub enum TelemetryEvent<'a> {
     Disabled { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, reason: DisableReason },
     /// An endpoint was enabled again.
     Enabled { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, reason: EnableReason },
+    /// A user had dropped events put back into their lanes. `left` can still be resent, and `gone` cannot.
+    Restored { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64, left: u64, gone: u64 },
     /// A user resent events.
     Resent {
         workspace: &'a WorkspaceId,

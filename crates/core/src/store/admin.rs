@@ -2,8 +2,9 @@
 
 use async_trait::async_trait;
 
-use super::Result;
-use super::records::{Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
+use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
+use super::restore::{RestoreRequest, RestoreStep};
+use super::{Result, StoreError};
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
 /// Changes workspaces and endpoints.
@@ -55,6 +56,17 @@ pub trait AdminStore: Send + Sync {
     ///   a running lease.
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>>;
 
+    /// Makes one step of putting dropped events back into the lanes of a disabled endpoint; see [`RestoreRequest`].
+    /// Repeating a step restores no event twice.
+    async fn restore(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        Err(StoreError::Refused("this store cannot restore dropped events".to_owned()))
+    }
+
     /// Disables an enabled endpoint manually. Its enable epoch increases, its failures leave the window of the error
     /// quota, and a notice is recorded. Returns `false` if the endpoint does not exist.
     ///
@@ -75,6 +87,22 @@ pub trait AdminStore: Send + Sync {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult>;
+
+    /// Adds the row of a test event to the attempts log, with the event number 0, and returns the number of the row. `None`
+    /// if the endpoint does not exist. The default keeps no test events.
+    ///
+    /// - Nothing else changes: not the endpoint's last attempt, its health, its statistics or the error quota.
+    /// - Repeating the call adds no row while the first is among the newest
+    ///   [`TEST_REPEAT_ROWS`](super::records::TEST_REPEAT_ROWS) complete ones.
+    /// - It needs [`FORMAT_TEST_ROWS`](super::format::FORMAT_TEST_ROWS).
+    async fn record_test(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        Ok(None)
+    }
 
     /// Ends the wait of a lane's current event after a failed attempt. Returns `false` if the event is not the current one
     /// of this lane, has not failed, or is being attempted.

@@ -9,6 +9,7 @@ use bytes::Bytes;
 
 pub use self::pre_leases::{PermitReservation, PreLease, ReservedPermits};
 use super::Result;
+use super::condition_counts::EndpointCounts;
 use super::dropped_events::DroppedEvents;
 use super::queued_event::QueuedEvent;
 use crate::decide::event::Event;
@@ -34,6 +35,14 @@ pub trait AppendStore: Send + Sync {
 
     /// Returns how much memory the store uses, and its limits.
     async fn memory_usage(&self) -> Result<MemoryUsage>;
+
+    /// Adds to the [counts of conditions](super::QueryStore::condition_hours) of the current hour. Endpoints that do
+    /// not exist are ignored. The default is for a store that keeps no such counts.
+    ///
+    /// Unlike other operations, it is atomic only for each endpoint, and a repeat counts again. Do not repeat it.
+    async fn count_conditions(&self, _counts: &[EndpointCounts]) -> Result<()> {
+        Ok(())
+    }
 }
 
 /// A way to append events over unbroken connections. See [`AppendStore::open_appender`].

@@ -9,6 +9,12 @@ pub const FORMAT_NEWEST: u64 = 4;
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
 
+/// The first format with test events in the attempts log. A release of format 3 would take them for deliveries.
+pub const FORMAT_TEST_ROWS: u64 = 4;
+
+/// The first format with endpoints that hold exhausted events, and with warnings of drops.
+pub const FORMAT_HOLDING: u64 = 4;
+
 /// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MigrationStep {

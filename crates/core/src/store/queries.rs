@@ -4,7 +4,7 @@ use std::ops::Range;
 
 use async_trait::async_trait;
 
-use super::Result;
+use super::condition_counts::ConditionHour;
 use super::history::{History, LogReach};
 use super::overview::Overview;
 use super::queue_place::LocatedEvent;
@@ -13,7 +13,9 @@ use super::queued_event::QueuedEvent;
 use super::records::AttemptRow;
 use super::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use super::retrying_lane::RetryingLane;
+use super::search::{Found, Search};
 use super::seek::Seek;
+use super::{Result, StoreError};
 use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
 use crate::decide::route::Routing;
 
@@ -34,6 +36,12 @@ pub trait QueryStore: Send + Sync {
     /// Finds at most `limit` endpoints that have this id, or whose URL contains the text, in no particular order. It
     /// reads the configurations of all endpoints.
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>>;
+
+    /// Runs one step of a [search](super::search) through the workspaces that were set or have endpoints. The default
+    /// is for a store that has no search, and refuses.
+    async fn search(&self, _search: &Search) -> Result<Found> {
+        Err(StoreError::Refused("this store has no search".to_owned()))
+    }
 
     /// Finds the workspaces that received an event with this id within the dedupe window, in no particular order.
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>>;
@@ -93,6 +101,12 @@ pub trait QueryStore: Send + Sync {
 
     /// Returns the statistics of the last 24 hours, oldest first. Hours without attempts are left out.
     async fn stats(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<HourStats>>;
+
+    /// Returns what an endpoint's conditions did in the last 24 hours, oldest first. Hours without counts are left out.
+    /// The default is for a store that keeps no such counts.
+    async fn condition_hours(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
+        Ok(Vec::new())
+    }
 
     /// Returns at most `limit` dropped events that can still be resent, in the order of their numbers.
     async fn dropped(

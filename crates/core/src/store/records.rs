@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::clock::millis;
 use crate::decide::attempt::{ConnectTimes, Outcome};
 use crate::decide::client_certificate::ClientCertificate;
 use crate::decide::conditions::Conditions;
@@ -15,6 +16,7 @@ use crate::decide::health::Health;
 use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
 use crate::decide::notice::{DisableReason, DropReason};
 use crate::decide::pace::Rate;
+use crate::decide::policy::OnExhausted;
 use crate::decide::receiver_auth::ReceiverAuth;
 use crate::decide::signing::{Secrets, SignedBy, SigningKey};
 use crate::store::queued_event::QueuedEvent;
@@ -98,9 +100,12 @@ pub struct Config {
     /// How fast events are sent. Without it, the rate of the workspace applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
-    /// Whether the endpoint may be enabled automatically after the error quota has disabled it.
+    /// Whether the endpoint may be enabled automatically after failed attempts have disabled it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recover: bool,
+    /// What follows an event's last attempt. Without it, the operator's rule applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub on_exhausted: Option<OnExhausted>,
     /// Whether the URL still has to answer a challenge. Such an endpoint is created disabled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unverified: bool,
@@ -165,8 +170,40 @@ pub struct Endpoint {
     pub backlog_events: u64,
     /// When the oldest of these events was received, in Unix milliseconds.
     pub oldest_ms: Option<u64>,
-    /// The last attempt, unless it is older than the maximum age of the log. Skipped events are not attempts.
+    /// The last attempt, unless it is older than the maximum age of the log. Skipped events and test events do not count.
     pub last_attempt: Option<Attempt>,
+    /// The dropped events that can be resent.
+    pub dropped: DroppedSummary,
+    /// The rule that is in force: its own, or the operator's.
+    pub on_exhausted: OnExhausted,
+}
+
+/// An endpoint's dropped list in figures.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct DroppedSummary {
+    /// The number of events.
+    pub events: u64,
+    /// When the first of them was dropped, in Unix milliseconds.
+    pub oldest_ms: Option<u64>,
+    /// When that event is deleted, in Unix milliseconds.
+    pub expires_ms: Option<u64>,
+    /// How many of them the owner has skipped or discarded.
+    pub discarded: u64,
+    /// Further dropped events that are no longer stored; see [`RestoreProgress::Done`](super::restore::RestoreProgress::Done).
+    pub gone: u64,
+}
+
+impl DroppedSummary {
+    /// The summary of a list that keeps its events for `retention`.
+    pub fn new(events: u64, oldest_ms: Option<u64>, retention: Duration) -> Self {
+        let expires_ms = oldest_ms.map(|oldest_ms| oldest_ms.saturating_add(millis(retention)));
+        Self { events, oldest_ms, expires_ms, discarded: 0, gone: 0 }
+    }
+
+    /// The number of events in the list that were dropped against the owner's will.
+    pub fn missed(&self) -> u64 {
+        self.events.saturating_sub(self.discarded)
+    }
 }
 
 impl Endpoint {
@@ -298,7 +335,7 @@ impl AttemptRow {
 pub struct Attempt {
     /// The number of the row at its endpoint. Numbers increase.
     pub number: u64,
-    /// The number of the event at its endpoint.
+    /// The number of the event at its endpoint; 0 for a test event.
     pub seq: u64,
     /// When the attempt ended, in Unix milliseconds of the store's clock.
     pub at_ms: u64,
@@ -307,6 +344,16 @@ pub struct Attempt {
     /// What the worker recorded.
     pub row: AttemptRow,
 }
+
+impl Attempt {
+    /// Whether a person has asked for it, with a test event.
+    pub fn is_test(&self) -> bool {
+        self.seq == 0
+    }
+}
+
+/// How many of the newest rows [`AdminStore::record_test`](super::AdminStore::record_test) searches for its row.
+pub const TEST_REPEAT_ROWS: usize = 100;
 
 /// The number of hours that the statistics cover, including the current one.
 pub const STATS_HOURS: u64 = 24;

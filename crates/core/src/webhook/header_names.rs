@@ -13,6 +13,8 @@ pub const X_WEBHOOK_ATTEMPT: HeaderName = HeaderName::from_static("x-webhook-att
 pub const X_WEBHOOK_SEQUENCE: HeaderName = HeaderName::from_static("x-webhook-sequence");
 /// `true` on resent and recovered events.
 pub const X_WEBHOOK_RESEND: HeaderName = HeaderName::from_static("x-webhook-resend");
+/// `true` on test events, and on no delivery.
+pub const X_WEBHOOK_TEST: HeaderName = HeaderName::from_static("x-webhook-test");
 /// Standard Webhooks: the event's id.
 pub const WEBHOOK_ID: HeaderName = HeaderName::from_static("webhook-id");
 /// Standard Webhooks: the time of this attempt, in Unix seconds.
@@ -22,7 +24,7 @@ pub const WEBHOOK_SIGNATURE: HeaderName = HeaderName::from_static("webhook-signa
 /// W3C Trace Context.
 pub const TRACEPARENT: HeaderName = HeaderName::from_static("traceparent");
 
-/// The headers that Recadero sets. A custom header replaces those that are not [`RESERVED`].
+/// The headers that Recadero sets on deliveries. A custom header replaces those that are not [`RESERVED`].
 pub const SET_BY_RECADERO: [HeaderName; 11] = [
     CONTENT_TYPE,
     USER_AGENT,

@@ -1,20 +1,20 @@
 //! Sends a test event to an endpoint at once, outside the lanes.
 //!
-//! It is sent like any other attempt, with the same headers, signatures and time limit; only its lease is made up. The
-//! store does not know of it. A test event delays no other event, does not appear in the attempts log and does not
-//! count in the error quota.
+//! It is sent like any other attempt, with the same headers, signatures and time limit; only its lease is made up, and
+//! `X-Webhook-Test` marks it. A test event delays no other event and does not count in the error quota.
 
 use std::sync::Arc;
 use std::time::Duration;
 
 use http::{HeaderName, HeaderValue};
 
+use super::header_names::X_WEBHOOK_TEST;
 use super::{PreparedEndpoints, Sender, attempt_row};
 use crate::decide::attempt::{FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::decide::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
 use crate::store::queued_event::QueuedEvent;
-use crate::store::records::{AttemptRow, Endpoint};
+use crate::store::records::{AttemptRow, Config, Endpoint};
 
 /// Sends a test event and returns the result as a row of the attempts log. `at` and `begin_by` are as in
 /// [`PreparedEndpoints::send`].
@@ -32,7 +32,7 @@ pub async fn probe(
     begin_by: Duration,
 ) -> Result<AttemptRow, Postponed> {
     let lease = lease(lane, endpoint, event);
-    let attempted = send(sender, &lease, None, at, begin_by).await?;
+    let attempted = send(sender, &lease, test_header(&lease.config), at, begin_by).await?;
     let outcome = attempted.result.outcome(success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;
@@ -40,6 +40,12 @@ pub async fn probe(
         tracing::info!(%workspace, %endpoint, %event_id, %reason, detail, "test event failed");
     }
     Ok(attempt_row(&lease, outcome, Some(&attempted), at))
+}
+
+/// The header that marks a test event. A custom header with its name replaces it, like any header that is not reserved.
+pub(super) fn test_header(config: &Config) -> Option<(HeaderName, HeaderValue)> {
+    let is_custom = config.headers.iter().any(|(name, _)| name.eq_ignore_ascii_case(X_WEBHOOK_TEST.as_str()));
+    (!is_custom).then(|| (X_WEBHOOK_TEST, HeaderValue::from_static("true")))
 }
 
 /// A lease that the store does not know.

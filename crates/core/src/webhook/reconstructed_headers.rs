@@ -15,6 +15,7 @@ use http::{HeaderMap, HeaderValue};
 
 use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
+use super::probe::test_header;
 use super::sign::{KeyPair, Secret};
 use crate::decide::ids::EndpointId;
 use crate::decide::signing::SigningSecret;
@@ -41,7 +42,7 @@ pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEv
     let key = config.signing_key.as_ref().filter(|key| event.is_some() && key.since_version <= row.config_version);
     let key_pair = key.and_then(|key| KeyPair::parse(endpoint.clone(), &key.private_key).ok());
     let traceparent = event.and_then(|event| Traceparent::parse(event.traceparent.as_deref()?));
-    headers::build(&HeaderInput {
+    let mut headers = headers::build(&HeaderInput {
         event: &row.event_id,
         event_type: &row.event_type,
         seq: attempt.seq,
@@ -54,7 +55,9 @@ pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEv
         traceparent: traceparent.map(|trace| trace.attempt(endpoint, &row.event_id, row.attempt, at)),
         custom_headers: &custom_headers,
         resend: row.resend,
-    })
+    });
+    headers.extend(test_header(config).filter(|_| attempt.is_test()));
+    headers
 }
 
 #[cfg(test)]

@@ -85,7 +85,12 @@ impl AppendContext<'_> {
                     parts.stored_until = stored.map(|(_, endpoint)| endpoint.clone());
                 }
                 AppendOutcome::Partial => parts.stored_until.clone_from(&appends[position].part.until),
-                outcome => drop(event.result.set(AppendResult { outcome, lanes: parts.lane_count(), is_repeat })),
+                outcome => {
+                    drop(event.result.set(AppendResult { outcome, lanes: parts.lane_count(), is_repeat }));
+                    if outcome != AppendOutcome::Duplicate {
+                        self.condition_tally.count(&event.event.workspace, &parts.verdicts);
+                    }
+                }
             }
         }
         if !appended.ready.is_empty() {

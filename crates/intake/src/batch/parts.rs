@@ -17,6 +17,8 @@ pub(super) struct Parts {
     routing_version: u64,
     /// In the order of their endpoints.
     lanes: Vec<LaneId>,
+    /// For each subscribed endpoint that has a condition for the event, whether the event fulfils it.
+    pub(super) verdicts: Vec<(EndpointId, bool)>,
     /// The endpoint at which the last stored part ends.
     pub(super) stored_until: Option<EndpointId>,
 }
@@ -27,6 +29,9 @@ impl Parts {
         if self.routing_version != routing.version() {
             (self.routing_version, self.lanes) = (routing.version(), routing.lanes(event, plans));
             self.lanes.sort_unstable_by(|a, b| a.endpoint.cmp(&b.endpoint));
+            let has_lane = |endpoint| self.lanes.binary_search_by_key(&endpoint, |lane| &lane.endpoint).is_ok();
+            let endpoints = routing.with_condition(&event.event_type, plans);
+            self.verdicts = endpoints.map(|endpoint| (endpoint.clone(), has_lane(endpoint))).collect();
         }
     }
 

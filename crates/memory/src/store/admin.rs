@@ -6,8 +6,10 @@ use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
-    Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX,
+    Workspace,
 };
+use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
 
 use super::MemoryStore;
@@ -80,7 +82,7 @@ impl AdminStore for MemoryStore {
             if endpoint.config.version + 1 != config.version {
                 return Ok(PutResult::Conflict);
             }
-            if !endpoint.generations.change_lanes(config.lanes) {
+            if !endpoint.generations.change_lanes(config.lanes, endpoint.last_seq + 1) {
                 return Ok(PutResult::Draining);
             }
             endpoint.end_empty_generations(&mut operation);
@@ -139,6 +141,17 @@ impl AdminStore for MemoryStore {
         Ok(Some(operation.dropped_count()))
     }
 
+    async fn restore(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: RestoreRequest,
+    ) -> Result<RestoreStep> {
+        let mut state = self.lock();
+        let change = state.change_endpoint(workspace, endpoint);
+        Ok(change.map_or(RestoreStep::NOTHING, |(endpoint, mut operation)| endpoint.restore(request, &mut operation)))
+    }
+
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         let mut state = self.lock();
         let (workspaces, mut operation) = state.change();
@@ -184,6 +197,17 @@ impl AdminStore for MemoryStore {
             }
         }
         Ok(result)
+    }
+
+    async fn record_test(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        let mut state = self.lock();
+        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        Ok(Some(endpoint.attempts_log.push_test(row, operation.now_ms, &operation.policy.limits)))
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {

@@ -9,6 +9,7 @@ use recadero_core::decide::notice::DropReason;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
+use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::lease::{Lease, Pool, Token};
 use recadero_core::store::{Result, StoreError};
 
@@ -28,6 +29,18 @@ impl AppendStore for MemoryStore {
     async fn memory_usage(&self) -> Result<MemoryUsage> {
         let (used, max) = self.lock().memory_usage();
         Ok(MemoryUsage { used, max, fullest: (used, max) })
+    }
+
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        for EndpointCounts { workspace, endpoint, counts } in counts {
+            let workspace = state.workspaces.get_mut(workspace);
+            if let Some(endpoint) = workspace.and_then(|workspace| workspace.endpoints.get_mut(endpoint)) {
+                endpoint.statistics.count_conditions(now_ms, *counts);
+            }
+        }
+        Ok(())
     }
 }
 

@@ -38,7 +38,7 @@ impl MaintenanceStore for MemoryStore {
                 }
                 let age_ms = endpoint.oldest_ms().map_or(0, |oldest_ms| operation.now_ms.saturating_sub(oldest_ms));
                 step.oldest_ms = step.oldest_ms.max(age_ms);
-                if endpoint.snapshot(operation.now_ms).status() == EndpointStatus::Enabled {
+                if endpoint.status() == EndpointStatus::Enabled {
                     step.oldest_enabled_ms = step.oldest_enabled_ms.max(age_ms);
                 }
                 step.paced_endpoints += u64::from(endpoint.is_paced(operation.now_ms));
@@ -105,13 +105,16 @@ impl MaintenanceStore for MemoryStore {
 fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operation: &mut Operation<'_>) {
     let (now_ms, policy) = (operation.now_ms, operation.policy);
     let max_age_ms = millis(policy.limits.backlog_age);
-    let is_expired = |event: &QueuedEvent| event.at_ms.saturating_add(max_age_ms) <= now_ms;
+    let restored_ms = endpoint.dropped_list.restored_ms;
+    let is_expired = |event: &QueuedEvent| event.at_ms.max(restored_ms).saturating_add(max_age_ms) <= now_ms;
     let was_never_attempted = |lane: &Lane| {
         let was_attempted = lane.current.as_ref().is_some_and(|current| current.was_attempted);
         !was_attempted && !lane.is_leased(now_ms)
     };
     endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, was_never_attempted);
     endpoint.dropped_list.expire(now_ms, millis(policy.limits.dropped_retention));
+    endpoint.warn_of_expiring_drops(operation);
+    endpoint.dropped_list.gone = endpoint.gone();
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
     while endpoint.drops.front().is_some_and(|drop| drop.at_ms.saturating_add(log_age_ms) <= now_ms) {
@@ -146,13 +149,18 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
         let newer_lanes = endpoint.lanes.values().filter(|lane| lane.id.generation > number);
         newer_lanes.map(|lane| lane.kept_payloads.len() as u64).sum()
     };
-    let ended = endpoint.generations.ended_ms.iter().map(|(number, ended_ms)| (*number, *ended_ms));
+    let ended = endpoint.generations.ended.iter().map(|(generation, ended_ms)| (generation.number, *ended_ms));
     let deleted: BTreeSet<u32> = ended
         .filter(|(_, ended_ms)| ended_ms + lease_ms(policy) <= now_ms)
         .filter(|(number, _)| newer_payloads(*number) >= payloads)
         .map(|(number, _)| number)
         .collect();
-    endpoint.generations.ended_ms.retain(|number, _| !deleted.contains(number));
+    endpoint.generations.ended.retain(|(generation, _)| !deleted.contains(&generation.number));
+    let list = &mut endpoint.dropped_list;
+    if list.count() > 0 {
+        let deleted_lanes = endpoint.lanes.values().filter(|lane| deleted.contains(&lane.id.generation));
+        list.delivered_seq = deleted_lanes.map(|lane| lane.delivered_seq).fold(list.delivered_seq, u64::max);
+    }
     endpoint.lanes.retain(|id, _| !deleted.contains(&id.generation));
 }
 

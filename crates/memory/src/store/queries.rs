@@ -8,6 +8,7 @@ use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::decide::route::Routing;
+use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::history::{EventState, History, LogReach, PastEvent};
 use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
@@ -15,6 +16,7 @@ use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, DroppedEvent, DroppedSpan, Endpoint, HourStats, QuotaUse, Workspace};
 use recadero_core::store::retrying_lane::RetryingLane;
+use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
@@ -71,6 +73,24 @@ impl QueryStore for MemoryStore {
         Ok(found.take(limit.min(PAGE_ROWS_MAX)).collect())
     }
 
+    async fn search(&self, search: &Search) -> Result<Found> {
+        let state = self.lock();
+        let position = |id| (Partition::of(id, state.partitions), id);
+        let after = search.after.as_ref().map(position);
+        let workspaces = state.workspaces.iter().filter(|(id, it)| it.exists() && Some(position(id)) > after);
+        let mut workspaces: Vec<_> = workspaces.collect();
+        workspaces.sort_by_cached_key(|(id, _)| position(id));
+        let mut found = Found::default();
+        for (id, workspace) in workspaces {
+            let endpoints = workspace.endpoints.values().filter(|_| search.has_endpoints);
+            let configs = endpoints.map(|endpoint| (endpoint.id.clone(), endpoint.config.clone())).collect();
+            if search.examine(id, workspace.record.as_ref(), configs, &mut found).is_break() {
+                break;
+            }
+        }
+        Ok(found)
+    }
+
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
         let state = self.lock();
         let found = state.workspaces.iter().filter(|(_, workspace)| workspace.exists());
@@ -89,18 +109,18 @@ impl QueryStore for MemoryStore {
     async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>> {
         let state = self.lock();
         let endpoints = state.workspaces.get(workspace).into_iter().flat_map(WorkspaceState::endpoints_by_creation);
-        Ok(endpoints.map(|endpoint| endpoint.snapshot(state.now_ms)).collect())
+        Ok(endpoints.map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)).collect())
     }
 
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>> {
         let state = self.lock();
         let endpoints = endpoints.iter().filter_map(|endpoint| state.endpoint(workspace, endpoint));
-        Ok(endpoints.map(|endpoint| endpoint.snapshot(state.now_ms)).collect())
+        Ok(endpoints.map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)).collect())
     }
 
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>> {
         let state = self.lock();
-        Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(state.now_ms)))
+        Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)))
     }
 
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse> {
@@ -176,6 +196,12 @@ impl QueryStore for MemoryStore {
         let state = self.lock();
         let endpoint = state.endpoint(workspace, endpoint);
         Ok(endpoint.map(|endpoint| endpoint.statistics.last_hours(state.now_ms)).unwrap_or_default())
+    }
+
+    async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
+        let state = self.lock();
+        let endpoint = state.endpoint(workspace, endpoint);
+        Ok(endpoint.map(|endpoint| endpoint.statistics.condition_hours(state.now_ms)).unwrap_or_default())
     }
 
     async fn dropped(

@@ -10,6 +10,7 @@ mod health;
 mod lane;
 mod lane_generations;
 mod outbox;
+mod restore;
 mod seen_ids;
 mod statistics;
 mod workspace;
@@ -160,7 +161,7 @@ impl State {
             stats.suppressed_notices += self.outboxes.get(partition).map_or(0, |outbox| outbox.suppressed);
             for endpoint in self.endpoints_in(*partition) {
                 stats.backlog_events += endpoint.backlog_events;
-                *endpoints.entry(endpoint.snapshot(self.now_ms).status()).or_default() += 1;
+                *endpoints.entry(endpoint.status()).or_default() += 1;
                 if let Some((status, events)) = endpoint.held {
                     *held.entry(status).or_default() += events;
                 }

@@ -1,25 +1,27 @@
 //! Writes the text of an e-mail in English or Spanish, as plain text and as HTML.
 //!
-//! - The sentences are in `templates/mail`, where a translator can read them. The first line of a plain text template is
-//!   the subject.
-//! - This module prepares the values. Each is one line of limited length without control characters. The HTML templates
-//!   escape them.
-//! - Secrets and headers of an endpoint, and the query of its URL, never reach a template.
+//! - The sentences are in [`texts`](super::texts), and the two layouts in `templates/mail`.
+//! - This module chooses the sentences and prepares the values. Each is one line of limited length without control
+//!   characters. The HTML template escapes them.
+//! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
 
 use askama::Template;
 use recadero_core::decide::attempt::SuccessRule;
-use recadero_core::decide::notice::{DisableReason, Notice, NoticeKind};
+use recadero_core::decide::notice::Notice;
 use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::decide::text::{escape_invisible, one_line};
-use recadero_core::failures::FailureCause;
+use recadero_core::failures::{Explanation, FailureCause};
 use recadero_core::store::records::Endpoint;
 use recadero_core::wording::Locale;
 use url::Url;
 
 use super::facts::Facts;
+use super::occasion::Occasion;
+use super::texts::{Texts, fill};
 
-/// The maximum length of a response excerpt, in characters.
+/// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
+const EXCERPT_LINES_MAX: usize = 6;
 
 /// The maximum length of a name, description or URL, in characters.
 const NAME_CHARS_MAX: usize = 120;
@@ -40,92 +42,63 @@ pub struct EmailBody {
 impl EmailBody {
     /// Writes the e-mail for a notice in the language of its workspace. Without a `public_url` it contains no links.
     pub fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
-        let locale = Locale::of(facts.workspace.as_ref().map_or("", |workspace| &workspace.locale));
-        let view = &View::of(locale, notice, facts, policy, public_url);
-        let (text, html) = match locale {
-            Locale::En => (TextEn { view }.render(), HtmlEn { view }.render()),
-            Locale::Es => (TextEs { view }.render(), HtmlEs { view }.render()),
-        };
         const INFALLIBLE: &str = "templates of strings and numbers do not fail";
-        let (text, html) = (text.expect(INFALLIBLE), html.expect(INFALLIBLE));
-        let (text, html) = (escape_invisible(&text), escape_invisible(&html).into_owned());
-        let (subject, text) = text.split_once("\n\n").expect("the first line is the subject");
-        let link = view.link.clone();
-        Self { subject: one_line(subject, usize::MAX), text: text.to_owned(), html, link }
+        let view = &View::of(notice, facts, policy, public_url);
+        let (text, html) = (Text { view }.render().expect(INFALLIBLE), Html { view }.render().expect(INFALLIBLE));
+        Self {
+            subject: one_line(&format!("{}: {} ({})", view.title, view.name, view.workspace), usize::MAX),
+            text: escape_invisible(&text).into_owned(),
+            html: escape_invisible(&html).into_owned(),
+            link: view.link.clone(),
+        }
     }
 }
 
 #[derive(Template)]
-#[template(path = "mail/en.txt")]
-struct TextEn<'a> {
+#[template(path = "mail/notice.txt")]
+struct Text<'a> {
     view: &'a View,
 }
 
 #[derive(Template)]
-#[template(path = "mail/es.txt")]
-struct TextEs<'a> {
+#[template(path = "mail/notice.html")]
+struct Html<'a> {
     view: &'a View,
 }
 
-#[derive(Template)]
-#[template(path = "mail/en.html")]
-struct HtmlEn<'a> {
-    view: &'a View,
-}
-
-#[derive(Template)]
-#[template(path = "mail/es.html")]
-struct HtmlEs<'a> {
-    view: &'a View,
-}
-
-/// The values that the templates show.
+/// What the templates show, in this order.
 struct View {
-    /// Whether the notice is about the expiry of the endpoint's client certificate.
-    certificate: bool,
-    /// When it expires, unless it has been removed since.
-    expires: Option<String>,
-    /// Whether the notice is a warning. Otherwise the endpoint was disabled or has recovered.
-    warning: bool,
-    /// Whether the endpoint has recovered and was enabled automatically.
-    recovered: bool,
-    /// Whether a person disabled the endpoint, not the error quota.
-    manual: bool,
-    /// Whether the receiver said that the endpoint no longer exists.
-    gone: bool,
-    /// Whether all webhooks of the workspace share the error quota.
-    shared: bool,
+    texts: &'static Texts,
+    platform: String,
     workspace: String,
-    workspace_id: String,
-    endpoint_id: String,
-    /// The endpoint's description, so that subjects tell endpoints of one host apart. Without one, its host, or its id if
-    /// it has been deleted since.
+    /// The name of the endpoint, or its id if it has been deleted since.
     name: String,
-    /// The URL without its query; `None` if the endpoint has been deleted since.
-    url: Option<String>,
+    title: &'static str,
+    opening: Vec<String>,
+    /// The URL without its query, or a note that the endpoint has been deleted.
+    url: String,
     description: String,
-    at: String,
-    /// The failed attempts in the window of the quota, for a warning.
-    failures: u64,
-    limit: u32,
-    window: String,
-    timeout: String,
-    success: &'static str,
+    /// The waiting and the dropped events.
+    figures: Vec<Figure>,
+    explanation: Option<Explanation>,
+    /// What to do. Empty if the endpoint has been deleted.
+    advice: String,
+    link: Option<String>,
+    button: &'static str,
+    /// The way through the platform's own pages.
+    path: Option<String>,
+    /// The page that explains how to verify signatures, if the receiver has refused the request.
+    signature_link: Option<String>,
     causes: Vec<Counted>,
     last: Option<Last>,
-    backlog: String,
-    kept_for: String,
     others: Vec<Counted>,
-    /// Whether the endpoint is enabled now, although it was disabled.
-    enabled_again: bool,
-    /// When a disabled endpoint is tried again automatically.
-    retried_at: Option<String>,
-    link: Option<String>,
-    /// The last status, if it says that the receiver did not accept the request's credentials.
-    refused_with: Option<u16>,
-    /// The page that explains how to verify signatures.
-    signature_link: Option<String>,
-    notice_id: String,
+    footer: String,
+}
+
+struct Figure {
+    label: &'static str,
+    events: String,
+    note: Option<String>,
 }
 
 struct Counted {
@@ -135,82 +108,186 @@ struct Counted {
 
 /// The last failed attempt.
 struct Last {
-    at: String,
+    label: String,
     cause: String,
-    excerpt: String,
+    excerpt: Vec<String>,
 }
 
 impl View {
-    fn of(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
-        let short = |text: &str| one_line(text, NAME_CHARS_MAX);
-        let endpoint = facts.endpoint.as_ref();
-        let url = endpoint.and_then(|endpoint| Url::parse(&endpoint.config.url).ok());
-        let description = endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default();
-        let warning = notice.kind == NoticeKind::Warning;
-        let last_status = facts.last.as_ref().and_then(|attempt| attempt.row.status);
-        let link = public_url.filter(|_| endpoint.is_some()).map(|base| link(base, notice));
-        let name = facts.workspace.as_ref().map(|workspace| short(&workspace.name)).filter(|name| !name.is_empty());
+    fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
+        let locale = Locale::of(facts.workspace.as_ref().map_or("", |workspace| &workspace.locale));
+        let (texts, occasion, endpoint) = (Texts::of(locale), Occasion::of(notice), facts.endpoint.as_ref());
+        let values = values(locale, notice, facts, policy);
+        let fill = |sentence: &str| fill(sentence, &values);
+        let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
+        let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
+        // Enabling restores dropped events in order. Resending would put them behind those that wait.
+        let asks_to_enable = (occasion.is_disabling() || is_about_drops) && is_disabled;
+        let needs_repair =
+            occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
+        let last = facts.last.as_ref();
+        let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
+        let advice = endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref()).join(" "));
+        let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
+        let (below, button) = match (asks_to_enable, is_about_drops) {
+            (true, _) => ("", texts.enable_button),
+            (false, true) => ("/dropped", texts.dropped_button),
+            (false, false) => ("", texts.open_button),
+        };
+        let is_refused = needs_repair && last.is_some_and(|last| matches!(last.row.status, Some(401 | 403)));
         let cause = |cause| locale.failure_cause(cause, policy.timeout);
-        let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
+        let figure = |label, count: u64, note| Figure {
+            label,
+            events: locale.events(count),
+            note: (count > 0).then(|| fill(note)),
+        };
         Self {
-            certificate: notice.is_about_certificate(),
-            expires: certificate.map(|certificate| locale.date_and_time(certificate.expires_ms)),
-            warning,
-            recovered: notice.kind == NoticeKind::Enabled,
-            gone: notice.reason == DisableReason::Gone.as_str(),
-            manual: notice.reason == DisableReason::Manual.as_str(),
-            shared: policy.quota.scope == QuotaScope::Workspace,
-            workspace: name.unwrap_or_else(|| notice.workspace.to_string()),
-            workspace_id: notice.workspace.to_string(),
-            endpoint_id: notice.endpoint.to_string(),
-            name: match &*description {
-                "" => url.as_ref().and_then(Url::host_str).map_or_else(|| notice.endpoint.to_string(), short),
-                description => description.to_owned(),
-            },
-            url: url.map(|url| short(&without_query(url))),
-            description,
-            at: locale.date_and_time(notice.at_ms),
-            failures: notice.count.unwrap_or_default(),
-            limit: policy.quota.limit,
-            window: locale.duration(policy.quota.window),
-            timeout: locale.duration(policy.timeout),
-            success: match policy.success {
-                SuccessRule::Exactly200 => "200",
-                SuccessRule::Any2xx => "2xx",
-            },
-            causes: facts.causes.iter().map(|(it, count)| Counted { count: *count, what: cause(*it) }).collect(),
-            last: facts.last.as_ref().and_then(|attempt| {
-                let excerpt = one_line(attempt.row.response(), EXCERPT_CHARS_MAX);
-                let at = locale.date_and_time(attempt.at_ms);
-                FailureCause::of(attempt).map(|it| Last { at, cause: cause(it), excerpt })
+            texts,
+            platform: short(&facts.platform),
+            workspace: workspace_name(notice, facts),
+            name: endpoint.map_or_else(|| notice.endpoint.to_string(), name),
+            title: (texts.opening)(occasion).0,
+            opening: opening(texts, occasion, facts, policy).into_iter().map(fill).collect(),
+            url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url_without_query),
+            description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
+            figures: endpoint.map_or_else(Vec::new, |endpoint| {
+                let waiting = figure(texts.waiting, endpoint.backlog_events, texts.waiting_note);
+                let dropped = figure(texts.dropped, endpoint.dropped.events, texts.dropped_note);
+                let gone =
+                    (endpoint.dropped.gone > 0).then(|| figure(texts.gone, endpoint.dropped.gone, texts.gone_note));
+                [waiting, dropped].into_iter().chain(gone).collect()
             }),
-            backlog: locale.events(endpoint.map_or(0, |endpoint| endpoint.backlog_events)),
-            kept_for: locale.duration(policy.limits.backlog_age),
-            others: facts.others.iter().map(|(id, count)| Counted { count: *count, what: id.to_string() }).collect(),
-            enabled_again: !warning && endpoint.is_some_and(is_enabled),
-            retried_at: endpoint.and_then(|endpoint| endpoint.next_probe_ms).map(|at_ms| locale.date_and_time(at_ms)),
-            refused_with: last_status.filter(|status| matches!(status, 401 | 403)),
-            signature_link: link.as_ref().map(|link| format!("{link}/signatures")),
-            link,
-            notice_id: notice.id.clone(),
+            advice: fill(&advice.unwrap_or_default()),
+            explanation,
+            link: page.as_ref().map(|page| format!("{page}{below}")),
+            button,
+            path: endpoint.map(|_| fill(if asks_to_enable { texts.path_to_enable } else { texts.path })),
+            signature_link: page.filter(|_| is_refused).map(|page| format!("{page}/signatures")),
+            causes: facts.causes.iter().map(|(it, count)| Counted { count: *count, what: cause(*it) }).collect(),
+            last: last.and_then(|last| {
+                let (label, excerpt) = (fill(texts.last_failure), excerpt(last.row.response()));
+                FailureCause::of(last).map(|it| Last { label, cause: cause(it), excerpt })
+            }),
+            others: facts.others.iter().map(|(other, count)| Counted { count: *count, what: name(other) }).collect(),
+            footer: fill(texts.footer),
         }
     }
 }
 
-fn is_enabled(endpoint: &Endpoint) -> bool {
-    endpoint.disabled.is_none()
+/// The values that sentences can name.
+fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Vec<(&'static str, String)> {
+    let endpoint = facts.endpoint.as_ref();
+    let time = |at_ms: Option<u64>| at_ms.map(|at_ms| locale.date_and_time(at_ms)).unwrap_or_default();
+    let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
+    let success = match policy.success {
+        SuccessRule::Exactly200 => "200",
+        SuccessRule::Any2xx => "2xx",
+    };
+    vec![
+        ("platform", short(&facts.platform)),
+        ("workspace", workspace_name(notice, facts)),
+        ("workspace_id", notice.workspace.to_string()),
+        ("endpoint_id", endpoint.map_or(&notice.endpoint, |endpoint| &endpoint.id).to_string()),
+        ("notice_id", notice.id.clone()),
+        ("at", locale.date_and_time(notice.at_ms)),
+        ("failures", facts.quota_used.map(u64::from).or(notice.count).unwrap_or_default().to_string()),
+        ("limit", policy.quota.limit.to_string()),
+        ("window", locale.duration(policy.quota.window)),
+        ("success", success.to_owned()),
+        ("timeout", locale.duration(policy.timeout)),
+        ("kept_for", locale.duration(policy.limits.backlog_age)),
+        ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
+        ("retried_at", time(endpoint.and_then(|endpoint| endpoint.next_probe_ms))),
+        ("dropped_expire", time(endpoint.and_then(|endpoint| endpoint.dropped.expires_ms))),
+        ("certificate_expires", time(certificate.map(|certificate| certificate.expires_ms))),
+    ]
 }
 
-/// Removes the query, which may contain a token of the receiver. E-mails are often forwarded.
-fn without_query(mut url: Url) -> String {
+/// The paragraphs in front of the endpoint's URL.
+fn opening(texts: &Texts, occasion: Occasion, facts: &Facts, policy: &Policy) -> Vec<&'static str> {
+    let is_shared = policy.quota.scope == QuotaScope::Workspace;
+    let has_certificate = facts.endpoint.as_ref().is_some_and(|endpoint| endpoint.config.client_certificate.is_some());
+    match occasion {
+        Occasion::Quota if is_shared => vec![texts.shared_quota],
+        Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
+        Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
+        Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
+        _ => vec![(texts.opening)(occasion).1],
+    }
+}
+
+/// The sentences that say what to do, for the state that the endpoint is in when the e-mail is written.
+fn advice<'a>(
+    texts: &Texts,
+    occasion: Occasion,
+    endpoint: &Endpoint,
+    explanation: Option<&'a Explanation>,
+) -> Vec<&'a str> {
+    let (is_disabled, has_dropped) = (endpoint.disabled.is_some(), endpoint.dropped.events > 0);
+    let action = explanation.map(|explanation| explanation.action.as_str());
+    let repair = Some(action.unwrap_or(texts.answer_in_time));
+    let resend = has_dropped.then_some(texts.resend_dropped);
+    let rest = resend.or(Some(if endpoint.dropped.gone > 0 { texts.fetch_gone } else { texts.nothing_to_do }));
+    let with_dropped = has_dropped.then_some(texts.with_dropped);
+    let sentences = match occasion {
+        Occasion::Certificate => vec![Some(texts.replace_certificate)],
+        Occasion::Recovered if is_disabled => vec![Some(texts.disabled_again)],
+        Occasion::Recovered => vec![rest],
+        Occasion::QuotaWarning => vec![repair, resend],
+        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, Some(texts.then_enable), with_dropped],
+        Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
+        Occasion::Dropping | Occasion::Expiring => vec![rest],
+        _ if !is_disabled => vec![Some(texts.enabled_again), rest],
+        Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
+        Occasion::Quota | Occasion::Exhausted | Occasion::Gone => vec![
+            repair,
+            Some(texts.then_enable),
+            with_dropped,
+            (occasion == Occasion::Exhausted).then_some(texts.or_skip),
+            endpoint.next_probe_ms.map(|_| texts.retried_at),
+        ],
+    };
+    sentences.into_iter().flatten().collect()
+}
+
+fn short(text: &str) -> String {
+    one_line(text, NAME_CHARS_MAX)
+}
+
+fn workspace_name(notice: &Notice, facts: &Facts) -> String {
+    let name = facts.workspace.as_ref().map(|workspace| short(&workspace.name));
+    name.filter(|name| !name.is_empty()).unwrap_or_else(|| notice.workspace.to_string())
+}
+
+/// The endpoint's description, which tells endpoints of one host apart. Without one, its host.
+fn name(endpoint: &Endpoint) -> String {
+    let host = || Url::parse(&endpoint.config.url).ok()?.host_str().map(short);
+    let description = Some(short(&endpoint.config.description)).filter(|description| !description.is_empty());
+    description.or_else(host).unwrap_or_else(|| endpoint.id.to_string())
+}
+
+/// The query may contain a token of the receiver, and e-mails are often forwarded.
+fn url_without_query(endpoint: &Endpoint) -> String {
+    let Ok(mut url) = Url::parse(&endpoint.config.url) else { return endpoint.id.to_string() };
     url.set_query(None);
-    url.to_string()
+    short(url.as_str())
+}
+
+/// The first lines of a response that are not empty.
+fn excerpt(response: &str) -> Vec<String> {
+    let mut chars_left = EXCERPT_CHARS_MAX;
+    let shorten = |line| {
+        let line = (chars_left > 0).then(|| one_line(line, chars_left))?;
+        chars_left = chars_left.saturating_sub(line.chars().count());
+        Some(line)
+    };
+    response.lines().map_while(shorten).filter(|line| !line.is_empty()).take(EXCERPT_LINES_MAX).collect()
 }
 
 /// The URL of the endpoint's page in the console. Ids need no escaping in a path.
-fn link(base: &Url, notice: &Notice) -> String {
+fn page(base: &Url, notice: &Notice, endpoint: &Endpoint) -> String {
     let base = base.as_str().trim_end_matches('/');
-    format!("{base}/console/workspaces/{}/endpoints/{}", notice.workspace, notice.endpoint)
+    format!("{base}/console/workspaces/{}/endpoints/{}", notice.workspace, endpoint.id)
 }
 
 #[cfg(test)]

@@ -2,13 +2,18 @@
 //!
 //! A notice itself is small, because the script of the hot path records it. The attempts log and the error quota still
 //! have the details when the e-mail is sent.
+//!
+//! The log has more failures than the quota counts, because overlapping ones count once. An e-mail therefore lists only as
+//! many of the newest as the quota has counted, so that its numbers add up.
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::notice::{DisableReason, Notice, NoticeKind};
-use recadero_core::decide::policy::Policy;
+use recadero_core::decide::ids::EndpointId;
+use recadero_core::decide::notice::Notice;
+use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::failures::{FailureCause, count_causes, recent_failures};
-use recadero_core::store::records::{Attempt, Endpoint, Workspace};
+use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
+
+use super::occasion::Occasion;
 
 /// The maximum number of other endpoints that an e-mail lists.
 const OTHERS_MAX: usize = 5;
@@ -16,16 +21,21 @@ const OTHERS_MAX: usize = 5;
 /// The current details of a notice's endpoint and workspace.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Facts {
+    /// The name of the platform that writes.
+    pub platform: String,
     /// `None` if the workspace was never set.
     pub workspace: Option<Workspace>,
-    /// `None` if the endpoint has been deleted since.
+    /// The endpoint that the e-mail is about. `None` if it has been deleted since.
     pub endpoint: Option<Endpoint>,
-    /// The causes of the failed attempts in the quota window before the notice, most frequent first.
+    /// For a warning about a shared quota: how many failures it counts. `endpoint` is then the one with most of them.
+    /// `None` if failures have left the window since the notice, whose own count and endpoint are shown instead.
+    pub quota_used: Option<u32>,
+    /// The causes of the endpoint's latest failed attempts, most frequent first.
     pub causes: Vec<(FailureCause, u32)>,
-    /// The last failed attempt before the notice. Failures are left out if the notice is not about any.
+    /// The last of these attempts. Failures are left out if the notice is not about any.
     pub last: Option<Attempt>,
     /// For a notice about the error quota: other endpoints with failed attempts in the window, most failures first.
-    pub others: Vec<(EndpointId, u32)>,
+    pub others: Vec<(Endpoint, u32)>,
 }
 
 /// Reads the details for a notice.
@@ -33,29 +43,58 @@ pub struct Facts {
 /// # Errors
 ///
 /// Those of the store.
-pub async fn read(store: &dyn Store, policy: &Policy, notice: &Notice) -> Result<Facts> {
-    let (workspace, endpoint) = (&notice.workspace, &notice.endpoint);
-    let failures = match notice.kind {
-        NoticeKind::Enabled => Vec::new(),
-        _ if notice.is_about_certificate() => Vec::new(),
-        _ => recent_failures(store, policy, workspace, endpoint, notice.at_ms).await?,
+pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &Notice) -> Result<Facts> {
+    let (workspace, occasion) = (&notice.workspace, Occasion::of(notice));
+    let mut quota = match occasion {
+        Occasion::QuotaWarning | Occasion::Quota => store.quota(workspace).await?,
+        _ => QuotaUse::default(),
     };
+    // Among equals, the endpoint of the notice comes first.
+    quota.by_endpoint.sort_by_key(|(endpoint, count)| (std::cmp::Reverse(*count), *endpoint != notice.endpoint));
+    let is_warning = occasion == Occasion::QuotaWarning;
+    let is_shared = policy.quota.scope == QuotaScope::Workspace;
+    let is_current = is_warning && is_shared && Some(u64::from(quota.used)) >= notice.count;
+    let worst = quota.by_endpoint.first().filter(|_| is_current).cloned();
+    let (id, counted) = match &worst {
+        Some((id, count)) => (id, u64::from(*count)),
+        None if is_warning => (&notice.endpoint, notice.count.unwrap_or_default()),
+        None => (&notice.endpoint, u64::from(policy.quota.limit) + 1),
+    };
+    let endpoint = store.endpoint(workspace, id).await?;
+    let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
+    let mut failures = match occasion {
+        Occasion::Recovered | Occasion::Certificate => Vec::new(),
+        // The drops were days ago. What matters is whether a resend would fail as well.
+        Occasion::Expiring => {
+            last_attempt.filter(|last| FailureCause::of(last).is_some()).into_iter().cloned().collect()
+        }
+        _ => {
+            let latest_ms = last_attempt.filter(|_| worst.is_some()).map_or(0, |last| last.at_ms);
+            recent_failures(store, policy, workspace, id, notice.at_ms.max(latest_ms)).await?
+        }
+    };
+    failures.truncate(usize::try_from(counted).unwrap_or(usize::MAX));
+    quota.by_endpoint.retain(|(other, _)| other != id && (worst.is_some() || !is_warning));
+    quota.by_endpoint.truncate(OTHERS_MAX);
     Ok(Facts {
+        platform: platform.to_owned(),
         workspace: store.workspace(workspace).await?,
-        endpoint: store.endpoint(workspace, endpoint).await?,
+        quota_used: worst.is_some().then_some(quota.used),
         causes: count_causes(&failures),
         last: failures.into_iter().next(),
-        others: match notice.reason == DisableReason::Quota.as_str() {
-            true => others(store, workspace, endpoint).await?,
-            false => Vec::new(),
-        },
+        others: others(store, notice, &quota.by_endpoint).await?,
+        endpoint,
     })
 }
 
-async fn others(store: &dyn Store, workspace: &WorkspaceId, except: &EndpointId) -> Result<Vec<(EndpointId, u32)>> {
-    let mut others = store.quota(workspace).await?.by_endpoint;
-    others.retain(|(endpoint, _)| endpoint != except);
-    others.sort_by_key(|(_, count)| std::cmp::Reverse(*count));
-    others.truncate(OTHERS_MAX);
-    Ok(others)
+async fn others(store: &dyn Store, notice: &Notice, counts: &[(EndpointId, u32)]) -> Result<Vec<(Endpoint, u32)>> {
+    if counts.is_empty() {
+        return Ok(Vec::new());
+    }
+    let ids: Vec<_> = counts.iter().map(|(id, _)| id.clone()).collect();
+    let with_count = |endpoint: Endpoint| {
+        let (_, count) = counts.iter().find(|(id, _)| *id == endpoint.id)?;
+        Some((endpoint, *count))
+    };
+    Ok(store.endpoints_among(&notice.workspace, &ids).await?.into_iter().filter_map(with_count).collect())
 }

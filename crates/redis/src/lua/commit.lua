@@ -11,7 +11,7 @@
 --@keys partition key due_healthy due_suspect bodies body_uses
 --@keys workspace key
 --@keys endpoint key log
---@keys lane queue
+--@keys lane queue kept
 local record_failure, record_recovery
 --@include commit
 return commit_all()

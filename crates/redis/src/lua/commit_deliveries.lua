@@ -41,7 +41,7 @@ local function commit_delivery(request, row, endpoint_key, log, queue)
     call('LTRIM', queue, 2 * (kept_events - policy.log_payloads), -1)
     kept_events = policy.log_payloads
   end
-  local result, lease = EMPTY, ''
+  local result, lease, delivered = EMPTY, '', read_attempt(request.attempt)
   if waiting_events == 0 then
     call('ZREM', due_healthy, string.sub(queue, LANE_NAME_AT))
     lane.state, lane.due_ms, lane.attempt = IDLE, 0, NO_ATTEMPT
@@ -50,7 +50,6 @@ local function commit_delivery(request, row, endpoint_key, log, queue)
     lane.state, lane.due_ms, lane.attempt = READY, now, NO_ATTEMPT
     result = make_commit_result(STEP_READY, 0, 0, 0, 0)
   else
-    local delivered = read_attempt(request.attempt)
     -- If the lane has all later events of its endpoint, their numbers have no gaps.
     local seq = delivered.seq + waiting_events == endpoint.last_seq and delivered.seq + 1
       or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), METADATA_SEQ))
@@ -65,6 +64,7 @@ local function commit_delivery(request, row, endpoint_key, log, queue)
   end
   lane.waiting_events, lane.waiting_bytes = waiting_events, math.max(0, lane.waiting_bytes - request.body_bytes)
   lane.kept_events, lane.is_tried, lane.last_commit = kept_events, 0, request.attempt .. result
+  lane.delivered_below = delivered.seq + 1
   lane.endpoint = {key = endpoint_key, log = log}
   count_attempt(lane, request.duration_bucket, false, false)
   local has_old_rows = log_attempt(lane.endpoint, now - request.ended_ago_ms, 0, row, false)

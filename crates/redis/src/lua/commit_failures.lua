@@ -11,7 +11,7 @@
 --@keys lane queue kept
 --@records commit_request scope failure
 --@include dropped endpoint_state audit subscription release
---@constants TOKEN_FAILURE_INTERVAL_MS
+--@constants TOKEN_FAILURE_INTERVAL_MS DISABLED_EXHAUSTED
 
 -- Interrupts a gentle start and halves its pace.
 local function slow_down(endpoint)
@@ -69,7 +69,9 @@ local function drop_head(lane)
   local endpoint = lane.endpoint
   local event = drop_event(lane, true, 'retries', true)
   if call('ZCARD', endpoint.workspace.partition.outbox) < policy.outbox_entries then
-    local id = 'dropped-' .. endpoint_id(endpoint) .. '-' .. event.seq
+    local id, restored_ms = 'dropped-' .. endpoint_id(endpoint) .. '-' .. event.seq, dropped_list(endpoint).restored_ms
+    -- A restored event can be dropped a second time.
+    if restored_ms > 0 then id = id .. '-' .. decimal(restored_ms) end
     record_notice(id, 'event.dropped', endpoint, event.id, 'retries', '', now_text)
   else
     count_drops(endpoint, 'retries', 1)
@@ -102,9 +104,9 @@ local function record_recovery(lane, has_failed)
   return endpoint.health.not_before_ms
 end
 
--- Records a failed attempt of a lane's head. Returns 1 if it disabled the endpoint, 1 if the event was dropped, the time
+-- Records a failed attempt of a lane's head. Returns `is_disabled` of the result, 1 if the event was dropped, the time
 -- of the retry or 0, and whether the lane waits for it. It does not if the endpoint has changed since the attempt and no
--- longer wants the event.
+-- longer wants the event. Such an event is not held either.
 local function record_failure(lane, request)
   local endpoint = lane.endpoint
   local ended_ms = now - request.ended_ago_ms
@@ -128,12 +130,18 @@ local function record_failure(lane, request)
   elseif counts and (request.scope == SCOPE_ENDPOINT or request.scope == SCOPE_TOKEN_SERVER) then
     start_probing(lane, ended_ms, request.retry_after_ms)
   end
-  if request.is_last_attempt == 1 then
+  local holds = request.holds == 1 and policy.may_hold == 1
+  if request.is_last_attempt == 1 and not holds then
     drop_head(lane)
     is_dropped = 1
   elseif counts and is_disabled == 0 then
     local has_changed = request.config_version ~= endpoint.config_version or lane.state == LEASED_BEFORE_ERASURE
     local waits = not has_changed or wants_head(config_of(endpoint), lane)
+    if holds and waits then
+      disable(endpoint, 'exhausted')
+      audit_automatic(endpoint, 'exhausted', 'endpoint_disabled')
+      return DISABLED_EXHAUSTED, 0, 0, false
+    end
     local not_before_ms = endpoint.is_restricted == 1 and health_of(endpoint).not_before_ms or 0
     return 0, 0, math.max(not_before_ms, ended_ms + request.retry_delay_ms), waits
   end

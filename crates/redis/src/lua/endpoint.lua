@@ -3,13 +3,14 @@
 -- ARGV[4…] per endpoint the version of the lane generations by which its lanes were named
 -- Returns per endpoint {} (it does not exist), {`changed`} (read the lane generations and call again), or {`exists`,
 --         configuration, the records `endpoint` and `health`, waiting events, reason and time of disabling, last attempt,
---         when its oldest event was received or 0, when the prober's next attempt is due or 0}. Times are in Unix ms. The
---         last attempt is the record `numbered_row`, or empty.
+--         when its oldest event was received or 0, when the prober's next attempt is due or 0, {events in the dropped list,
+--         when the first was dropped or 0, how many were discarded, events that are gone}}. Times are in Unix ms. The last
+--         attempt is the record `numbered_row`, or empty.
 --
 --@flags no-writes
 --@keys partition key
 --@keys workspace key configs
---@keys endpoint key log
+--@keys endpoint key log dropped_by_time
 --@keys lane queue
 --@include backlog attempts_log subscription
 -- Returns when the prober makes its next attempt, or 0 if there is none or its attempt is in progress.
@@ -25,6 +26,12 @@ local function next_probe_ms(endpoint)
   return health.not_before_ms
 end
 
+local function dropped_summary(endpoint)
+  local list = dropped_list(endpoint)
+  local oldest_ms = list.events > 0 and tonumber(call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]) or 0
+  return {list.events, oldest_ms, list.discarded, gone_events(endpoint)}
+end
+
 local function view(endpoint, version)
   if not exists(endpoint) then return {} end
   if generations_of(endpoint).version ~= version then return {'changed'} end
@@ -32,7 +39,7 @@ local function view(endpoint, version)
   local waiting = sum_backlog(endpoint.lanes)
   return {
     'exists', config_of(endpoint), fields[4], fields[5] or '', waiting, fields[1] or '', fields[2] or 0,
-    newest_attempt(endpoint) or fields[3] or '', oldest_event_ms(endpoint), next_probe_ms(endpoint),
+    newest_attempt(endpoint) or fields[3] or '', oldest_event_ms(endpoint), next_probe_ms(endpoint), dropped_summary(endpoint),
   }
 end
 

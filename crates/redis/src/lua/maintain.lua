@@ -13,7 +13,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows footprint statistics endpoint_counts
+--@include dropped backlog release old_rows footprint statistics endpoint_counts delivered
 --@records retention ended_generation certificate
 --@constants ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
@@ -21,7 +21,7 @@ local rest = tonumber(ARGV[4])
 local function delete_expired_dropped(endpoint)
   local until_ms = now - policy.dropped_retention_ms
   local expired = call('ZRANGEBYSCORE', endpoint.dropped_by_time, '-inf', until_ms, 'LIMIT', 0, rest)
-  for i = 1, #expired do delete_dropped(endpoint, expired[i]) end
+  for i = 1, #expired do lose_dropped(endpoint, expired[i]) end
   rest = rest - #expired
 end
 
@@ -90,6 +90,14 @@ local function repair_lanes(endpoint)
   end
 end
 
+-- Keeps how far a lane has delivered, for the dropped events that outlast it.
+local function remember_delivered(lane)
+  local list = dropped_list(lane.endpoint)
+  if list.events == 0 then return end
+  list.delivered_below = math.max(list.delivered_below, delivered_below(lane))
+  save_dropped_list(lane.endpoint)
+end
+
 -- Deletes the lanes of generations that have ended, once their last commits can no longer be repeated and newer lanes
 -- keep enough payloads.
 local function delete_ended_lanes(endpoint)
@@ -110,6 +118,7 @@ local function delete_ended_lanes(endpoint)
     if generation.ended_ms + policy.lease_ms <= now and newer_payloads >= needed_payloads then
       for _, lane in ipairs(endpoint.lanes) do
         if generation_of(lane) == generation.number then
+          remember_delivered(lane)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
           if read_hour(lane.hour).hour > 0 then save_hour(lane) end
@@ -158,7 +167,8 @@ end
 
 local function maintain(endpoint, version)
   if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0}} end
-  local function is_expired(event) return event.at_ms + policy.backlog_age_ms <= now end
+  local list = dropped_list(endpoint)
+  local function is_expired(event) return math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms <= now end
   local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
   local dropped = 0
   if sum_backlog(endpoint.lanes) > 0 then
@@ -168,7 +178,12 @@ local function maintain(endpoint, version)
     call('DEL', endpoint.resent)
   end
   repair_lanes(endpoint)
-  if dropped_list(endpoint).events > 0 then delete_expired_dropped(endpoint) end
+  if list.events > 0 then delete_expired_dropped(endpoint) end
+  warn_of_expiring_drops(endpoint)
+  if list.gone > 0 and gone_events(endpoint) == 0 then
+    list.gone, list.gone_seq = 0, 0
+    save_dropped_list(endpoint)
+  end
   load_retention(endpoint.workspace)
   delete_expired_rows(endpoint)
   if endpoint.workspace.deletes_payloads then

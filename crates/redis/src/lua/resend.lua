@@ -10,37 +10,22 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include dropped kept release waiting
---@constants ABSENT METADATA_FROM_BYTES
+--@include dropped kept release waiting lane_choice
+--@constants METADATA_FROM_BYTES
 local endpoint, source = endpoints[1], ARGV[5]
 if not exists(endpoint) then return {'done', '', {}} end
 local generations = generations_of(endpoint)
 if generations.version ~= ARGV[4] then return {'changed', '', {}} end
 
--- The lanes of the newest generation, in order.
-local targets = {}
-for _, lane in ipairs(endpoint.lanes) do
-  if generation_of(lane) == generations[#generations].number then targets[#targets + 1] = lane end
-end
-
--- Returns the lane of a contact: its 64-bit hash modulo the number of lanes. The hash is split into two halves, because
--- Lua's numbers are exact up to 53 bits.
-local function lane_of(contact)
-  if contact == ABSENT then return targets[1] end
-  local high, low, count = tonumber(string.sub(contact, 1, 8), 16), tonumber(string.sub(contact, 9), 16), #targets
-  return targets[((high % count) * (4294967296 % count) + low) % count + 1]
-end
+local targets = lanes_by_generation(endpoint)[generations[#generations].number]
 
 -- Appends an event with a new number and marks it as resent.
 local function push(metadata, body)
   local event = read_metadata(metadata)
-  local lane = lane_of(event.contact)
+  local lane = lane_of(event.contact, targets)
   event.resent = 1
   push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
-  local copies = {}
-  for i, copy in ipairs(waiting_copies(endpoint, event.id)) do copies[i] = make_resent_copy(copy.seq, copy.lane.id) end
-  copies[#copies + 1] = make_resent_copy(endpoint.last_seq, lane.id)
-  call('HSET', endpoint.resent, event.id, table.concat(copies, ',') .. ',')
+  record_copy(lane, event.id, endpoint.last_seq)
   if lane.state == IDLE then
     if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end

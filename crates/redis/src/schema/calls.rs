@@ -76,6 +76,8 @@ record! {
         /// How long the receiver asks to wait, or 0.
         retry_after_ms: u64,
         is_last_attempt: u8,
+        /// 1 if the event is held after its last attempt.
+        holds: u8,
         /// The time from the end of a failed attempt until the next one.
         retry_delay_ms: u64,
         /// How long before the call the attempt ended.

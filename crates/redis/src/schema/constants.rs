@@ -1,6 +1,7 @@
 //! The values that scripts share with Rust. A script requests them with `--@constants <NAME> …`.
 
 use recadero_core::clock::{HOUR_MS, millis};
+use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::decide::notice::Channel;
@@ -9,6 +10,7 @@ use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
+use recadero_core::store::restore::RESTORE_STEP_BYTES;
 
 use super::texts::{
     ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,
@@ -24,6 +26,9 @@ pub const PARTITION_KIND: &str = "partition";
 pub const WORKSPACE_KIND: &str = "workspace";
 pub const ENDPOINT_KIND: &str = "endpoint";
 pub const QUEUE_KIND: &str = "queue";
+
+/// A value of `is_disabled` in the result of a commit.
+pub const DISABLED_EXHAUSTED: u8 = 2;
 
 /// Fields of a partition's hash, for the gauges.
 pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
@@ -85,12 +90,14 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
+        ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
         ("HOUR_MS", HOUR_MS.to_string()),
         ("LANES_PER_SECOND", LANES_PER_SECOND.to_string()),
         ("OUTBOX_ENTRIES_SUPPRESS", OUTBOX_ENTRIES_SUPPRESS.to_string()),
         ("PAUSE_MS", PAUSE_MS.to_string()),
         ("RECOVERY_MS_MAX", millis(RECOVERY_TIME_MAX).to_string()),
+        ("RESTORE_STEP_BYTES", RESTORE_STEP_BYTES.to_string()),
         ("ROWS_FLOOR", ROWS_FLOOR.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
         ("STEADY_MS", STEADY_MS.to_string()),
@@ -117,6 +124,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("SUSPECT", SUSPECT.to_string()),
         // The value of a lane's `is_tried` if the next attempt does not wait until the retry is due.
         ("RETRIED_EARLY", 2.to_string()),
+        ("DISABLED_EXHAUSTED", DISABLED_EXHAUSTED.to_string()),
         ("ATTEMPT_BYTES", size::<AttemptRecord>().to_string()),
         ("TOKEN_BYTES", field_size::<AttemptRecord>("token").to_string()),
         // The record `hour` is a sequence of numbers of one type: the hour and its counters.
@@ -185,6 +193,7 @@ fn patterns() -> Vec<(&'static str, String)> {
         // Captures all fields, and the character behind them.
         ("ROW_FIELDS", format!("^{}(.?)", row.capture_all())),
         ("SKIPPED_ROW", format!("^{}skipped", row.before("outcome"))),
+        ("TEST_ROW", format!("^{}0 ", row.before("seq"))),
         ("FAILED_ROW", format!("^{}failed", row.before("outcome"))),
         ("NUMBERED_ROW_SEQ", format!("^{number}{}", row.capture("seq"))),
         ("NUMBERED_ROW_ENDED_MS", format!("^{number}{}", row.capture("ended_ms"))),

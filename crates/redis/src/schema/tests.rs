@@ -57,7 +57,21 @@ fn stored_format_of_health() {
 
 #[test]
 fn stored_format_of_a_dropped_list() {
-    assert_stored(&DroppedListRecord { events: 1, bytes: 2 }, "0000000000000001 0000000000000002");
+    let list = DroppedListRecord {
+        events: 1,
+        bytes: 2,
+        gone: 3,
+        gone_seq: 4,
+        warned_ms: 5,
+        expiry_warned_ms: 6,
+        unwarned_since_ms: 7,
+        restored_ms: 8,
+        delivered_below: 9,
+        discarded: 10,
+    };
+    let hex = "0000000000000001 0000000000000002 0000000000000003 0000000000000004 0000000000000005 \
+               0000000000000006 0000000000000007 0000000000000008 0000000000000009 000000000000000a";
+    assert_stored(&list, hex);
 }
 
 #[test]
@@ -78,13 +92,15 @@ fn stored_format_of_a_lane() {
             result: CommitReply { step: 16, is_disabled: 17, is_dropped: 18, is_recovered: 19, retry_at_ms: 20 },
         },
         hour: HourRecord { hour: 21, counters: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] },
+        delivered_below: 22,
     };
     let hex = "01 02 aaaaaaaaaaaaaaaa 0000000000000003 00000004 00000005 \
                0000000000000006 00000007 0000000000000008 00000009 0a 000000000000000b 0000000c \
                bbbbbbbbbbbbbbbb 000000000000000d 0000000e 0000000f 10 11 12 13 0000000000000014 \
-               00000015 00000000 00000001 00000002 00000003 00000004 00000005 00000006 00000007 00000008 00000009";
+               00000015 00000000 00000001 00000002 00000003 00000004 00000005 00000006 00000007 00000008 00000009 \
+               0000000000000016";
     assert_stored(&lane, hex);
-    assert!(LaneRecord::lua().contains("'>BBc24I8I4I8I4BI8I4c36c44'"));
+    assert!(LaneRecord::lua().contains("'>BBc24I8I4I8I4BI8I4c36c44I8'"));
 }
 
 #[test]

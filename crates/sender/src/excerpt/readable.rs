@@ -15,7 +15,7 @@ use flate2::read::{DeflateDecoder, GzDecoder, ZlibDecoder};
 use http::header::{CONTENT_ENCODING, CONTENT_TYPE};
 use http::{HeaderMap, HeaderName};
 
-use super::{EXCERPT_BYTES_MAX, clean_text};
+use super::{EXCERPT_BYTES_MAX, clean_lines};
 
 /// How many bytes of a body are kept for the excerpt. Enough for [`EXCERPT_BYTES_MAX`] of text when compressed, with
 /// its tables.
@@ -61,7 +61,7 @@ impl Format {
         Self { coding, media_type, charset }
     }
 
-    /// The first part of a body as one line of text, or the body's type and size.
+    /// The first part of a body as text with its line breaks, or the body's type and size.
     pub fn excerpt(&self, kept: &[u8], size: Size) -> String {
         if kept.is_empty() {
             return String::new();
@@ -104,7 +104,7 @@ impl Format {
         let unreadable = text.chars().filter(is_unreadable).count();
         let is_binary = text.contains('\0')
             || (unreadable > UNREADABLE_CHARS_MAX && unreadable * UNREADABLE_SHARE > text.chars().count());
-        (!is_binary).then(|| truncate(clean_text(text)))
+        (!is_binary).then(|| truncate(clean_lines(text)))
     }
 
     /// The type and size of a body, such as `image/png, 512 bytes`.
@@ -193,7 +193,7 @@ mod tests {
     #[test]
     fn a_compressed_body_is_shown_as_text() {
         let text = "<h1>Internal Server Error</h1>\né";
-        let expected = "<h1>Internal Server Error</h1> é";
+        let expected = text;
         let mut zlib = ZlibEncoder::new(Vec::new(), Compression::default());
         zlib.write_all(text.as_bytes()).unwrap();
         let mut raw = DeflateEncoder::new(Vec::new(), Compression::default());
@@ -233,7 +233,7 @@ mod tests {
             ("damaged", [&complete[..complete.len() / 2], &[0xff; 64]].concat()),
         ] {
             let shown = with_coding("gzip", &body);
-            assert!(shown.len() > 200 && text.replace('\n', " ").starts_with(&shown), "{case}: {shown}");
+            assert!(shown.len() > 200 && text.starts_with(&shown), "{case}: {shown}");
         }
     }
 
@@ -281,7 +281,7 @@ mod tests {
 
     #[test]
     fn control_characters_are_removed() {
-        assert_eq!(with_coding("gzip", &gzip("a\x1b[31m\u{202e}b\r\n\tc".as_bytes())), "a[31mb   c");
+        assert_eq!(with_coding("gzip", &gzip("a\x1b[31m\u{202e}b\r\n\tc".as_bytes())), "a[31mb\n c");
         assert_eq!(with_type("text/plain; charset=iso-8859-1", b"a\x9bb"), "a\u{203a}b");
     }
 }

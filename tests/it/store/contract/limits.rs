@@ -427,7 +427,7 @@ async fn eviction_drops_the_oldest_waiting_events_and_never_a_current_one(open: 
     fixture.advance(MINUTE);
     let notices = fixture.notices().await;
     let drops: Vec<_> = notices.iter().map(|it| (it.notice.reason.as_str(), it.notice.count)).collect();
-    assert_eq!(drops, [("backlog_bytes", Some(3))]);
+    assert_eq!(drops, [("dropped", None), ("dropped", None), ("backlog_bytes", Some(3))], "the owner is warned too");
     assert_eq!(fixture.deliver_all().await, ["1"]);
 }
 

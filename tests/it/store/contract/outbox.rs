@@ -143,7 +143,7 @@ async fn notices_due_at_the_same_time_are_in_the_order_in_which_they_were_record
     let fixture = StoreFixture::open_with(open, policy).await;
     fixture.create_endpoint("ep_a", 1).await;
     // All notices are recorded in the same millisecond. There are more than ten of each, because "10" sorts before "2".
-    let (mut dropped, mut disabled) = (Vec::new(), Vec::new());
+    let (mut dropped, mut disabled) = (Vec::new(), vec![format!("drops-ep_a-{}", fixture.now_ms())]);
     for round in 0..12 {
         fixture.publish(&[&format!("e{round}")]).await;
         let lease = fixture.lease(&lane("ep_a")).await;
@@ -225,7 +225,8 @@ async fn an_event_dropped_after_its_retries_has_its_own_notice(open: &Open) {
     fixture.publish(&["1"]).await;
     let lease = fixture.lease(&lane("ep_a")).await;
     fixture.commit(&Commit { next: AfterFailure::Drop, ..fixture.commit_of(&lease, failed()) }).await;
-    let notices = fixture.notices().await;
+    let mut notices = fixture.notices().await;
+    notices.retain(|it| it.notice.kind != NoticeKind::Warning);
     assert_eq!(notices.len(), 1);
     let notice = &notices[0].notice;
     assert_eq!((notice.kind, notices[0].channel), (NoticeKind::Dropped, Channel::Amqp));
@@ -243,7 +244,7 @@ async fn events_dropped_by_the_limits_have_one_notice_per_minute(open: &Open) {
     fixture.publish(&["1", "2", "3"]).await;
     fixture.advance(49 * SECOND);
     fixture.publish(&["4"]).await;
-    assert_eq!(fixture.notices().await, [], "the minute has not ended");
+    assert_eq!(fixture.notice_ids(NoticeKind::Dropped).await, [] as [&str; 0], "the minute has not ended");
     fixture.advance(SECOND);
     fixture.publish(&["5"]).await;
     let notices = fixture.notices().await;
@@ -288,7 +289,8 @@ async fn in_a_long_outbox_drops_after_retries_have_one_notice_per_minute(open: &
     assert_eq!(notices.len(), OUTBOX_ENTRIES_MAX + 1);
     let counted: Vec<_> = notices.iter().filter_map(|it| it.notice.count.map(|_| &it.notice)).collect();
     assert_eq!(counted.len(), 1);
-    assert_eq!((counted[0].count, counted[0].reason.as_str()), (Some(2), "retries"));
+    // The warning of the first drop takes two entries.
+    assert_eq!((counted[0].count, counted[0].reason.as_str()), (Some(2 + 2), "retries"));
 }
 
 async fn a_full_outbox_accepts_only_notices_of_disabling_and_enabling(open: &Open) {
@@ -298,6 +300,7 @@ async fn a_full_outbox_accepts_only_notices_of_disabling_and_enabling(open: &Ope
     fixture.create_endpoint("ep_a", 1).await;
     fixture.create_endpoint("ep_b", 1).await;
     fixture.publish(&["1", "2"]).await;
+    assert_eq!(fixture.notice_ids(NoticeKind::Warning).await.len(), 4, "each endpoint warns of its first drop");
     // Disabling an endpoint records two notices, enabling it records one.
     let (cycles, drop_notices) = ((OUTBOX_ENTRIES_SUPPRESS - 2).div_ceil(3), 2);
     for _ in 0..cycles {

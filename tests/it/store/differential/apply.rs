@@ -9,14 +9,18 @@ use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::memory_pressure::report::Footprint;
 use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::decide::route::Routing;
+use recadero::decide::search_text::SearchText;
 use recadero::store::Store;
 use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
+use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool, Token};
 use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
+use recadero::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
+use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
+use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
 use super::generate::Generator;
@@ -55,6 +59,7 @@ pub enum Op {
     PutEndpoint(WorkspaceId, EndpointId, Box<Config>),
     DeleteEndpoint(WorkspaceId, EndpointId),
     Enable(WorkspaceId, EndpointId, bool),
+    Restore(WorkspaceId, EndpointId, RestoreRequest),
     Disable(WorkspaceId, EndpointId),
     Quota(WorkspaceId),
     Attempts(WorkspaceId, EndpointId, Option<u64>, usize),
@@ -62,6 +67,7 @@ pub enum Op {
     Dropped(WorkspaceId, EndpointId, Seek<u64>, usize),
     Payload(WorkspaceId, EndpointId, EventId),
     Resend(WorkspaceId, EndpointId, ResendFrom, Vec<EventId>),
+    RecordTest(WorkspaceId, EndpointId, Box<AttemptRow>),
     Unblock(LaneId, EventId, Unblock),
     EraseContact(WorkspaceId, EndpointId, ContactHash),
 }
@@ -78,6 +84,8 @@ pub struct Observed {
     pub notices: Vec<(String, Channel)>,
     pub eviction_candidates: Vec<EvictionCandidate>,
     pub with_history: Vec<EvictionCandidate>,
+    /// The next step of a restoration.
+    pub next_step: Option<Op>,
 }
 
 pub struct Subject {
@@ -227,12 +235,27 @@ impl Subject {
             Op::PutEndpoint(workspace, endpoint, config) => text(store.put_endpoint(workspace, endpoint, config).await),
             Op::DeleteEndpoint(workspace, endpoint) => text(store.delete_endpoint(workspace, endpoint).await),
             Op::Enable(workspace, endpoint, discard) => text(store.enable(workspace, endpoint, *discard).await),
+            Op::Restore(workspace, endpoint, request) => {
+                let result = store.restore(workspace, endpoint, *request).await;
+                if let Ok(RestoreStep { progress: RestoreProgress::Below(seq), .. }) = result {
+                    let request = RestoreRequest { below: Some(seq), ..*request };
+                    observed.next_step = Some(Op::Restore(workspace.clone(), endpoint.clone(), request));
+                }
+                let history = store.history(workspace, endpoint, 0, ALL).await;
+                format!("{} {} {}", text(result), text(store.endpoint(workspace, endpoint).await), text(history))
+            }
             Op::Disable(workspace, endpoint) => text(store.disable(workspace, endpoint).await),
             Op::Quota(workspace) => text(store.quota(workspace).await),
             Op::Attempts(workspace, endpoint, before, limit) => {
                 text(store.attempts(workspace, endpoint, *before, *limit).await)
             }
-            Op::Stats(workspace, endpoint) => text(store.stats(workspace, endpoint).await),
+            Op::Stats(workspace, endpoint) => {
+                let counts = ConditionCounts { matched: self.now_ms() % 3, excluded: self.now_ms() % 7 + 1 };
+                let counts = [EndpointCounts { workspace: workspace.clone(), endpoint: endpoint.clone(), counts }];
+                let counted = text(store.count_conditions(&counts).await);
+                let hours = text(store.condition_hours(workspace, endpoint).await);
+                format!("{} {counted} {hours}", text(store.stats(workspace, endpoint).await))
+            }
             Op::Dropped(workspace, endpoint, seek, limit) => {
                 let result = store.dropped(workspace, endpoint, *seek, *limit).await;
                 let ids = result.iter().flatten().map(|dropped| dropped.event.id.clone());
@@ -247,6 +270,7 @@ impl Subject {
                     text(ErasedData { payloads: 0, ..erased })
                 }
             }
+            Op::RecordTest(workspace, endpoint, row) => text(store.record_test(workspace, endpoint, row).await),
             Op::Unblock(lane, event, how) => text(store.unblock(lane, event, *how).await),
             Op::Resend(workspace, endpoint, from, events) => {
                 let result = store.resend(workspace, endpoint, *from, events).await.map(|mut resent| {
@@ -268,6 +292,8 @@ impl Subject {
         }
         for workspace in generator.workspaces() {
             parts.push(text(store.workspace(workspace).await));
+            let search = Search::new(SearchText::new("e").expect("not blank"), 4);
+            parts.push(text(store.search(&Search { after: Some(workspace.clone()), ..search }).await));
             parts.push(text(store.routing(workspace).await));
             parts.push(text(store.quota(workspace).await));
             parts.push(text(store.audit_log(Some(workspace), Seek::First, ALL).await));
@@ -278,6 +304,8 @@ impl Subject {
                 parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
                 parts.push(text(store.log_reach(workspace, &endpoint).await));
                 parts.push(text(store.stats(workspace, &endpoint).await));
+                let count = RestoreRequest { below: None, limit: ALL, only_counts: true };
+                parts.push(text(store.restore(workspace, &endpoint, count).await));
                 parts.push(text(store.dropped(workspace, &endpoint, Seek::First, ALL).await));
                 let history = store.history(workspace, &endpoint, 0, ALL).await;
                 for event in history.iter().flat_map(|history| &history.events) {

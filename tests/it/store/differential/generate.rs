@@ -16,16 +16,17 @@ use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId,
 use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::Channel;
 use recadero::decide::pace::Rate;
-use recadero::decide::policy::Policy;
+use recadero::decide::policy::{OnExhausted, Policy};
 use recadero::decide::retry;
 use recadero::decide::route::Routing;
 use recadero::decide::signing::{Secrets, SignedBy};
 use recadero::decide::subscription::SkipReason;
 use recadero::store::append::{Append, Part, PreLease, ReservedPermits};
-use recadero::store::lease::{ClaimRequest, Commit, Lease, Pool, Token};
+use recadero::store::lease::{ClaimRequest, Commit, LEASE_MARGIN, Lease, Pool, Token};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{AttemptRow, Config, LANE_GENERATIONS_MAX, ResendFrom, Retention, Unblock, Workspace};
+use recadero::store::restore::RestoreRequest;
 use recadero::store::seek::Seek;
 
 use super::apply::{Observed, Op};
@@ -137,6 +138,12 @@ impl Generator {
             let endpoint = &observed.with_history[turn % observed.with_history.len()];
             self.planned.push(Op::CutHistory(endpoint.clone(), kind));
         }
+        // Some restorations are interrupted.
+        if let Some(step) = observed.next_step
+            && !self.chance(5)
+        {
+            self.planned.push(step);
+        }
         match observed.endpoint {
             Some((_, id, Some(config))) => {
                 self.configs.insert(id, config);
@@ -197,7 +204,7 @@ impl Generator {
         };
         let (from, limit) = (self.random.random_range(0..40), self.random.random_range(0..6));
         let from = self.chance(2).then_some(from);
-        match self.random.random_range(0..131) {
+        match self.random.random_range(0..162) {
             0..27 => self.put_endpoint(workspace, endpoint, now_ms),
             27 => {
                 // An endpoint that was disabled so long ago does not recover automatically, whatever changes.
@@ -227,6 +234,8 @@ impl Generator {
                 let (lane, event) = (lease.lane.clone(), lease.event.id.clone());
                 Op::Unblock(lane, event, if self.chance(3) { Unblock::Skip } else { Unblock::Retry })
             }
+            131..137 => Op::RecordTest(workspace, endpoint, Box::new(self.test_row())),
+            137.. => self.restore(workspace, endpoint),
             _ => {
                 let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == workspace && it.1 == endpoint;
                 let mut events: Vec<_> = self.leased_events.iter().filter(of_endpoint).map(|it| it.2.clone()).collect();
@@ -238,6 +247,43 @@ impl Generator {
                 Op::Resend(workspace, endpoint, from, events)
             }
         }
+    }
+
+    /// There are few different rows, so some are repeated.
+    fn test_row(&mut self) -> AttemptRow {
+        let failed = self.chance(2);
+        AttemptRow {
+            event_id: EventId::trusted(format!("test-{}", self.random.random_range(0..4))),
+            event_type: EventType::trusted("message.sent"),
+            contact: None,
+            attempt: 1,
+            duration_ms: 7,
+            outcome: if failed { Outcome::Failed(FailureReason::Status) } else { Outcome::Delivered },
+            status: Some(if failed { 500 } else { 200 }),
+            excerpt: "two\nlines".to_owned(),
+            detail: String::new(),
+            response_headers: String::new(),
+            reconnected: false,
+            connect_times: ConnectTimes::default(),
+            signed_ms: 1,
+            signed_by: SignedBy::default(),
+            resend: false,
+            config_version: 1,
+        }
+    }
+
+    /// Disables an endpoint, and plans that its dropped events are restored and that it is enabled.
+    fn restore(&mut self, workspace: WorkspaceId, endpoint: EndpointId) -> Op {
+        let (workspace, endpoint) = self.pick_busy_endpoint().unwrap_or((workspace, endpoint));
+        if !self.chance(5) {
+            self.planned.push(Op::Enable(workspace.clone(), endpoint.clone(), false));
+        }
+        let request = RestoreRequest { below: None, limit: self.random.random_range(1..8), only_counts: false };
+        self.planned.push(Op::Restore(workspace.clone(), endpoint.clone(), request));
+        if self.chance(2) {
+            self.planned.push(Op::Pass(self.policy.timeout + LEASE_MARGIN));
+        }
+        Op::Disable(workspace, endpoint)
     }
 
     fn put_notice_url(&mut self, workspace: WorkspaceId) -> Op {
@@ -396,6 +442,9 @@ impl Generator {
         let retry_after = self.chance(8).then(|| Duration::from_secs(self.random.random_range(0..300)));
         let failed = matches!(outcome, Outcome::Failed(_));
         let wrong = |random: &mut StdRng| u32::from(random.random_range(0..40) == 0);
+        // Few events would last until their third attempt.
+        let delays = if self.chance(4) { &[][..] } else { &self.policy.retry_delays };
+        let next = retry::after_failure(lease.attempt, delays).under(lease.config.on_exhausted.unwrap_or_default());
         let (seq, round) = (wrong(&mut self.random), wrong(&mut self.random));
         Commit {
             lane: lease.lane.clone(),
@@ -405,7 +454,7 @@ impl Generator {
             attempt: lease.attempt + wrong(&mut self.random),
             enable_epoch: lease.enable_epoch,
             outcome,
-            next: retry::after_failure(lease.attempt, &self.policy.retry_delays),
+            next,
             retry_after,
             ended_ago: Duration::from_millis(self.random.random_range(0..2_000)),
             row: Arc::new(AttemptRow {
@@ -508,6 +557,7 @@ impl Generator {
             updated_ms: now_ms,
             rate: self.rate(3),
             recover: self.chance(2),
+            on_exhausted: self.chance(4).then_some(OnExhausted::Hold),
         };
         // Read the result, because the next change needs the current version.
         self.planned.push(Op::Routing(workspace.clone()));

@@ -4,12 +4,17 @@
 //! cargo test --features testing --test it -- --ignored --nocapture every_bug_in_a_script_is_found
 //! ```
 
+use std::collections::BTreeMap;
 use std::path::Path;
 use std::process::{Command, Output};
+use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
 use super::MUTATION_SEEDS;
+
+/// The seeds up to this one are tried for a bug that [`MUTATION_SEEDS`] miss. Any new operation changes what a seed finds.
+const SEEDS_MAX: u64 = 40;
 
 /// A text that occurs in exactly one place, and the wrong text in its place.
 const BUGS: &[(&str, &str)] = &[
@@ -22,6 +27,26 @@ const BUGS: &[(&str, &str)] = &[
     ("lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
     ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     ("endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    // restore
+    ("if is_leased(lane) and not only_counts then", "if false then"),
+    ("if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
+    ("if delivered[lane_of(event.contact, targets)] > event.seq then return true end", ""),
+    ("if generations[i].first_seq <= event.seq then", "if true then"),
+    ("waiting_events + restored < policy.backlog_events", "true"),
+    ("push_ahead(event.seq)", "push_ahead(0)"),
+    ("seq_of(head) < oldest_seq then end_lease(lane) else", "seq_of(head) < oldest_seq then clear_head(lane) else"),
+    ("while newest and seq_of(newest) > seq do", "while false do"),
+    ("call('LREM', endpoint.drops, -1,", "call('LREM', endpoint.dropped_bodies .. '-', -1,"),
+    ("math.max(event.at_ms, list.restored_ms)", "event.at_ms"),
+    ("is_skipped and delivered_below(lane) or read_attempt", "read_attempt"),
+    ("lane.delivered_below = delivered.seq + 1", "lane.delivered_below = 1"),
+    ("if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
+    // held events and warnings of drops
+    ("if holds and waits then", "if false then"),
+    ("request.is_last_attempt == 1 and not holds", "request.is_last_attempt == 1 and (not holds or is_disabled == 1)"),
+    ("(reason == 'quota' or reason == 'exhausted')", "reason == 'quota'"),
+    ("if endpoint.is_enabled == 0 or not may_warn(list.warned_ms)", "if not may_warn(list.warned_ms)"),
+    ("if list.events == 0 then list.unwarned_since_ms = 0 end", ""),
     // seen
     ("for i = 1, #sets do", "for i = 2, #sets do"),
     ("(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
@@ -40,6 +65,8 @@ const BUGS: &[(&str, &str)] = &[
     ("== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
     ("if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     ("if saved_hour == hour.hour then", "if false then"),
+    // counts of conditions
+    ("excluded = (excluded or 0) + tonumber", "excluded = tonumber"),
     // usual deliveries
     ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
     ("elseif request.wants_next == 0 then", "elseif false then"),
@@ -82,7 +109,7 @@ const BUGS: &[(&str, &str)] = &[
     ("health.taken_until_us - token_interval_us(health)", "health.taken_until_us"),
     ("health.start_pace * 2, 0", "health.start_pace * 3, 0"),
     ("now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
-    ("health.can_recover == 1 and reason == 'quota'", "health.can_recover == 1"),
+    ("health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
     ("if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
     ("if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end", ""),
     // retrying and skipping
@@ -110,10 +137,7 @@ const BUGS: &[(&str, &str)] = &[
     ("if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     ("if endpoint.workspace.deletes_payloads then", "if false then"),
-    (
-        "return event.at_ms + policy.backlog_age_ms <= now end",
-        "return event.at_ms + policy.backlog_age_ms < now - 60000 end",
-    ),
+    ("+ policy.backlog_age_ms <= now end", "+ policy.backlog_age_ms < now - 60000 end"),
     ("time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
@@ -148,6 +172,12 @@ fn compare(bug: Option<(&str, &str)>, seed: u64) -> Output {
         .expect("the test program starts")
 }
 
+fn assert_agrees(seed: u64) {
+    let output = compare(None, seed);
+    let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
+    assert!(output.status.success(), "the comparison fails without a bug, with seed {seed}:\n{report}");
+}
+
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
     for (correct, _) in BUGS {
@@ -158,15 +188,15 @@ fn every_bug_in_a_script_can_be_inserted() {
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found() {
-    // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
-    let failures = in_parallel(&MUTATION_SEEDS, |seed| {
-        let output = compare(None, *seed);
-        let report = String::from_utf8_lossy(&output.stdout) + String::from_utf8_lossy(&output.stderr);
-        (!output.status.success()).then(|| format!("with seed {seed}:\n{report}"))
-    });
-    assert!(failures.is_empty(), "the comparison fails without a bug, {}", failures[0]);
+    let seeds: Vec<u64> =
+        MUTATION_SEEDS.into_iter().chain((1..=SEEDS_MAX).filter(|it| !MUTATION_SEEDS.contains(it))).collect();
+    let checked: BTreeMap<u64, OnceLock<()>> = seeds.iter().map(|seed| (*seed, OnceLock::new())).collect();
     let missed = in_parallel(BUGS, |bug| {
-        let found = MUTATION_SEEDS.into_iter().find(|seed| !compare(Some(*bug), *seed).status.success());
+        let found = seeds.iter().find(|seed| !compare(Some(*bug), **seed).status.success());
+        // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
+        if let Some(seed) = found {
+            checked[seed].get_or_init(|| assert_agrees(*seed));
+        }
         println!("{found:?} {}", bug.0);
         found.is_none().then_some(bug.0)
     });

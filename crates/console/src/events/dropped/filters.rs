@@ -12,7 +12,6 @@ use crate::widgets::time_field;
 use crate::widgets::url_query::url_query;
 
 /// The values of the form. An empty one matches all events.
-#[derive(Default)]
 pub struct Filters {
     pub reason: Option<DropReason>,
     pub event_type: String,
@@ -56,11 +55,6 @@ impl Filters {
 
     pub fn is_empty(&self) -> bool {
         self.to_url_query("").is_empty()
-    }
-
-    /// Whether one of the filters is set that few people need.
-    pub fn has_more(&self) -> bool {
-        !self.contact_id.is_empty() || self.since_ms.is_some() || self.until_ms.is_some()
     }
 
     /// The filters as the query of a URL, with the position of a page.

@@ -7,14 +7,13 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
 use recadero_api::idempotency::IdempotencyKey;
+use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem, audit, fields};
 use recadero_core::decide::ids::ContactHash;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
-use recadero_core::store::seek::Seek;
 use uuid::Uuid;
 
-use super::filters::Filters;
 use super::show_list;
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
@@ -131,7 +130,7 @@ async fn replay(
     let refuse = async |page, field: &str, error| {
         audit::describe_void();
         let sent = ReplayForm { error: Some((field.to_owned(), error)), ..ReplayForm::of(&form) };
-        show_list(&api, page, &at, Filters::default(), Seek::First, Some(sent)).await
+        show_list(&api, page, &at, &Params::default(), Some(sent)).await
     };
     let filter = match values.filter(&api, form.get("offset")) {
         Ok(filter) => filter,

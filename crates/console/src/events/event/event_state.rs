@@ -15,6 +15,8 @@ pub enum EventState {
     OnHold,
     Queued,
     Skipped,
+    /// A test event that has failed.
+    FailedTest,
 }
 
 impl EventState {
@@ -26,6 +28,7 @@ impl EventState {
         match (last.map(|last| last.row.outcome), queued_ms) {
             (Some(Outcome::Delivered), _) => Self::Delivered,
             (Some(Outcome::Skipped(_)), _) => Self::Skipped,
+            (_, None) if last.is_some_and(Attempt::is_test) => Self::FailedTest,
             (_, None) => Self::Dropped,
             (None, Some(_)) => Self::Queued,
             (Some(Outcome::Failed(_)), Some(_)) if endpoint.disabled.is_some() || endpoint.paused => Self::OnHold,
@@ -46,7 +49,7 @@ impl EventState {
     pub fn class(self) -> &'static str {
         match self {
             Self::Delivered => "healthy",
-            Self::Dropped => "failing",
+            Self::Dropped | Self::FailedTest => "failing",
             Self::Retrying | Self::OnHold => "retrying",
             Self::Queued | Self::Skipped => "new",
         }
@@ -60,6 +63,7 @@ impl EventState {
             Self::OnHold => texts.event.on_hold,
             Self::Queued => texts.event.queued,
             Self::Skipped => texts.event.skipped,
+            Self::FailedTest => texts.outcome.failed,
         }
     }
 }

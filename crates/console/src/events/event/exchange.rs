@@ -3,6 +3,7 @@
 use recadero_api::Api;
 use recadero_api::events::visible_headers;
 use recadero_core::decide::text::is_invisible;
+use recadero_core::failures::Explanation;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 
@@ -10,7 +11,7 @@ use crate::events::attempt_summary::AttemptSummary;
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::body;
-use crate::widgets::body::DisplayText;
+use crate::widgets::json_colours::Coloured;
 use crate::widgets::timestamp::duration_ms;
 
 /// The longest body that is part of the command. A longer one is read from the downloaded file.
@@ -18,7 +19,8 @@ const CURL_BODY_BYTES_MAX: usize = 8 << 10;
 
 /// The event's body as it is sent.
 pub struct Body {
-    pub text: DisplayText,
+    pub text: Coloured,
+    pub is_truncated: bool,
     pub is_raw: bool,
     /// The size of the whole body.
     pub bytes: usize,
@@ -31,6 +33,8 @@ pub struct AttemptDetails {
     pub is_open: bool,
     /// The URL at the time of the attempt.
     pub url: String,
+    /// Why it failed. The response then comes before the request.
+    pub explanation: Option<Explanation>,
     /// What went wrong, in detail.
     pub error: String,
     /// The request's headers, one per line. Empty if the event was skipped.
@@ -38,7 +42,8 @@ pub struct AttemptDetails {
     /// The command that repeats the request, and whether it needs the downloaded body.
     pub curl: Option<(String, bool)>,
     pub status: Option<u16>,
-    pub response: DisplayText,
+    /// `None` if the response had no body.
+    pub response: Option<Coloured>,
     /// The response's headers, one per line. Only known if the status was not 200.
     pub response_headers: String,
     /// How long each phase of the attempt took.
@@ -51,8 +56,8 @@ pub struct AttemptDetails {
 impl Body {
     pub fn of(event: &QueuedEvent, is_raw: bool) -> Self {
         let text = String::from_utf8_lossy(&event.body);
-        let text = if is_raw { body::format_text(&text) } else { body::format_json(&text) };
-        Self { text, is_raw, bytes: event.body.len() }
+        let shown = if is_raw { body::format_text(&text) } else { body::format_json(&text) };
+        Self { text: Coloured::json(&shown.text), is_truncated: shown.is_truncated, is_raw, bytes: event.body.len() }
     }
 }
 
@@ -79,18 +84,31 @@ impl AttemptDetails {
         Self {
             summary,
             is_open,
+            explanation: Explanation::of_row(page.context.locale, &row, &api.policy),
             error: body::format_text(&(texts.remarks)(&row.detail)).text,
             curl: event.filter(|_| was_sent && is_open).map(|event| curl(&url, &headers, &event.body)),
             url,
             headers: if was_sent { headers.join("\n") } else { String::new() },
             status: row.status,
-            response: body::format_text(&row.excerpt),
+            response: response(&row.excerpt, is_open),
             phases: phases(texts, &row),
             response_headers: row.response_headers,
             was_sent,
             is_summary,
         }
     }
+
+    /// Whether the response's headers say where the receiver has moved.
+    pub fn is_redirect(&self) -> bool {
+        matches!(self.status, Some(300..=399))
+    }
+}
+
+/// The body of a response with its own line breaks. Only that of the open attempt has colours, which keeps the page small.
+fn response(excerpt: &str, is_open: bool) -> Option<Coloured> {
+    let text = body::format_text(excerpt).text;
+    let is_json = text.strip_prefix(['{', '[']).is_some_and(|rest| rest.trim_start().starts_with(['"', '{']));
+    (!text.is_empty()).then(|| if is_json && is_open { Coloured::json(&text) } else { Coloured::plain(&text) })
 }
 
 /// The phases of an attempt that opened a connection, with their durations.
@@ -109,7 +127,8 @@ fn curl(url: &str, headers: &[String], body: &[u8]) -> (String, bool) {
     let text = std::str::from_utf8(body).ok().filter(|text| text.len() <= CURL_BODY_BYTES_MAX);
     // The page shows invisible characters as escape sequences, which would change the body and its signature.
     let text = text.filter(|text| !text.chars().any(is_invisible));
-    let mut command = format!("curl {}", quote(url));
+    // curl would read brackets and braces in the URL as a list of URLs.
+    let mut command = format!("curl --globoff {}", quote(url));
     for header in headers.iter().filter(|header| !header.starts_with("content-length:")) {
         command += &format!(" \\\n  -H {}", quote(header));
     }
@@ -131,7 +150,7 @@ mod tests {
         let headers = ["content-type: application/json".to_owned()];
         let (command, needs_file) = curl("https://r.example/?a='$(id)", &headers, br#"{"a":"it's `x`"}"#);
         let lines = [
-            r"curl 'https://r.example/?a='\''$(id)' \",
+            r"curl --globoff 'https://r.example/?a='\''$(id)' \",
             r"  -H 'content-type: application/json' \",
             r#"  --data-raw '{"a":"it'\''s `x`"}'"#,
         ];

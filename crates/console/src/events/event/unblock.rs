@@ -50,6 +50,13 @@ async fn ask_skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Res
 
 async fn skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
     api.unblock(&at, Unblock::Skip).await?;
+    // The next step is to enable the endpoint, which its first page offers.
+    if api.endpoint(&at.workspace, &at.endpoint).await?.disabled.is_some() {
+        let parent = EndpointPath { workspace: at.workspace, endpoint: at.endpoint };
+        return Ok(
+            Flash::success(page.texts.event_list.skipped_while_disabled).redirect(&page, &endpoint_path(&parent))
+        );
+    }
     Ok(Flash::success(page.texts.event.was_skipped).redirect(&page, &event_path(&at)))
 }
 

@@ -9,11 +9,15 @@ use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::EventType;
+use recadero_core::decide::subscription::ALL_EVENTS;
 use serde_json::{Map, Value, json};
 
 use crate::access::form::FormData;
 use crate::frame::problem;
 use crate::texts::{Text, Texts};
+
+/// The example next to the field for a pattern.
+pub const EXAMPLE: &str = r#"{"contact": {"countryCode": ["MX", "CO"]}}"#;
 
 /// A usual condition: the value at a path must be one of several texts.
 struct Usual {
@@ -141,7 +145,19 @@ impl ConditionFields {
         !has_action && self.pattern.is_empty() && self.fields.iter().all(|field| field.value.is_empty())
     }
 
-    fn from_pattern(event_type: &str, pattern: Option<&str>) -> Self {
+    /// The labels and values of the fields that are filled in, without the pattern.
+    pub fn in_words(&self, texts: &Texts) -> Vec<(Text, String)> {
+        let filled = self.fields.iter().filter(|field| !field.value.is_empty());
+        let action = match self.tag_action.as_deref() {
+            Some("added") => Some(texts.conditions.tag_added),
+            Some("removed") => Some(texts.conditions.tag_removed),
+            _ => None,
+        };
+        let action = action.map(|action| (texts.conditions.tag_action, action.to_owned()));
+        filled.map(|field| ((field.label)(texts), field.value.clone())).chain(action).collect()
+    }
+
+    pub fn from_pattern(event_type: &str, pattern: Option<&str>) -> Self {
         let (mut rest, whole) =
             match pattern.and_then(|pattern| PatternJson::parse(pattern).ok()).map(|it| it.to_value()) {
                 Some(Value::Object(pattern)) => (pattern, String::new()),
@@ -233,11 +249,21 @@ impl ConditionForm {
         self.0.iter().find(|(known, _)| known.as_str() == event_type).map(|(_, fields)| fields)
     }
 
-    /// The pattern of each event type. `None` removes a condition.
-    pub fn to_patterns(&self) -> Result<BTreeMap<String, Option<PatternJson>>, Problem> {
+    /// The pattern of each event type. `None` removes a condition. A condition for a type that is not among `selected`
+    /// is an error, because its author expects events that would never come.
+    pub fn to_patterns(&self, selected: &[String]) -> Result<BTreeMap<String, Option<PatternJson>>, Problem> {
         let mut errors = Errors::default();
         let pattern = |(event_type, fields): (&EventType, &ConditionFields)| {
-            (event_type.to_string(), errors.check(fields.to_pattern(event_type.as_str())))
+            let event_type = event_type.as_str();
+            let is_selected = selected.iter().any(|selected| selected == event_type || selected == ALL_EVENTS);
+            let pattern = fields.to_pattern(event_type).and_then(|pattern| match pattern {
+                Some(_) if !is_selected => {
+                    let field = field_name(event_type, "event");
+                    Err(problem::with_field(Code::InvalidBody, &field, ProblemReason::ConditionWithoutEvent))
+                }
+                pattern => Ok(pattern),
+            });
+            (event_type.to_owned(), errors.check(pattern))
         };
         let patterns = self.0.iter().map(pattern).collect();
         errors.finish().map(|()| patterns)

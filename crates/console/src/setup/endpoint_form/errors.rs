@@ -1,10 +1,13 @@
 //! What is wrong with the form. All errors are listed above it, with links to their fields, and each is shown at its field.
 
 use recadero_api::Problem;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::EventType;
 
 use super::conditions::field_name;
 use crate::frame::problem::{Explanation, explain};
 use crate::texts::{Text, Texts};
+use crate::widgets::event_names;
 
 /// The errors of a form that was refused.
 #[derive(Default)]
@@ -24,11 +27,11 @@ pub struct FieldError {
 }
 
 impl FormErrors {
-    pub fn new(texts: &Texts, problem: &Problem) -> Self {
+    pub fn new(texts: &Texts, types: &EventTypes, problem: &Problem) -> Self {
         let mut errors = Self::default();
         for problem in problem.all() {
             let explanation = explain(texts, problem);
-            match FieldError::new(texts, problem.field().unwrap_or_default(), &explanation.text) {
+            match FieldError::new(texts, types, problem.field().unwrap_or_default(), &explanation.text) {
                 Some(error) => errors.fields.push(error),
                 None => errors.other = Some(explanation),
             }
@@ -45,7 +48,7 @@ impl FormErrors {
 
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
-    fn new(texts: &Texts, field: &str, text: &str) -> Option<Self> {
+    fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
         let fields: [(&str, Text); 17] = [
             ("url", texts.endpoint_form.url),
             ("events", texts.terms.events),
@@ -66,12 +69,14 @@ impl FieldError {
             ("headers", texts.terms.custom_headers),
         ];
         // The form finds some mistakes in a condition, and the API the others.
-        let of_form = field.strip_prefix("condition/").and_then(|rest| rest.strip_suffix("/pattern"));
-        let condition = of_form.or_else(|| field.strip_prefix("conditions."));
+        let of_form = field.strip_prefix("condition/").and_then(|rest| rest.rsplit_once('/'));
+        let condition = of_form.or_else(|| Some((field.strip_prefix("conditions.")?, "pattern")));
         let known = if condition.is_some() { "conditions" } else { field };
         let position = fields.iter().position(|(name, _)| *name == known)?;
         let (id, label) = match condition {
-            Some(event_type) => (field_name(event_type, "pattern"), event_type.to_owned()),
+            Some((event_type, part)) => {
+                (field_name(event_type, part), event_names::name(texts, types, &EventType::trusted(event_type)))
+            }
             None => (field.replace('.', "_"), fields[position].1.to_owned()),
         };
         Some(Self { position, id, label, text: text.to_owned() })

@@ -7,12 +7,14 @@ use recadero_api::endpoints::update::Patch;
 use recadero_api::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::subscription::ALL_EVENTS;
 use recadero_core::store::records::Config;
 
 use super::conditions::ConditionForm;
 use crate::access::form::FormData;
 use crate::frame::problem;
+use crate::setup::after_last_attempt::AfterLastAttempt;
 use crate::setup::client_certificate::CertificateValues;
 use crate::setup::receiver_auth::AuthValues;
 use crate::widgets::rate::RateValues;
@@ -37,6 +39,8 @@ pub struct Fields {
     pub rate: RateValues,
     /// Whether the endpoint may be enabled automatically.
     pub recover: bool,
+    /// The endpoint's own rule.
+    pub on_exhausted: Option<OnExhausted>,
 }
 
 impl Fields {
@@ -59,6 +63,7 @@ impl Fields {
             ed25519: !form.get("ed25519").is_empty(),
             rate: RateValues::from_form(form),
             recover: !form.get("recover").is_empty(),
+            on_exhausted: AfterLastAttempt::from_form(form),
         }
     }
 
@@ -73,6 +78,7 @@ impl Fields {
             ed25519: config.signing_key.is_some(),
             rate: RateValues::from_rate(config.rate),
             recover: config.recover,
+            on_exhausted: config.on_exhausted,
             ..Self::default()
         }
         .with_current_secrets(config)
@@ -89,19 +95,19 @@ impl Fields {
 
     /// Whether the section with the advanced settings has to be open.
     pub fn has_advanced_settings(&self) -> bool {
+        let has_pace = self.lanes != "1" || !self.rate.is_empty();
+        has_pace || self.recover || self.on_exhausted.is_some() || self.has_credentials()
+    }
+
+    /// Whether its part about credentials, headers and keys has to be open.
+    pub fn has_credentials(&self) -> bool {
         let has_headers = !self.headers.is_empty() || !self.current_headers.is_empty();
-        self.lanes != "1"
-            || has_headers
-            || !self.auth.is_empty()
-            || !self.certificate.is_empty()
-            || self.ed25519
-            || !self.rate.is_empty()
-            || self.recover
+        has_headers || !self.auth.is_empty() || !self.certificate.is_empty() || self.ed25519
     }
 
     /// The endpoint to create. The API checks most fields, and this method what the API could not understand.
     pub fn to_create(&self, errors: &mut Errors) -> Create {
-        let conditions = errors.check(self.conditions.to_patterns());
+        let conditions = errors.check(self.conditions.to_patterns(&self.events));
         Create {
             conditions: conditions.into_iter().filter_map(|(name, it)| Some((name, it?))).collect(),
             url: self.url.clone(),
@@ -114,6 +120,7 @@ impl Fields {
             ed25519: self.ed25519,
             rate: errors.check(self.rate.parse()).map(RateChange::from),
             recover: self.recover,
+            on_exhausted: self.on_exhausted,
         }
     }
 
@@ -122,7 +129,7 @@ impl Fields {
     pub fn to_patch(&self, has_recover: bool, errors: &mut Errors) -> Patch {
         let headers = errors.check(self.header_changes());
         Patch {
-            conditions: Some(Some(errors.check(self.conditions.to_patterns()))),
+            conditions: Some(Some(errors.check(self.conditions.to_patterns(&self.events)))),
             url: Some(self.url.clone()),
             events: Some(self.events.clone()),
             description: Some(self.description.clone()),
@@ -133,6 +140,7 @@ impl Fields {
             ed25519: Some(self.ed25519),
             rate: Some(errors.check(self.rate.parse()).map(RateChange::from)),
             recover: has_recover.then_some(self.recover),
+            on_exhausted: Some(self.on_exhausted),
         }
     }
 

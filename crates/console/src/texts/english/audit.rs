@@ -35,6 +35,7 @@ pub const AUDIT: Audit = Audit {
         ActorKind::Admin => "Administrator",
         ActorKind::Workspace => "Workspace token",
         ActorKind::Quota => "Error quota",
+        ActorKind::Exhausted => "Last attempt of an event",
         ActorKind::Gone => "Receiver (HTTP 410)",
         ActorKind::Recovery => "Automatic recovery",
     },

@@ -11,7 +11,6 @@ pub const QUEUE: Queue = Queue {
     blocked: "Waiting for a retry",
     next: "Next events",
     order_in_lanes: "Each lane sends its events in this order.",
-    sequence: "Sequence number",
     empty: "No queued events",
     queued: queued_events,
     held_by_disabling: "No events are sent while the webhook is disabled.",
@@ -41,11 +40,11 @@ pub const DELAY: Delay = Delay {
 
 pub const RATE: Rate = Rate {
     title: "Maximum rate",
-    hint: "Events are sent at equal intervals. After a pause, a burst is sent at once. Leave the fields empty to use the \
-           workspace's setting.",
+    hint: "Only if your server or tool limits how many requests it takes. Leave the fields empty to use the workspace's \
+           setting.",
     events: "Events",
     per_seconds: "Period in seconds",
-    burst: "Burst",
+    burst: "At once after a pause",
     value: |rate| {
         let events = events(rate.events.into());
         let period = match rate.per_seconds {
@@ -54,7 +53,7 @@ pub const RATE: Rate = Rate {
         };
         match rate.burst {
             1 => format!("{events} {period}"),
-            burst => format!("{events} {period}, burst {burst}"),
+            burst => format!("{events} {period}, up to {burst} at once after a pause"),
         }
     },
     of_workspace_hint: "Applies to each webhook without a rate of its own. Leave the fields empty for no limit. When the \
@@ -64,7 +63,7 @@ pub const RATE: Rate = Rate {
 
 pub const QUOTA: Quota = Quota {
     used: |used, limit, window| format!("{used} of {limit} failures allowed per {window}"),
-    shared: "All webhooks of this workspace share the quota. The webhook that exceeds it is disabled.",
+    shared: "The enabled webhooks of this workspace share the quota. The one that exceeds it is disabled.",
     per_webhook: "The webhook is disabled when it exceeds the quota.",
     next_expiry: "Oldest failure expires at",
     this_webhook: "This webhook",
@@ -86,7 +85,6 @@ pub const LOG: Log = Log {
     time: "Time",
     attempt: "Attempt",
     attempt_of: |number, max| format!("{number} of {max}"),
-    then: "Then",
     retry_at: "Retry at",
     dropped: "Dropped",
     on_hold: "On hold",
@@ -115,10 +113,11 @@ pub const CHARTS: Charts = Charts {
     response_times_unit: "Response time",
     no_attempts: "No attempts",
     rate: |percent, attempts| format!("{percent}% of {} delivered", count(attempts, "attempt", "attempts")),
-    short_rate: |percent, attempts| format!("{percent}% of {attempts}"),
-    peak: |peak| format!("up to {peak}/h"),
+    short_rate: |percent| format!("{percent}% successful"),
+    under: |time| format!("under {time}"),
+    over: |time| format!("over {time}"),
     hour: |hour, delivered, failed| format!("{hour} UTC: {delivered} delivered, {failed} failed"),
-    percentiles: |p50, p95| format!("Half of the attempts: {p50}. 95% of them: {p95}."),
+    percentiles: |half, most| format!("Half of the attempts took {half}, and 95% took {most}."),
     show_table: "Show as a table",
     hour_column: "Hour from",
 };
@@ -137,7 +136,7 @@ pub const EVENT: Event = Event {
     formatted: "Formatted",
     open: "Open event",
     raw: "Raw",
-    resend_hint: "The event is sent again after the queued events, with the header X-Webhook-Resend: true.",
+    resend_hint: "Sends it after the waiting events, with the header X-Webhook-Resend: true.",
     queued_again: "Event queued for redelivery.",
     queued_while_disabled: "Event queued. It is sent when you enable the webhook.",
     retry: "Retry now",
@@ -166,7 +165,7 @@ pub const EVENT: Event = Event {
 };
 
 pub const DROPPED: Dropped = Dropped {
-    intro: |retention| format!("Events we stopped retrying. Resend within {retention}."),
+    intro: "These events were not delivered. Resend them before they expire. The oldest expires:",
     empty: "No dropped events.",
     empty_hint: |retention| {
         format!("Events that we could not deliver appear here for {retention}, and you can resend them.")

@@ -4,8 +4,8 @@ use crate::texts::notices::Notices;
 
 pub const NOTICES: Notices = Notices {
     title: "Notices",
-    intro: "We send a notice when a webhook is disabled, when half of the error quota is used, and when a webhook has \
-            recovered.",
+    intro: "We send a notice when a webhook drops events, before dropped events expire, when half of the error quota is used, \
+            and when a webhook is disabled or has recovered.",
     mail: "Alert e-mails",
     webhook: "Your own program",
     slack_hint: "In Slack, create an app with an incoming webhook, and copy its URL.",

@@ -8,7 +8,7 @@ use crate::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
 
 pub const WORKSPACES: Workspaces = Workspaces {
     title: "Workspaces",
-    search_label: "Workspace ID contains",
+    search_label: "Name, e-mail address or ID",
     search: "Search",
     clear_search: "Clear search",
     empty: "No workspaces yet. Create them with the API.",
@@ -78,7 +78,7 @@ pub const DEMO: Demo = Demo {
     title: "Demo",
     intro: "Five receivers run next to this console, each behind a webhook of the demo workspace. Set one to fail and \
             open its webhook: attempts fail and are retried, the error quota fills up, and the webhook is disabled. \
-            Then set the receiver back to healthy and enable the webhook. The queued events are delivered in order.",
+            Then set the receiver back to healthy and enable the webhook. What it missed is delivered in order.",
     receivers: "Receivers",
     receiver: "Receiver",
     behaviour: "Behaviour",
@@ -90,15 +90,17 @@ pub const DEMO: Demo = Demo {
     hanging: "Hanging",
     recovering: "Recovering",
     emails: "E-mails",
-    no_emails: "No e-mails yet. One is sent when half of the error quota is used, and one when a webhook is disabled.",
+    no_emails: "No e-mails yet. They appear when a failing webhook drops events or is disabled.",
     to: |recipients| format!("To {recipients}"),
 };
 
 pub const SEARCH: Search = Search {
     title: "Search",
-    label: "Workspace, webhook or event",
-    hint: "Enter the ID of a workspace, webhook or event, or a part of a URL. For a contact, put the workspace ID \
-           first: acme 12345.",
+    label: "Customer, webhook or event",
+    hint: "Enter a part of a workspace's name or e-mail address, a part of a webhook's description or URL, or the ID of a \
+           workspace, webhook or event. For a contact, put the workspace ID first: acme 12345.",
+    is_partial: "Not all workspaces were searched yet.",
+    further: "Search further",
     no_results: "No results.",
     in_logs: "Events with this event ID or contact ID",
     search_logs: "Find events with this event ID or contact ID",

@@ -58,7 +58,10 @@ pub fn problem(reason: &ProblemReason) -> String {
             format!("This workspace has reached its limit of {limit} webhooks. Delete one first.")
         }
         ProblemReason::LaneChangeLimit { limit } => {
-            format!("Lanes were changed {limit} times while events were queued. Try again when those are delivered.")
+            format!(
+                "Simultaneous deliveries were changed {limit} times while events were queued. Try again when those are \
+                 delivered."
+            )
         }
         ProblemReason::SecretLimit { limit } => {
             format!("{limit} secrets are active, which is the maximum. Finish the rotation first.")
@@ -99,6 +102,9 @@ pub fn problem(reason: &ProblemReason) -> String {
         ProblemReason::InvalidNumber { limit } => format!("Enter a number from 1 to {limit}."),
         ProblemReason::InvalidHeader(problem) => header(problem),
         ProblemReason::InvalidCondition { problem } => format!("This condition is not valid: {problem}."),
+        ProblemReason::ConditionWithoutEvent => {
+            "This event has conditions but is not selected. Select it, or clear its conditions.".into()
+        }
         ProblemReason::InvalidHeaderLine => "Enter one header per line, as Name: value.".into(),
         ProblemReason::DuplicateHeader => "Enter each header only once.".into(),
         ProblemReason::ClientSecretNeeded => {

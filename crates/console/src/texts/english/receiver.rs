@@ -36,6 +36,6 @@ pub const CERTIFICATE: Certificate = Certificate {
 pub const SIGNING: Signing = Signing {
     title: "Signing",
     ed25519: "Also sign with a private key (Ed25519)",
-    ed25519_hint: "Your server then only needs the public key, which the webhook shows under Signing.",
+    ed25519_hint: "Your server then only needs the public key, which the webhook shows in its settings.",
     public_key: "Public key (Ed25519)",
 };

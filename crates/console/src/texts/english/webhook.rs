@@ -2,13 +2,12 @@
 
 use super::{events, queued_events};
 use crate::texts::count;
-use crate::texts::webhook::{
-    Check, Conditions, Confirm, EndpointForm, Overview, Secret, Settings, State, Test, Webhooks,
-};
+use crate::texts::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 
 pub const STATE: State = State {
     new: "New",
     healthy: "Healthy",
+    dropped: "Events missing",
     retrying: "Retrying",
     failing: "Failing",
     disabled_automatically: "Disabled automatically",
@@ -18,6 +17,7 @@ pub const STATE: State = State {
     no_attempts: "No events yet",
     by_quota: "Too many failures",
     by_gone: "HTTP 410 Gone",
+    by_event: "An event failed every attempt",
     not_in_plan: "Webhooks are not in your plan",
     last_delivery: "Last delivery",
     changed: |state| format!("Status changed: {state}"),
@@ -28,6 +28,7 @@ pub const WEBHOOKS: Webhooks = Webhooks {
     add: "Add Webhook",
     connect: "Connect",
     search_label: "URL, description, event ID or contact ID",
+    find: "Find an event or a contact",
     total: |total| count(total as u64, "webhook", "webhooks"),
     matches: |matches, total| format!("{matches} of {}", count(total as u64, "webhook", "webhooks")),
     no_matches: "No webhooks match these filters",
@@ -35,11 +36,7 @@ pub const WEBHOOKS: Webhooks = Webhooks {
     response_time: "Response time",
     and_more: |names, more| format!("{names} and {more} more"),
     test: "Test",
-    intro: "Webhooks notify your systems when something happens in this workspace: a new contact, a message, a closed \
-            conversation.",
-    how_it_works: "Enter the URL of your endpoint and choose events. We send each event as a signed HTTP POST request, \
-                   in order, and retry failed deliveries.",
-    available_events: "Available events:",
+    intro: "Webhooks tell your own systems at once when a contact, a message or a conversation changes.",
     available_plans: |plans| format!("Webhooks are available on these plans: {plans}."),
     not_in_plan: "This plan does not include webhooks",
     current_plan: |plan| format!("This workspace is on the {plan} plan."),
@@ -47,48 +44,9 @@ pub const WEBHOOKS: Webhooks = Webhooks {
                      your plan includes webhooks again.",
 };
 
-pub const OVERVIEW: Overview = Overview {
-    tabs: "Pages of this webhook",
-    title: "Overview",
-    latest_attempts: "Latest attempts",
-    all_attempts: "All attempts",
-    new: "Waiting for the first event",
-    new_next: "Events appear here as soon as something happens in this workspace. Send a test event to check your \
-               endpoint now.",
-    healthy: "Events are being delivered",
-    retrying: "An event failed and will be retried",
-    retrying_next: "Later events wait until this one is delivered or dropped. Check how your endpoint responded.",
-    unavailable: "Your endpoint is unavailable",
-    unavailable_next: "We retry one event. The others wait until it is delivered.",
-    dropped: "The last event could not be delivered",
-    dropped_next: "Fix your endpoint, then resend the event. You find it in Dropped.",
-    failed: "The last attempt failed",
-    failed_next: "Check how your endpoint responded.",
-    disabled_by_quota: "We disabled this webhook after too many failed deliveries",
-    quota_exceeded: |failure, window| format!("This was failure {failure} within {window}."),
-    overlapping: "Failures at the same time count as one.",
-    disabled_by_gone: "We disabled this webhook because your endpoint responded with 410 Gone",
-    disabled_manually: "This webhook is disabled",
-    disabled_next: |queued| match queued {
-        0 => "Fix your endpoint if it failed, then enable the webhook.".to_owned(),
-        _ => format!(
-            "Fix your endpoint if it failed, then enable the webhook. You can then deliver {} in order.",
-            queued_events(queued)
-        ),
-    },
-    unverified: "Your endpoint has not confirmed its URL yet",
-    unverified_next: "To confirm it, your receiver must return the challenge in the event endpoint.verification. The \
-                      receivers below do that. Start yours, then select Verify. New events wait until then.",
-    receivers: "Receivers that confirm the URL",
-    recovers: "We try it again automatically, and enable it when an event is delivered.",
-    paused: "This webhook is paused because your plan does not include webhooks",
-    paused_next: "Queued events are delivered in order once your plan includes webhooks again.",
-    show_attempt: "Show the last attempt",
-};
-
 pub const TEST: Test = Test {
-    intro: "Sends a signed sample event to your endpoint now. It does not wait for other events, and a failure does \
-            not count towards the error quota.",
+    intro: "Sends a signed sample with invented data to your endpoint, with the header X-Webhook-Test: true. It does not \
+            wait for other events, and a failure does not count towards the error quota.",
     send: "Send test event",
     delivered: |ms| format!("Test event delivered in {ms} ms."),
     failed: |error, ms| format!("Test event failed after {ms} ms: {error}."),
@@ -103,9 +61,6 @@ pub const SETTINGS: Settings = Settings {
     remove: "Disable or delete",
     disable_hint: "A disabled webhook sends nothing. Its events wait in the queue.",
     delete_hint: "Deleting a webhook cannot be undone.",
-    enabled: "Webhook enabled. Queued events are delivered in order.",
-    enabled_and_discarded: |discarded| format!("Webhook enabled. {} discarded.", events(discarded)),
-    enabled_but_failing: |error| format!("Webhook enabled, but the test event failed: {error}."),
     disabled: "Webhook disabled. New events wait until you enable it.",
     already_disabled: "This webhook is already disabled.",
     deleted: "Webhook deleted.",
@@ -114,20 +69,6 @@ pub const SETTINGS: Settings = Settings {
 
 pub const CONFIRM: Confirm = Confirm {
     cannot_undo: "This cannot be undone.",
-    enable: |webhook| format!("Enable {webhook}?"),
-    enable_effect: "We send a test event first, to check that your endpoint responds.",
-    verify: |webhook| format!("Verify {webhook}?"),
-    verify_effect: "We send your endpoint a challenge. If it returns the challenge, we enable the webhook.",
-    deliver: |queued| format!("Deliver {} in order", queued_events(queued)),
-    discard: |queued| format!("Discard {}", queued_events(queued)),
-    discard_effect: |retention| format!("You find them in Dropped and can resend them within {retention}."),
-    still_failing: |error| {
-        format!(
-            "Your endpoint is still failing: {error}. If you enable the webhook, its failures count towards the error \
-             quota."
-        )
-    },
-    enable_anyway: "Enable anyway",
     disable: |webhook| format!("Disable {webhook}?"),
     disable_effect: |queued| match queued {
         0 => "We stop sending events. New events wait in the queue.".to_owned(),
@@ -173,8 +114,8 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
     advanced: "Advanced settings",
     lanes_hint: |lanes_max| {
         format!(
-            "With 1 lane, all events are delivered in order, one at a time. With more lanes, events of different \
-             contacts are delivered in parallel, and each contact's events stay in order. 1 to {lanes_max}."
+            "With 1, all events arrive in order, one at a time. With more, events of different contacts are sent at the \
+             same time, and those of each contact stay in order. Up to {lanes_max}."
         )
     },
     recover: "Enable again automatically",
@@ -196,10 +137,8 @@ pub const SECRET: Secret = Secret {
     added: "Webhook added",
     rotated: "New signing secret",
     shown: "Signing secret",
-    keep: "Anyone with this secret can send forged events to your receiver. You can show it again under \
-           Signing.",
+    keep: "Anyone with this secret can send forged events to your receiver. You can show it again in the settings.",
     show: "Show secret",
-    next_steps: "Next: start one of the receivers below with this secret, then open the webhook and send a test event.",
     next_verify: "Next: start one of the receivers below with this secret, then open the webhook and select Verify. It \
                   gets no events before that.",
     verify: "Verify signatures",
@@ -212,8 +151,8 @@ pub const SECRET: Secret = Secret {
     recommended: |header| format!("{header} (recommended)"),
     open_webhook: "Go to webhook",
     rotate: "Rotate secret",
-    rotate_intro: "Creates a new secret. The previous one stays valid for up to 72 hours, so you can update your receiver \
-                   without downtime.",
+    rotate_intro: "Rotating creates a new secret. The previous one stays valid for up to 72 hours, so you can update your \
+                   receiver without downtime.",
     rotation: "Rotation in progress",
     rotation_steps: "Update your receiver to accept both the new and the previous secret. Then finish the rotation: \
                      from then on, only the new secret signs.",
@@ -251,7 +190,8 @@ pub const CONDITIONS: Conditions = Conditions {
 
 pub const CHECK: Check = Check {
     title: "Check a signature",
-    hint: "Paste a request as your receiver got it. If a signature is not valid, you see what went wrong.",
+    hint: "Paste a request as your receiver got it, with its headers one per line or as JSON. If a signature is not valid, \
+           you see what went wrong.",
     check: "Check",
     valid: "valid.",
     valid_with_earlier: "valid, but made with the previous secret, because a rotation is in progress.",

@@ -35,6 +35,7 @@ pub const AUDIT: Audit = Audit {
         ActorKind::Admin => "Administrador",
         ActorKind::Workspace => "Token del espacio de trabajo",
         ActorKind::Quota => "Cuota de errores",
+        ActorKind::Exhausted => "Último intento de un evento",
         ActorKind::Gone => "Receptor (HTTP 410)",
         ActorKind::Recovery => "Recuperación automática",
     },

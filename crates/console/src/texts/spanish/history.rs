@@ -11,7 +11,6 @@ pub const QUEUE: Queue = Queue {
     blocked: "A la espera de un reintento",
     next: "Próximos eventos",
     order_in_lanes: "Cada carril envía sus eventos en este orden.",
-    sequence: "Número de secuencia",
     empty: "Sin eventos en cola",
     queued: queued_events,
     held_by_disabling: "No se envían eventos mientras el webhook está deshabilitado.",
@@ -43,11 +42,11 @@ pub const DELAY: Delay = Delay {
 
 pub const RATE: Rate = Rate {
     title: "Ritmo máximo",
-    hint: "Los eventos se envían a intervalos iguales. Tras una pausa se envía una ráfaga. Deje los campos vacíos para \
-           usar el valor del espacio de trabajo.",
+    hint: "Solo si tu servidor o herramienta limita las solicitudes que acepta. Deja los campos vacíos para usar el valor \
+           del espacio de trabajo.",
     events: "Eventos",
     per_seconds: "Periodo en segundos",
-    burst: "Ráfaga",
+    burst: "Seguidos tras una pausa",
     value: |rate| {
         let events = events(rate.events.into());
         let period = match rate.per_seconds {
@@ -56,17 +55,17 @@ pub const RATE: Rate = Rate {
         };
         match rate.burst {
             1 => format!("{events} {period}"),
-            burst => format!("{events} {period}, ráfaga {burst}"),
+            burst => format!("{events} {period}, hasta {burst} seguidos tras una pausa"),
         }
     },
-    of_workspace_hint: "Se aplica a cada webhook que no tenga un ritmo propio. Deje los campos vacíos para no limitarlo. \
+    of_workspace_hint: "Se aplica a cada webhook que no tenga un ritmo propio. Deja los campos vacíos para no limitarlo. \
                         Cuando la plataforma actualiza el espacio de trabajo con la API, sustituye este valor.",
     saved: |workspace| format!("Se ha guardado el ritmo máximo de {workspace}."),
 };
 
 pub const QUOTA: Quota = Quota {
     used: |used, limit, window| format!("{used} de {limit} fallos permitidos en {window}"),
-    shared: "Todos los webhooks de este espacio de trabajo comparten la cuota. Se deshabilita el webhook que la supera.",
+    shared: "Los webhooks habilitados de este espacio de trabajo comparten la cuota. Se deshabilita el que la supera.",
     per_webhook: "El webhook se deshabilita cuando supera la cuota.",
     next_expiry: "El fallo más antiguo caduca a las",
     this_webhook: "Este webhook",
@@ -75,8 +74,8 @@ pub const QUOTA: Quota = Quota {
 
 pub const LOG: Log = Log {
     empty: "Aún sin intentos",
-    empty_hint: "Los intentos aparecerán aquí cuando se envíen eventos. Envíe un evento de prueba para comprobar \
-                 su endpoint.",
+    empty_hint: "Los intentos aparecerán aquí cuando se envíen eventos. Envía un evento de prueba para comprobar \
+                 tu endpoint.",
     no_matches: "Ningún intento coincide.",
     open_event: "Abrir el evento, que no tiene intentos aquí",
     kept: |attempts, older, age| {
@@ -90,7 +89,6 @@ pub const LOG: Log = Log {
     time: "Hora",
     attempt: "Intento",
     attempt_of: |number, max| format!("{number} de {max}"),
-    then: "Después",
     retry_at: "Reintento a las",
     dropped: "Descartado",
     on_hold: "En espera",
@@ -121,10 +119,11 @@ pub const CHARTS: Charts = Charts {
     rate: |percent, attempts| {
         format!("{} % de {}", decimal(percent), count(attempts, "intento entregado", "intentos entregados"))
     },
-    short_rate: |percent, attempts| format!("{} % de {attempts}", decimal(percent)),
-    peak: |peak| format!("hasta {peak}/h"),
+    short_rate: |percent| format!("{} % de éxito", decimal(percent)),
+    under: |time| format!("menos de {time}"),
+    over: |time| format!("más de {time}"),
     hour: |hour, delivered, failed| format!("{hour} UTC: {delivered} entregados, {failed} fallidos"),
-    percentiles: |p50, p95| format!("La mitad de los intentos: {p50}. El 95 %: {p95}."),
+    percentiles: |half, most| format!("La mitad de los intentos tardó {half}, y el 95 %, {most}."),
     show_table: "Ver como tabla",
     hour_column: "Hora desde",
 };
@@ -147,17 +146,16 @@ pub const EVENT: Event = Event {
     formatted: "Con formato",
     open: "Abrir evento",
     raw: "Original",
-    resend_hint: "El evento se vuelve a enviar después de los que están en cola, con el encabezado X-Webhook-Resend: \
-                  true.",
+    resend_hint: "Lo envía después de los eventos en espera, con el encabezado X-Webhook-Resend: true.",
     queued_again: "El evento se volverá a enviar.",
-    queued_while_disabled: "Evento en cola. Se enviará cuando habilite el webhook.",
+    queued_while_disabled: "Evento en cola. Se enviará cuando habilites el webhook.",
     retry: "Reintentar ahora",
     retried: "El evento se está reintentando.",
     skip: "Saltar",
     skip_question: |event| format!("¿Saltar el evento {event}?"),
     skip_effect: |retention| {
         format!(
-            "Se envían los eventos posteriores. Lo encontrará en Descartados y podrá reenviarlo durante {retention}."
+            "Se envían los eventos posteriores. Lo encontrarás en Descartados y podrás reenviarlo durante {retention}."
         )
     },
     was_skipped: "Evento descartado. Se envían los eventos posteriores.",
@@ -177,14 +175,14 @@ pub const EVENT: Event = Event {
     excerpt: "El registro conserva el primer KiB de cada respuesta.",
     summary: "De este intento solo se conserva un resumen.",
     curl: "Copiar como cURL",
-    curl_file: "Descargue antes el cuerpo. El comando lo lee de event.json.",
+    curl_file: "Descarga antes el cuerpo. El comando lo lee de event.json.",
 };
 
 pub const DROPPED: Dropped = Dropped {
-    intro: |retention| format!("Eventos sin más reintentos. Reenvíe antes de {retention}."),
+    intro: "Estos eventos no se entregaron. Reenvíalos antes de que caduquen. El primero caduca:",
     empty: "Sin eventos descartados.",
     empty_hint: |retention| {
-        format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}, y podrá reenviarlos.")
+        format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}, y podrás reenviarlos.")
     },
     no_matches: "Ningún evento descartado coincide.",
     since: "Descartados desde",
@@ -192,8 +190,8 @@ pub const DROPPED: Dropped = Dropped {
     dropped: "Descartados",
     queued: |queued| count(queued, "evento se volverá a enviar.", "eventos se volverán a enviar."),
     queued_while_disabled: |queued| match queued {
-        1 => "1 evento en cola. Habilite el webhook para enviarlo.".to_owned(),
-        _ => format!("{queued} eventos en cola. Habilite el webhook para enviarlos."),
+        1 => "1 evento en cola. Habilita el webhook para enviarlo.".to_owned(),
+        _ => format!("{queued} eventos en cola. Habilita el webhook para enviarlos."),
     },
     gone: "El evento ya no está en la lista. Es posible que ya se haya reenviado.",
     by_retries: "Intentos agotados",
@@ -204,7 +202,7 @@ pub const DROPPED: Dropped = Dropped {
 
 pub const REPLAY: Replay = Replay {
     title: "Reenviar eventos",
-    hint: "Reenvía todos los eventos que coincidan, en su orden original. Verá cuántos son antes de que se envíe nada.",
+    hint: "Reenvía todos los eventos que coincidan, en su orden original. Verás cuántos son antes de que se envíe nada.",
     dropped: "Eventos descartados",
     delivered: "Eventos entregados que aún se conservan",
     dropped_and_delivered: "Ambos",
@@ -213,7 +211,7 @@ pub const REPLAY: Replay = Replay {
     no_matches: "Ningún evento conservado coincide.",
     question: |matched| format!("¿Reenviar {}?", events(matched)),
     order: "Se envían en su orden original, pero después de eventos más recientes que ya se entregaron o están en cola.",
-    while_disabled: "Este webhook está deshabilitado. Los eventos se enviarán cuando lo habilite.",
+    while_disabled: "Este webhook está deshabilitado. Los eventos se enviarán cuando lo habilites.",
     started: |matched| count(matched, "evento se volverá a enviar.", "eventos se volverán a enviar."),
     running: |resent, matched| format!("Reenvío en curso: {resent} de {matched} eventos en cola"),
     done: |resent, matched| format!("Eventos reenviados: {resent} de {matched}"),

@@ -5,7 +5,7 @@ use recadero_core::webhook::sign::{KeyPart, Mistake};
 pub fn mistake(mistake: &Mistake) -> String {
     match mistake {
         Mistake::MissingHeader(name) => {
-            format!("La solicitud no tiene el encabezado {name}. Compruebe si un proxy lo elimina.")
+            format!("La solicitud no tiene el encabezado {name}.")
         }
         Mistake::InvalidTimestamp => "webhook-timestamp no es un número de segundos Unix.".into(),
         Mistake::OutsideTolerance { age_seconds } => {
@@ -17,14 +17,14 @@ pub fn mistake(mistake: &Mistake) -> String {
             )
         }
         Mistake::PreviousSecret => {
-            "La firma se hizo con un secreto anterior que ya no es válido. Use el actual.".into()
+            "La firma se hizo con un secreto anterior que ya no es válido. Usa el actual.".into()
         }
         Mistake::OtherEndpoint(endpoint) => {
             format!("La firma se hizo con el secreto del webhook {endpoint}. Cada webhook tiene el suyo.")
         }
         Mistake::WrongKey { used, expected } => format!("La clave era {}; debe ser {}.", key(*used), key(*expected)),
         Mistake::OnlyBodySigned => {
-            "Solo se firmó el cuerpo. Firme el ID, la hora y el cuerpo, unidos con puntos.".into()
+            "Solo se firmó el cuerpo. Firma el ID, la hora y el cuerpo, unidos con puntos.".into()
         }
         Mistake::Hexadecimal => "La firma está en hexadecimal. Debe estar en base64.".into(),
         Mistake::WrongFormat => {
@@ -34,17 +34,17 @@ pub fn mistake(mistake: &Mistake) -> String {
         }
         Mistake::OuterWhitespace => {
             "Se añadió o se quitó espacio en blanco al principio o al final del cuerpo, como un salto \
-                                     de línea final. Verifique el cuerpo original."
+                                     de línea final. Verifica el cuerpo original."
                 .into()
         }
         Mistake::Reserialized { by: Some(by) } => {
-            format!("El cuerpo se analizó y se volvió a escribir, como hace {by}. Verifique el cuerpo original.")
+            format!("El cuerpo se analizó y se volvió a escribir, como hace {by}. Verifica el cuerpo original.")
         }
         Mistake::Reserialized { by: None } => {
-            "El cuerpo se analizó y se volvió a escribir. Verifique el cuerpo original.".into()
+            "El cuerpo se analizó y se volvió a escribir. Verifica el cuerpo original.".into()
         }
         Mistake::BodyChanged { at } => {
-            format!("El cuerpo difiere del enviado a partir del byte {at}. Verifique el cuerpo original.")
+            format!("El cuerpo difiere del enviado a partir del byte {at}. Verifica el cuerpo original.")
         }
         Mistake::Unknown => {
             "Ningún secreto conocido hizo esta firma. Puede que el cuerpo se haya modificado, o que la \

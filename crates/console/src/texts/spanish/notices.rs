@@ -4,19 +4,19 @@ use crate::texts::notices::Notices;
 
 pub const NOTICES: Notices = Notices {
     title: "Avisos",
-    intro: "Enviamos un aviso cuando se deshabilita un webhook, cuando se ha usado la mitad de la cuota de errores y cuando \
-            un webhook se ha recuperado.",
+    intro: "Te avisamos cuando un webhook descarta eventos, antes de que caduquen, cuando se ha usado la mitad de la cuota de \
+            errores y cuando un webhook se deshabilita o se recupera.",
     mail: "Correos de aviso",
-    webhook: "Su propio programa",
-    slack_hint: "En Slack, cree una aplicación con un webhook entrante y copie su URL.",
-    teams_hint: "En Teams, cree el flujo de trabajo «Enviar alertas de webhook a un canal» y copie su URL.",
+    webhook: "Tu propio programa",
+    slack_hint: "En Slack, crea una aplicación con un webhook entrante y copia su URL.",
+    teams_hint: "En Teams, crea el flujo de trabajo «Enviar alertas de webhook a un canal» y copia su URL.",
     webhook_hint: "Recibe cada aviso como JSON, firmado igual que un evento.",
     sent_to: "Los avisos se envían a",
     new_url: "URL nueva",
-    secret_hint: "Copie el secreto ahora: no volverá a mostrarse. Para obtener otro, guarde la URL de nuevo.",
+    secret_hint: "Copia el secreto ahora: no volverá a mostrarse. Para obtener otro, guarda la URL de nuevo.",
     test: "Enviar aviso de prueba",
     test_sent: "Aviso de prueba enviado.",
     test_failed: |reason| format!("No se pudo entregar el aviso de prueba: {reason}"),
-    saved: "URL guardada. Envíe un aviso de prueba para comprobarla.",
+    saved: "URL guardada. Envía un aviso de prueba para comprobarla.",
     removed: "URL eliminada.",
 };

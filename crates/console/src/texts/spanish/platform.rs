@@ -7,10 +7,10 @@ use crate::texts::platform::{Attention, Demo, Rejected, Search, Workspaces};
 
 pub const WORKSPACES: Workspaces = Workspaces {
     title: "Espacios de trabajo",
-    search_label: "El ID del espacio de trabajo contiene",
+    search_label: "Nombre, correo o ID",
     search: "Buscar",
     clear_search: "Borrar búsqueda",
-    empty: "Aún no hay espacios de trabajo. Créelos con la API.",
+    empty: "Aún no hay espacios de trabajo. Créalos con la API.",
     no_matches: "Ningún espacio de trabajo coincide con la búsqueda",
     plan: "Plan",
     without_webhooks: "Webhooks no incluidos",
@@ -18,7 +18,7 @@ pub const WORKSPACES: Workspaces = Workspaces {
     revoke: "Revocar tokens",
     revoke_question: |workspace| format!("¿Revocar todos los tokens de {workspace}?"),
     revoke_effect: "Todos los tokens actuales de este espacio de trabajo dejarán de funcionar en un segundo, y se \
-                    cerrará la sesión de quienes la iniciaron con uno de ellos. Puede crear tokens nuevos con la API.",
+                    cerrará la sesión de quienes la iniciaron con uno de ellos. Puedes crear tokens nuevos con la API.",
     revoked: |workspace| format!("Se han revocado todos los tokens de {workspace}."),
 };
 
@@ -63,7 +63,7 @@ pub const ATTENTION: Attention = Attention {
 pub const REJECTED: Rejected = Rejected {
     title: "Eventos rechazados",
     intro: "Estos eventos no se pueden entregar tal como están. Se conservan sin cambios en RabbitMQ, los más antiguos \
-            primero. Corrija la causa y vuelva a publicarlos. Los que sigan sin ser válidos volverán a esta lista.",
+            primero. Corrige la causa y vuelve a publicarlos. Los que sigan sin ser válidos volverán a esta lista.",
     empty: "Sin eventos rechazados",
     unknown_workspace: "Desconocido",
     bytes: |bytes| format!("{bytes} bytes"),
@@ -71,16 +71,16 @@ pub const REJECTED: Rejected = Rejected {
     replay_all: "Volver a publicar todos",
     replayed: |replayed, remaining| match remaining {
         0 => format!("Eventos publicados de nuevo: {replayed}."),
-        _ => format!("Eventos publicados de nuevo: {replayed}. Quedan {remaining}: repita la acción para continuar."),
+        _ => format!("Eventos publicados de nuevo: {replayed}. Quedan {remaining}: repite la acción para continuar."),
     },
 };
 
 pub const DEMO: Demo = Demo {
     title: "Demostración",
     intro: "Junto a esta consola funcionan cinco receptores, cada uno detrás de un webhook del espacio de trabajo de \
-            demostración. Haga que uno falle y abra su webhook: los intentos fallan y se reintentan, la cuota de \
-            errores se agota y el webhook se deshabilita. Después, restablezca el receptor y habilite el webhook. Los \
-            eventos en cola se entregan en orden.",
+            demostración. Haz que uno falle y abre su webhook: los intentos fallan y se reintentan, la cuota de \
+            errores se agota y el webhook se deshabilita. Después, restablece el receptor y habilita el webhook. Los \
+            eventos que le faltan se entregan en orden.",
     receivers: "Receptores",
     receiver: "Receptor",
     behaviour: "Comportamiento",
@@ -92,16 +92,18 @@ pub const DEMO: Demo = Demo {
     hanging: "Sin respuesta",
     recovering: "En recuperación",
     emails: "Correos electrónicos",
-    no_emails: "Aún no hay correos. Se envía uno cuando se consume la mitad de la cuota de errores y otro cuando se \
-                deshabilita un webhook.",
+    no_emails: "Aún no hay correos. Aparecen cuando un webhook que falla descarta eventos o se deshabilita.",
     to: |recipients| format!("Para {recipients}"),
 };
 
 pub const SEARCH: Search = Search {
     title: "Búsqueda",
-    label: "Espacio de trabajo, webhook o evento",
-    hint: "Introduzca el ID de un espacio de trabajo, de un webhook o de un evento, o parte de una URL. Para un \
-           contacto, escriba delante el ID del espacio de trabajo: acme 12345.",
+    label: "Cliente, webhook o evento",
+    hint: "Escribe parte del nombre o del correo de un espacio de trabajo, parte de la descripción o de la URL de un \
+           webhook, o el ID de un espacio de trabajo, un webhook o un evento. Para un contacto, pon delante el ID del \
+           espacio de trabajo: acme 12345.",
+    is_partial: "Aún no se ha buscado en todos los espacios de trabajo.",
+    further: "Seguir buscando",
     no_results: "Sin resultados.",
     in_logs: "Eventos con este ID de evento o de contacto",
     search_logs: "Buscar eventos con este ID de evento o de contacto",

@@ -4,8 +4,8 @@ use crate::texts::receiver::{Auth, Certificate, Signing};
 
 pub const AUTH: Auth = Auth {
     title: "Autenticación",
-    hint: "Solo si su servidor pide credenciales. Las contraseñas y los secretos de cliente no volverán a mostrarse. Para \
-           conservar el valor actual, deje el campo vacío.",
+    hint: "Solo si tu servidor pide credenciales. Las contraseñas y los secretos de cliente no volverán a mostrarse. Para \
+           conservar el valor actual, deja el campo vacío.",
     kind: "Tipo",
     basic: "Nombre de usuario y contraseña",
     oauth2: "Token de acceso (OAuth 2)",
@@ -23,8 +23,8 @@ pub const AUTH: Auth = Auth {
 
 pub const CERTIFICATE: Certificate = Certificate {
     title: "Certificado de cliente",
-    hint: "Solo si su servidor lo pide (TLS mutuo). La clave privada no volverá a mostrarse. Para conservar el certificado \
-           actual, deje ambos campos vacíos.",
+    hint: "Solo si tu servidor lo pide (TLS mutuo). La clave privada no volverá a mostrarse. Para conservar el certificado \
+           actual, deja ambos campos vacíos.",
     certificate: "Certificado, con los certificados intermedios (PEM)",
     private_key: "Clave privada (PEM)",
     fingerprint: "Huella SHA-256",
@@ -36,6 +36,6 @@ pub const CERTIFICATE: Certificate = Certificate {
 pub const SIGNING: Signing = Signing {
     title: "Firma",
     ed25519: "Firmar también con una clave privada (Ed25519)",
-    ed25519_hint: "Su servidor solo necesita entonces la clave pública, que el webhook muestra en Firma.",
+    ed25519_hint: "Tu servidor solo necesita entonces la clave pública, que el webhook muestra en Ajustes.",
     public_key: "Clave pública (Ed25519)",
 };

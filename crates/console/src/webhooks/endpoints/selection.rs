@@ -25,6 +25,7 @@ pub enum Column {
     Delivered,
     ResponseTime,
     Queued,
+    Dropped,
 }
 
 impl crate::widgets::sort::Column for Column {
@@ -35,19 +36,22 @@ impl crate::widgets::sort::Column for Column {
         (Self::Delivered, "delivered"),
         (Self::ResponseTime, "response_time"),
         (Self::Queued, "queued"),
+        (Self::Dropped, "dropped"),
     ];
     const DEFAULT: Sort<Self> = Sort { by: Self::Created, is_descending: false };
 
     fn starts_descending(self) -> bool {
-        matches!(self, Self::ResponseTime | Self::Queued)
+        matches!(self, Self::ResponseTime | Self::Queued | Self::Dropped)
     }
 }
 
 /// The states by urgency.
-const BY_URGENCY: [State; 8] = [
+const BY_URGENCY: [State; 10] = [
     State::Failing,
     State::DisabledAutomatically,
     State::Retrying,
+    State::Dropped,
+    State::Excluding,
     State::Unverified,
     State::DisabledManually,
     State::Paused,
@@ -99,6 +103,7 @@ impl Position {
                 value = bucket.map_or(unknown, |bucket| bucket as u64 + 1);
             }
             Column::Queued => value = endpoint.backlog_events,
+            Column::Dropped => value = endpoint.dropped.events,
         }
         Ok(Self { value, name, id: endpoint.id.clone() })
     }

@@ -17,7 +17,8 @@ function localizeTime(time) {
   time.title = time.textContent;
   const at = new Date(time.dateTime);
   const date = at.toDateString() === new Date().toDateString() ? {} : { dateStyle: 'medium' };
-  time.textContent = format(at, { ...date, timeStyle: 'medium' });
+  const deadline = { day: 'numeric', month: 'short', hour: 'numeric', minute: '2-digit' };
+  time.textContent = format(at, 'minute' in time.dataset ? deadline : { ...date, timeStyle: 'medium' });
 }
 
 // The labels and tooltips of charts begin with an hour.
@@ -66,6 +67,21 @@ document.addEventListener('submit', (event) => {
 // The browser may show the page again as it was left.
 addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forEach((it) => it.removeAttribute('aria-busy')));
 
+const COPIED_MS = 2000;
+
+/** Says for a moment that a button has copied its text. The label of an icon is for screen readers only. */
+function confirmCopy(button) {
+  if (button.classList.contains('copied')) return;
+  const label = button.querySelector('[aria-live]') ?? button;
+  const before = [...label.childNodes];
+  label.textContent = button.dataset.copied;
+  button.classList.add('copied');
+  setTimeout(() => {
+    label.replaceChildren(...before);
+    button.classList.remove('copied');
+  }, COPIED_MS);
+}
+
 // Buttons with data-copy copy the text of the element with that id.
 document.addEventListener('click', async (event) => {
   const button = event.target.closest('[data-copy]');
@@ -78,7 +94,7 @@ document.addEventListener('click', async (event) => {
       getSelection().selectAllChildren(source);
       document.execCommand('copy');
     }
-    button.textContent = button.dataset.copied;
+    confirmCopy(button);
   }
   for (const menu of document.querySelectorAll('.menu[open]')) if (!menu.contains(event.target)) menu.open = false;
 });
@@ -142,12 +158,19 @@ async function openInPanel(link, panel) {
   panelState.href = href;
   if (openEvent(panel)) history.replaceState(history.state, '', listUrl(link));
   else history.pushState({ isPanel: true }, '', listUrl(link));
+  markOpenRow(pathname);
   panel.hidden = false;
   panel.scrollTop = 0;
   panel.focus({ preventScroll: true });
 }
 
+/** Marks the row of the event with this path, and no other. */
+function markOpenRow(pathname) {
+  for (const link of document.querySelectorAll('.event-list th > a')) link.closest('tr').classList.toggle('open', link.pathname === pathname);
+}
+
 function closePanel(panel) {
+  markOpenRow();
   panel.hidden = true;
   document.getElementById('panel-event').replaceChildren();
   if (panelState.title) document.title = panelState.title;
@@ -183,9 +206,10 @@ document.addEventListener('DOMContentLoaded', followUrl);
 
 // Parts with data-live refresh automatically, but not while someone uses them: nothing moves under the pointer, and the
 // focus, a selection and an open section stay. The attribute can name what else must not move under the pointer.
+// Figures and the headings of slim boxes cover so much of a page that a resting pointer would stop it.
 function isInUse(part) {
   const selection = getSelection();
-  const hovered = ['a', 'button', 'summary', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
+  const hovered = ['a:not(.figures a)', 'button', 'summary:not(.slim > *)', 'select', part.dataset.live].filter(Boolean).map((it) => `${it}:hover`);
   return part.querySelector([...hovered, ':focus', 'details[open]:not([hx-preserve])'].join())
     || (!selection.isCollapsed && part.contains(selection.anchorNode));
 }

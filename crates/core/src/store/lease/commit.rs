@@ -49,6 +49,8 @@ use crate::store::records::{AttemptRow, Config};
 /// - **The window now holds more failures than the limit.** The endpoint is disabled: its failures leave the window,
 ///   its enable epoch increases, and one notice is recorded. The event stays current, and starts a new retry cycle when
 ///   the endpoint is enabled. If `next` is [`AfterFailure::Drop`], the event is dropped as well.
+/// - **`next` is [`AfterFailure::Hold`].** The endpoint is disabled with the reason `exhausted`, unless one of the two
+///   cases above disables it or it no longer wants the event. The event is never dropped.
 /// - **The count passes half of the quota.** A warning is recorded, at most one per window and workspace, or per
 ///   endpoint if that is the scope of the quota.
 /// - **The endpoint no longer wants the event**, because its configuration has changed since the lease (`config`). The
@@ -128,6 +130,8 @@ pub struct CommitResult {
     pub next_step: NextStep,
     /// Whether the failure disabled the endpoint.
     pub disabled: bool,
+    /// Whether it did so because the event is held after its last attempt.
+    pub exhausted: bool,
     /// Whether the event was dropped, which is always because its retries are used up.
     pub dropped: bool,
     /// Whether the delivery enabled the endpoint, which was disabled.

@@ -24,6 +24,7 @@ impl Config {
             signing_key: None,
             rate: None,
             recover: false,
+            on_exhausted: None,
             unverified: false,
             contact_key: 0,
             created_ms: 0,

@@ -39,7 +39,7 @@ pub fn commit(workspace: &mut WorkspaceState, commit: &Commit, operation: &mut O
 
 /// The result of a commit that records nothing.
 pub fn without_effect(next_step: NextStep) -> CommitResult {
-    CommitResult { next_step, disabled: false, dropped: false, recovered: false }
+    CommitResult { next_step, disabled: false, exhausted: false, dropped: false, recovered: false }
 }
 
 fn is_same_attempt(one: &Commit, other: &Commit) -> bool {
@@ -97,16 +97,28 @@ fn record(
         Outcome::Skipped(_) => previous_pool,
         Outcome::Failed(_) => Pool::Suspect,
     };
-    let disabled = counts && record_failure(endpoint, lane, commit, ended_ms, shared_quota, operation);
+    let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
+    // An event that will be skipped is not retried, and does not stop its endpoint.
+    let has_changed = commit.config.version != endpoint.config.version || is_before_erasure;
+    let is_unwanted =
+        has_changed && lane.current.as_ref().is_some_and(|current| !is_wanted(&endpoint.config, &current.event));
+    let mut disabled = counts && record_failure(endpoint, lane, commit, ended_ms, shared_quota, operation);
+    let exhausted = counts && !disabled && commit.next == AfterFailure::Hold && !is_unwanted;
+    if exhausted {
+        endpoint.disable(DisableReason::Exhausted, shared_quota, operation);
+        disabled = true;
+    }
 
     let mut current = lane.current.take().expect("the commit is for the current event");
-    let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
     // The worker had the body, but the event was erased during the attempt.
     let is_erased = commit.body_bytes > 0 && current.event.is_erased();
     let (mut dropped, mut retry_ms) = (false, None);
     match (commit.outcome, commit.next) {
         (Outcome::Delivered | Outcome::Skipped(_), _) => {
             endpoint.remove_from_backlog(&current.event);
+            if commit.outcome == Outcome::Delivered {
+                lane.delivered_seq = current.seq;
+            }
             lane.keep_payload(current.seq, current.event, limits.log_payloads);
         }
         (Outcome::Failed(_), _) if is_recovery => {
@@ -117,7 +129,8 @@ fn record(
             endpoint.drop_event(current.seq, current.event, DropReason::Retries, operation);
             dropped = true;
         }
-        (Outcome::Failed(_), AfterFailure::RetryAfter(delay)) => {
+        (Outcome::Failed(_), next @ (AfterFailure::RetryAfter(_) | AfterFailure::Hold)) => {
+            let delay = if let AfterFailure::RetryAfter(delay) = next { delay } else { Duration::ZERO };
             // Otherwise the event starts a new retry cycle when the endpoint is enabled.
             if counts && !disabled {
                 let not_before_ms = endpoint.health.probe.map_or(0, |probe| probe.not_before_ms);
@@ -130,13 +143,10 @@ fn record(
     }
     endpoint.update_health(lane, commit.outcome, is_recovery, dropped, operation);
 
-    // The lane does not wait to retry an event that will be skipped.
-    let has_changed = commit.config.version != endpoint.config.version || is_before_erasure;
-    let is_unwanted = lane.current.as_ref().is_some_and(|current| !is_wanted(&endpoint.config, &current.event));
     let has_failed = matches!(commit.outcome, Outcome::Failed(_));
     let next_attempt_ms = match is_recovery && has_failed {
         true => endpoint.health.probe.map(|probe| probe.not_before_ms),
-        false => retry_ms.filter(|_| !(has_changed && is_unwanted)),
+        false => retry_ms.filter(|_| !is_unwanted),
     };
     let next_step = match next_attempt_ms {
         Some(at_ms) => await_retry(endpoint, lane, at_ms, operation.now_ms),
@@ -153,7 +163,8 @@ fn record(
     if !commit.outcome.is_skip() {
         endpoint.statistics.count_attempt(operation.now_ms, commit.row.duration_ms, has_failed, dropped);
     }
-    CommitResult { next_step, disabled, dropped, recovered: is_recovery && commit.outcome == Outcome::Delivered }
+    let recovered = is_recovery && commit.outcome == Outcome::Delivered;
+    CommitResult { next_step, disabled, exhausted, dropped, recovered }
 }
 
 /// Waits for the retry of the current event. Only the prober of a failing endpoint does so.

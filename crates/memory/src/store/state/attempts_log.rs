@@ -7,7 +7,7 @@ use recadero_core::decide::ids::ContactHash;
 use recadero_core::decide::memory_pressure::history::{failures_after_cut, rows_after_cut};
 use recadero_core::decide::policy::Limits;
 use recadero_core::store::history::LogReach;
-use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::store::records::{Attempt, AttemptRow, TEST_REPEAT_ROWS};
 
 /// The attempts log of an endpoint.
 #[derive(Default)]
@@ -20,7 +20,8 @@ pub struct AttemptsLog {
     summaries: VecDeque<Attempt>,
     /// The number of the last row.
     last_number: u64,
-    /// The last attempt, while only rows about skipped events follow it. The endpoint still shows it when its row is gone.
+    /// The last attempt, while only rows about skipped events and test events follow it. The endpoint still shows it when its
+    /// row is gone.
     attempt_before_skips: Option<Attempt>,
     /// When the endpoint's history was last cut to free memory.
     pub cut_ms: Option<u64>,
@@ -29,7 +30,7 @@ pub struct AttemptsLog {
 impl AttemptsLog {
     /// Adds a row. `attempt.number` is ignored.
     pub fn push(&mut self, attempt: Attempt, limits: &Limits) {
-        if attempt.row.outcome.is_skip()
+        if !counts_as_attempt(&attempt)
             && let Some(attempt) = self.newest_attempt()
         {
             self.attempt_before_skips = Some(attempt.clone());
@@ -47,6 +48,16 @@ impl AttemptsLog {
             }
             keep_newest(&mut self.older_failures, limits.log_attempts);
         }
+    }
+
+    /// Adds the row of a test event, unless it is among the newest ones. Returns its number.
+    pub fn push_test(&mut self, row: &AttemptRow, at_ms: u64, limits: &Limits) -> u64 {
+        let mut newest = self.recent.iter().rev().take(TEST_REPEAT_ROWS);
+        if let Some(known) = newest.find(|known| known.is_test() && known.row.summary() == row.summary()) {
+            return known.number;
+        }
+        self.push(Attempt { number: 0, seq: 0, at_ms, next_attempt_ms: None, row: row.clone() }, limits);
+        self.last_number
     }
 
     /// The numbers of recent rows, older failures and summaries.
@@ -114,15 +125,19 @@ impl AttemptsLog {
         rows.filter(is_erased).map(erase).count() as u64
     }
 
-    /// The last attempt. Skipped events are not attempts.
+    /// The last attempt. Skipped events and test events do not count.
     pub fn last_attempt(&self) -> Option<&Attempt> {
         self.newest_attempt().or(self.attempt_before_skips.as_ref())
     }
 
-    /// The newest row, unless it is about a skipped event.
+    /// The newest row, unless it is about a skipped event or a test event.
     fn newest_attempt(&self) -> Option<&Attempt> {
-        self.recent.back().filter(|newest| !newest.row.outcome.is_skip())
+        self.recent.back().filter(|newest| counts_as_attempt(newest))
     }
+}
+
+fn counts_as_attempt(row: &Attempt) -> bool {
+    !row.row.outcome.is_skip() && !row.is_test()
 }
 
 /// Adds an element, and deletes the oldest ones beyond `count_max`.

@@ -1,12 +1,14 @@
 //! The dropped list of an endpoint.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
+use std::time::Duration;
 
+use recadero_core::decide::drop_warnings::DropWarnings;
 use recadero_core::decide::ids::{ContactHash, EventId};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records;
+use recadero_core::store::records::{self, DroppedSummary};
 use recadero_core::store::seek::Seek;
 
 /// Events that were dropped and can be resent. Each id is in the list only once.
@@ -16,8 +18,32 @@ pub struct DroppedList {
     by_seq: BTreeMap<u64, DroppedEvent>,
     /// The numbers by event id.
     seqs: BTreeMap<EventId, u64>,
+    /// When each event was dropped, and its number.
+    by_time: BTreeSet<(u64, u64)>,
     /// The total size of the bodies.
     pub bytes: u64,
+    /// The number of events that the owner has skipped or discarded.
+    discarded: u64,
+    pub gone: Gone,
+    pub warnings: DropWarnings,
+    /// When events were last restored, or 0.
+    pub restored_ms: u64,
+    /// The highest number that was delivered in a lane that is no longer stored, or 0.
+    pub delivered_seq: u64,
+}
+
+/// Dropped events that are no longer stored, although the owner has not asked for that.
+#[derive(Clone, Copy, Default)]
+pub struct Gone {
+    pub events: u64,
+    /// The highest of their numbers.
+    pub seq: u64,
+}
+
+impl Gone {
+    pub fn add(&mut self, seq: u64) {
+        (self.events, self.seq) = (self.events + 1, self.seq.max(seq));
+    }
 }
 
 struct DroppedEvent {
@@ -32,7 +58,12 @@ impl DroppedList {
         self.take(&event.id);
         self.bytes += event.body.len() as u64;
         self.seqs.insert(event.id.clone(), seq);
+        self.by_time.insert((now_ms, seq));
         self.by_seq.insert(seq, DroppedEvent { dropped_ms: now_ms, reason, event });
+        match reason.is_requested() {
+            true => self.discarded += 1,
+            false => self.warnings.record_kept(now_ms),
+        }
         while self.by_seq.len() as u64 > events_max {
             self.delete_oldest();
         }
@@ -42,6 +73,11 @@ impl DroppedList {
         self.by_seq.len() as u64
     }
 
+    pub fn summary(&self, retention: Duration) -> DroppedSummary {
+        let oldest_ms = self.by_time.first().map(|(dropped_ms, _)| *dropped_ms);
+        DroppedSummary { discarded: self.discarded, ..DroppedSummary::new(self.count(), oldest_ms, retention) }
+    }
+
     pub fn get(&self, id: &EventId) -> Option<&Arc<QueuedEvent>> {
         let seq = self.seqs.get(id)?;
         self.by_seq.get(seq).map(|dropped| &dropped.event)
@@ -49,16 +85,32 @@ impl DroppedList {
 
     /// Removes an event from the list.
     pub fn take(&mut self, id: &EventId) -> Option<Arc<QueuedEvent>> {
-        let seq = self.seqs.remove(id)?;
+        self.remove(*self.seqs.get(id)?).map(|dropped| dropped.event)
+    }
+
+    fn remove(&mut self, seq: u64) -> Option<DroppedEvent> {
         let dropped = self.by_seq.remove(&seq)?;
+        self.seqs.remove(&dropped.event.id);
+        self.by_time.remove(&(dropped.dropped_ms, seq));
         self.bytes -= dropped.event.body.len() as u64;
-        Some(dropped.event)
+        self.discarded -= u64::from(dropped.reason.is_requested());
+        if self.by_seq.is_empty() {
+            self.warnings.record_empty();
+        }
+        Some(dropped)
+    }
+
+    /// Deletes an event because of a limit.
+    fn lose(&mut self, seq: u64) {
+        if self.remove(seq).is_some_and(|dropped| !dropped.reason.is_requested()) {
+            self.gone.add(seq);
+        }
     }
 
     /// Deletes the event with the lowest number. Returns `false` if the list is empty.
     pub fn delete_oldest(&mut self) -> bool {
-        let oldest = self.by_seq.first_key_value().map(|(_, dropped)| dropped.event.id.clone());
-        oldest.is_some_and(|id| self.take(&id).is_some())
+        let oldest = self.by_seq.keys().next().copied();
+        oldest.inspect(|seq| self.lose(*seq)).is_some()
     }
 
     /// Deletes the events of a contact. Returns how many there are.
@@ -70,12 +122,16 @@ impl DroppedList {
     }
 
     pub fn expire(&mut self, now_ms: u64, retention_ms: u64) {
-        let dropped = self.by_seq.values();
-        let expired = dropped.filter(|dropped| dropped.dropped_ms.saturating_add(retention_ms) <= now_ms);
-        let expired: Vec<EventId> = expired.map(|dropped| dropped.event.id.clone()).collect();
-        for id in expired {
-            self.take(&id);
+        let is_expired = |(dropped_ms, _): &(u64, u64)| dropped_ms.saturating_add(retention_ms) <= now_ms;
+        while let Some((_, seq)) = self.by_time.first().copied().filter(is_expired) {
+            self.lose(seq);
         }
+    }
+
+    /// Returns at most `limit` events with their numbers, from the highest below `seq` downwards.
+    pub fn below(&self, seq: u64, limit: usize) -> Vec<(u64, DropReason, Arc<QueuedEvent>)> {
+        let events = self.by_seq.range(..seq).rev().take(limit);
+        events.map(|(seq, dropped)| (*seq, dropped.reason, dropped.event.clone())).collect()
     }
 
     /// Returns at most `limit` events, in the order of their numbers.

@@ -6,12 +6,13 @@ use std::sync::Arc;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::health::Health;
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::decide::notice::{DropReason, Notice, NoticeKind};
+use recadero_core::decide::notice::{DropReason, Notice, NoticeKind, WarningReason};
+use recadero_core::decide::policy::Policy;
 use recadero_core::decide::route::Route;
 use recadero_core::decide::subscription;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Config, Disabled, Endpoint};
+use recadero_core::store::records::{Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::Replay;
 use recadero_core::store::retrying_lane::RetryingLane;
 
@@ -107,8 +108,16 @@ impl EndpointState {
         self.backlog_bytes + self.dropped_list.bytes
     }
 
+    pub fn status(&self) -> EndpointStatus {
+        match (self.is_paused, self.disabled) {
+            (true, _) => EndpointStatus::Paused,
+            (false, Some(_)) => EndpointStatus::Disabled,
+            (false, None) => EndpointStatus::Enabled,
+        }
+    }
+
     /// What the API shows of the endpoint.
-    pub fn snapshot(&self, now_ms: u64) -> Endpoint {
+    pub fn snapshot(&self, policy: &Policy, now_ms: u64) -> Endpoint {
         Endpoint {
             id: self.id.clone(),
             config: Config::clone(&self.config),
@@ -120,6 +129,11 @@ impl EndpointState {
             backlog_events: self.backlog_events,
             oldest_ms: self.oldest_ms(),
             last_attempt: self.attempts_log.last_attempt().cloned(),
+            dropped: DroppedSummary {
+                gone: self.gone().events,
+                ..self.dropped_list.summary(policy.limits.dropped_retention)
+            },
+            on_exhausted: self.config.on_exhausted.unwrap_or(policy.on_exhausted),
         }
     }
 
@@ -152,7 +166,17 @@ impl EndpointState {
     pub fn drop_event(&mut self, seq: u64, event: Arc<QueuedEvent>, reason: DropReason, operation: &mut Operation<'_>) {
         self.remove_from_backlog(&event);
         *operation.dropped.entry((reason, self.workspace.clone(), self.id.clone())).or_default() += 1;
-        let id = format!("dropped-{}-{seq}", self.id);
+        if !reason.is_requested() && !event.is_erased() {
+            self.warn_of_drop(operation);
+            if !reason.is_resendable() {
+                self.dropped_list.gone.add(seq);
+            }
+        }
+        // A restored event can be dropped a second time.
+        let id = match self.dropped_list.restored_ms {
+            0 => format!("dropped-{}-{seq}", self.id),
+            restored_ms => format!("dropped-{}-{seq}-{restored_ms}", self.id),
+        };
         let notice = self.notice(NoticeKind::Dropped, id, reason.as_str(), operation.now_ms);
         let notice = Notice { event: Some(event.id.clone()), ..notice };
         operation.outbox(&self.workspace).record_drop(reason, notice);
@@ -168,6 +192,27 @@ impl EndpointState {
         if is_kept {
             let events_max = operation.policy.limits.dropped_events;
             self.dropped_list.push(seq, event, reason, operation.now_ms, events_max);
+        }
+    }
+
+    /// Warns the owner that the endpoint drops events. The owner of a disabled one has been told already.
+    fn warn_of_drop(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.disabled.is_none() && self.dropped_list.warnings.warns_of_drop(now_ms) {
+            let id = format!("drops-{}-{now_ms}", self.id);
+            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            operation.outbox(&self.workspace).record_unless_full(&notice);
+        }
+    }
+
+    /// Warns the owner if dropped events expire soon.
+    pub fn warn_of_expiring_drops(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        if self.dropped_list.warnings.warns_of_expiry(operation.policy.limits.dropped_retention, now_ms) {
+            let id = format!("expiring-{}-{now_ms}", self.id);
+            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Expiring.as_str(), now_ms);
+            let notice = Notice { count: Some(self.dropped_list.count()), ..notice };
+            operation.outbox(&self.workspace).record_unless_full(&notice);
         }
     }
 
@@ -273,7 +318,7 @@ impl EndpointState {
 
     /// Updates [`EndpointState::held`].
     pub fn count_inactive_backlog(&mut self) {
-        let status = self.snapshot(0).status();
+        let status = self.status();
         let is_held = status != EndpointStatus::Enabled && self.backlog_events > 0;
         self.held = is_held.then_some((status, self.backlog_events));
     }

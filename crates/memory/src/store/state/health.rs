@@ -207,6 +207,7 @@ impl EndpointState {
         let actor = match reason {
             DisableReason::Quota => ActorKind::Quota,
             DisableReason::Gone => ActorKind::Gone,
+            DisableReason::Exhausted => ActorKind::Exhausted,
             DisableReason::Manual | DisableReason::Unverified => return,
         };
         let entry = AuditEntry::automatic(actor, AuditAction::EndpointDisabled, &self.id, self.enable_epoch);
@@ -217,7 +218,7 @@ impl EndpointState {
     pub fn schedule_recovery(&mut self, operation: &Operation<'_>) {
         let policy = operation.policy;
         let recovers = self.config.recover && !policy.recovery.is_empty();
-        let disabled = self.disabled.filter(|disabled| recovers && disabled.reason == DisableReason::Quota);
+        let disabled = self.disabled.filter(|disabled| recovers && disabled.reason.allows_recovery());
         let lane = self.health.probe.filter(|_| self.health.failed_recoveries > 0).and_then(|probe| probe.lane);
         self.health.probe = disabled.and_then(|disabled| {
             let failed = self.health.failed_recoveries;

@@ -43,6 +43,8 @@ pub struct Lane {
     pub last_commit: Option<LastCommit>,
     /// The last events that were delivered or skipped.
     pub kept_payloads: NumberedEvents,
+    /// The number of the last event that was delivered, or 0.
+    pub delivered_seq: u64,
 }
 
 /// The event that a lane's worker attempts or has attempted.
@@ -93,6 +95,7 @@ impl Lane {
             failures_at_lease: 0,
             last_commit: None,
             kept_payloads: NumberedEvents::new(),
+            delivered_seq: 0,
         }
     }
 
@@ -217,6 +220,19 @@ impl Lane {
             has_more: !self.queue.is_empty(),
             read_ahead: ReadAhead::default(),
         }
+    }
+
+    /// Puts an event back at its place. The lane must not be leased.
+    pub fn restore(&mut self, seq: u64, event: Arc<QueuedEvent>, now_ms: u64) {
+        if self.is_idle() {
+            self.hold(now_ms);
+        }
+        if let Some(overtaken) = self.current.take_if(|current| current.seq > seq) {
+            self.queue.insert(overtaken.seq, overtaken.event);
+        }
+        self.queue.insert(seq, event);
+        self.kept_payloads.retain(|kept_seq, _| *kept_seq < seq);
+        self.lease = None;
     }
 
     /// Adds a delivered or skipped event to the kept payloads, and deletes the oldest ones beyond `payloads_max`.

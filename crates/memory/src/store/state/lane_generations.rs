@@ -1,6 +1,6 @@
 //! The lane generations of an endpoint.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use recadero_core::store::records::LANE_GENERATIONS_MAX;
 
@@ -8,22 +8,24 @@ use recadero_core::store::records::LANE_GENERATIONS_MAX;
 pub struct LaneGenerations {
     /// Those whose events have not all left, and the newest one, oldest first. Only the lanes of the oldest can be due.
     active: VecDeque<LaneGeneration>,
-    /// When the others ended, by number, as long as their lanes are stored.
-    pub ended_ms: BTreeMap<u32, u64>,
+    /// The others and when they ended, as long as their lanes are stored.
+    pub ended: Vec<(LaneGeneration, u64)>,
 }
 
 /// The lanes that an endpoint had between two changes of their number.
 pub struct LaneGeneration {
     pub number: u32,
     pub lanes: u16,
+    /// The number of the first event that can be appended to it.
+    first_seq: u64,
     /// Whether it ever had an event.
     is_used: bool,
 }
 
 impl LaneGenerations {
     pub fn new(lanes: u16) -> Self {
-        let first = LaneGeneration { number: 1, lanes, is_used: false };
-        Self { active: VecDeque::from([first]), ended_ms: BTreeMap::new() }
+        let first = LaneGeneration { number: 1, lanes, first_seq: 1, is_used: false };
+        Self { active: VecDeque::from([first]), ended: Vec::new() }
     }
 
     /// The number of the oldest generation that has not ended.
@@ -36,9 +38,20 @@ impl LaneGenerations {
         self.active.back().expect("the newest generation never ends")
     }
 
-    /// Changes the number of lanes for new events. Returns `false` if there are too many generations.
+    /// All generations whose lanes are stored.
+    pub fn stored(&self) -> impl Iterator<Item = &LaneGeneration> {
+        self.ended.iter().map(|(generation, _)| generation).chain(&self.active)
+    }
+
+    /// The generation that an event with this number was appended to, or the oldest one if that has ended.
+    pub fn of_event(&self, seq: u64) -> &LaneGeneration {
+        let own = self.active.iter().rfind(|generation| generation.first_seq <= seq);
+        own.or(self.active.front()).expect("the newest generation never ends")
+    }
+
+    /// Changes the number of lanes for events from `first_seq` on. Returns `false` if there are too many generations.
     #[must_use]
-    pub fn change_lanes(&mut self, lanes: u16) -> bool {
+    pub fn change_lanes(&mut self, lanes: u16, first_seq: u64) -> bool {
         let is_only = self.active.len() == 1;
         let newest = self.active.back_mut().expect("the newest generation never ends");
         if newest.lanes == lanes {
@@ -52,7 +65,7 @@ impl LaneGenerations {
         if self.active.len() >= LANE_GENERATIONS_MAX {
             return false;
         }
-        self.active.push_back(LaneGeneration { number, lanes, is_used: false });
+        self.active.push_back(LaneGeneration { number, lanes, first_seq, is_used: false });
         true
     }
 
@@ -70,7 +83,7 @@ impl LaneGenerations {
         }
         // A generation that was never used has no lanes.
         if let Some(ended) = self.active.pop_front().filter(|ended| ended.is_used) {
-            self.ended_ms.insert(ended.number, now_ms);
+            self.ended.push((ended, now_ms));
         }
         true
     }

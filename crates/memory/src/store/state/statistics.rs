@@ -3,12 +3,14 @@
 use std::collections::BTreeMap;
 
 use recadero_core::clock::HOUR_MS;
+use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, HourStats, STATS_HOURS};
 
 /// The statistics of an endpoint, by the number of the hour since the Unix epoch.
 #[derive(Default)]
 pub struct Statistics {
     by_hour: BTreeMap<u64, HourStats>,
+    conditions_by_hour: BTreeMap<u64, ConditionCounts>,
 }
 
 impl Statistics {
@@ -28,6 +30,18 @@ impl Statistics {
     /// Returns the last 24 hours, oldest first. Hours without attempts are left out.
     pub fn last_hours(&self, now_ms: u64) -> Vec<HourStats> {
         self.by_hour.range(first_hour(now_ms)..).map(|(_, stats)| stats.clone()).collect()
+    }
+
+    /// Adds to the counts of conditions in the current hour, and deletes those that are too old to be shown.
+    pub fn count_conditions(&mut self, now_ms: u64, counts: ConditionCounts) {
+        self.conditions_by_hour.retain(|hour, _| *hour >= first_hour(now_ms));
+        *self.conditions_by_hour.entry(now_ms / HOUR_MS).or_default() += counts;
+    }
+
+    /// Returns the counts of conditions in the last 24 hours, oldest first.
+    pub fn condition_hours(&self, now_ms: u64) -> Vec<ConditionHour> {
+        let hours = self.conditions_by_hour.range(first_hour(now_ms)..);
+        hours.map(|(hour, counts)| ConditionHour { hour_ms: hour * HOUR_MS, counts: *counts }).collect()
     }
 }
 

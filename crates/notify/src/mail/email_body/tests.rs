@@ -4,9 +4,10 @@ use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::decide::client_certificate::ClientCertificate;
 use recadero_core::decide::health::Health;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::decide::notice::{DisableReason, NoticeKind};
 use recadero_core::decide::signing::{Secrets, SignedBy};
 use recadero_core::decide::text::is_invisible;
-use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, Workspace};
+use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, DroppedSummary, Workspace};
 
 use super::*;
 
@@ -55,6 +56,8 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
     };
     let timed_out = FailureCause { reason: FailureReason::Timeout, status: None };
     Facts {
+        platform: "Chatly".to_owned(),
+        quota_used: None,
         workspace: Some(Workspace {
             plan: "advanced".to_owned(),
             name: name.to_owned(),
@@ -72,6 +75,8 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
             next_probe_ms: None,
             backlog_events: 12,
             oldest_ms: Some(1_800_000_000_000),
+            dropped: DroppedSummary::new(7, Some(1_799_999_900_000), Duration::from_secs(72 * 3600)),
+            on_exhausted: Default::default(),
             last_attempt: Some(last.clone()),
         }),
         causes: vec![(FailureCause::of(&last).expect("a failure"), 25), (timed_out, 6)],
@@ -95,23 +100,28 @@ fn a_webhook_disabled_by_the_quota_in_english() {
       https://hooks.example.com/in
       to the CRM
 
-    Nothing is sent to it until you enable it again. Its events are kept in order for up to 72 hours. Waiting now: 12 events.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: make sure that your server answers with status 200 within 5 seconds. Then enable the webhook: the waiting events are sent in order.
+    What happened: Your server answered 503: the application is not available.
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
+    What to do: Check that the application runs, and that the proxy reaches it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      25 × HTTP 503
-      6 × Timed out after 5 seconds
+    In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
       try later
 
+    Latest failed attempts to this webhook:
+
+      25 × HTTP 503
+      6 × Timed out after 5 seconds
+
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -125,23 +135,28 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
       https://hooks.example.com/in
       to the CRM
 
-    No le enviaremos eventos hasta que usted vuelva a habilitarlo. Los eventos se conservan en orden durante un máximo de 72 horas. En espera ahora: 12 eventos.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
-    Qué hacer: asegúrese de que su servidor responda con el código 200 en un máximo de 5 segundos. Después, habilite el webhook y enviaremos en orden los eventos en espera.
+    Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
+    Causa probable: Es probable que esté detenida, reiniciándose o sobrecargada, y que un proxy responda en su lugar.
+    Qué hacer: Comprueba que la aplicación esté en marcha y que el proxy llegue a ella. No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en espera. Al habilitarlo también puedes recuperar los eventos descartados.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Intentos fallidos de este webhook en 30 minutos:
-
-      25 × HTTP 503
-      6 × Sin respuesta en 5 segundos
+    En Chatly, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.
 
     Último fallo, el 2027-01-15 a las 07:59 UTC: HTTP 503
 
       try later
 
+    Últimos intentos fallidos de este webhook:
+
+      25 × HTTP 503
+      6 × Sin respuesta en 5 segundos
+
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
@@ -149,34 +164,41 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
 fn a_warning_lists_other_failing_webhooks() {
     let mut facts = facts("en", "Acme", "");
     facts.endpoint.as_mut().expect("an endpoint").disabled = None;
-    facts.others = vec![(EndpointId::trusted("ep_b"), 3)];
+    let other = Endpoint { config: Config::for_tests(), ..facts.endpoint.clone().expect("an endpoint") };
+    (facts.quota_used, facts.others) = (Some(16), vec![(other, 3)]);
+    (facts.causes[0].1, facts.causes[1].1) = (10, 3);
     insta::assert_snapshot!(email(&notice(NoticeKind::Warning, "quota"), &facts).text, @r#"
-    16 delivery attempts to the webhooks of Acme failed within 30 minutes (as of 2027-01-15 at 08:00 UTC). If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
+    16 delivery attempts to the webhooks of Acme failed within 30 minutes. If there are more than 30, we disable the webhook that failed last. Its events then wait until you enable it again.
 
-    The last failure was at this webhook:
+    This webhook failed most often:
 
       https://hooks.example.com/in
       to the CRM
 
-    Waiting for this webhook: 12 events. Events are kept in order for up to 72 hours.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: make sure that your server answers with status 200 within 5 seconds.
+    What happened: Your server answered 503: the application is not available.
+    Likely cause: It is probably stopped, restarting or overloaded, and a proxy answers in its place.
+    What to do: Check that the application runs, and that the proxy reaches it. Resend the dropped events that you need before they expire.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      25 × HTTP 503
-      6 × Timed out after 5 seconds
+    In Chatly, you find it under Settings → Integrations → Webhooks.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 503
 
+    Latest failed attempts to this webhook:
+
+      10 × HTTP 503
+      3 × Timed out after 5 seconds
+
     Other webhooks with failed attempts:
 
-      3 × ep_b
+      3 × receiver.test
 
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -188,7 +210,7 @@ fn a_client_certificate_that_expires_soon_is_to_be_replaced() {
             "es",
             "El certificado de cliente caduca pronto",
             "caduca el 2027-02-14 a las 08:00 UTC",
-            "introduzca un certificado",
+            "introduce un certificado",
         ),
     ] {
         let mut facts = facts(locale, "Acme", "");
@@ -224,7 +246,7 @@ fn a_webhook_that_was_disabled_manually_and_then_deleted() {
       ep_a (eliminado después)
 
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
@@ -236,27 +258,32 @@ fn a_webhook_that_the_receiver_calls_gone() {
     let email = email(&notice(NoticeKind::Disabled, "gone"), &facts);
     assert_eq!(email.subject, "Webhook disabled: to the CRM (Acme)");
     insta::assert_snapshot!(email.text, @r#"
-    We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because your server answered with status 410 (Gone): the URL no longer exists.
+    We disabled this webhook in Acme on 2027-01-15 at 08:00 UTC, because your server answered with status 410 (Gone).
 
       https://hooks.example.com/in
       to the CRM
 
-    Nothing is sent to it until you enable it again. Its events are kept in order for up to 72 hours. Waiting now: 12 events.
+    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
-    What to do: if the URL has changed, enter the new one and enable the webhook. The waiting events are then sent in order. If you no longer need the webhook, delete it.
+    What happened: Your server answered 410: this URL is gone for good.
+    Likely cause: The automation behind it was probably deleted or turned off.
+    What to do: Give the webhook a new URL, or delete it if you do not need it. Nothing is sent to the webhook until you enable it. The waiting events then arrive in order. When you enable it, you can also get the dropped events.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
-    Failed attempts to this webhook within 30 minutes:
-
-      1 × HTTP 410
+    In Chatly, go to Settings → Integrations → Webhooks, and select Enable in the Action column.
 
     Last failure, on 2027-01-15 at 07:59 UTC: HTTP 410
 
       This Zap was deleted
 
+    Latest failed attempts to this webhook:
+
+      1 × HTTP 410
+
     --
-    Workspace acme, webhook ep_a, notice disabled-ep_a-1
+    Chatly · workspace acme, webhook ep_a, notice disabled-ep_a-1
     "#);
 }
 
@@ -268,17 +295,22 @@ fn a_webhook_that_has_recovered() {
     let email = email(&notice(NoticeKind::Enabled, "recovered"), &facts);
     assert_eq!(email.subject, "Webhook habilitado de nuevo: to the CRM (Acme)");
     insta::assert_snapshot!(email.text, @r#"
-    Este webhook de Acme vuelve a funcionar. Estaba deshabilitado porque fallaron demasiados intentos de entrega. Lo probamos de nuevo, aceptó un evento el 2027-01-15 a las 08:00 UTC y lo hemos habilitado.
+    Este webhook de Acme vuelve a funcionar. Estaba deshabilitado por fallos de entrega. Lo probamos de nuevo, aceptó un evento el 2027-01-15 a las 08:00 UTC y lo hemos habilitado.
 
       https://hooks.example.com/in
       to the CRM
 
-    No tiene que hacer nada. Enviamos en orden los eventos en espera. En espera ahora: 12 eventos.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
+
+    Qué hacer: Reenvía los eventos descartados que necesites antes de que caduquen.
 
       https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a
 
+    En Chatly, lo encuentras en Ajustes → Integraciones → Webhooks.
+
     --
-    Espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
+    Chatly · espacio de trabajo acme, webhook ep_a, aviso disabled-ep_a-1
     "#);
 }
 
@@ -342,11 +374,57 @@ fn without_a_public_url_an_e_mail_has_no_link() {
 
 #[test]
 fn the_configured_quota_and_timeout_are_shown() {
+    let mut facts = facts("en", "Acme", "");
+    facts.last = None;
     let mut policy = Policy { timeout: Duration::from_millis(2500), ..Policy::default() };
     (policy.quota.limit, policy.quota.window, policy.quota.scope) =
         (4, Duration::from_secs(3600), QuotaScope::Endpoint);
-    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts("en", "Acme", ""), &policy, None);
+    let email = EmailBody::of(&notice(NoticeKind::Disabled, "quota"), &facts, &policy, None);
     for expected in ["more than 4 delivery attempts failed within 1 hour", "answers with status 200 within 2500 ms"] {
         assert!(email.text.contains(expected), "{expected}: {}", email.text);
     }
+}
+
+#[test]
+fn every_e_mail_has_the_dropped_events_the_platform_and_its_path() {
+    let disabled = ["quota", "exhausted", "gone", "manual"].map(|reason| notice(NoticeKind::Disabled, reason));
+    let warnings = ["quota", "certificate", "dropped", "expiring"].map(|reason| notice(NoticeKind::Warning, reason));
+    let notices: Vec<_> =
+        disabled.into_iter().chain(warnings).chain([notice(NoticeKind::Enabled, "recovered")]).collect();
+    for (locale, expected) in [
+        ("en", ["7 events", "until 2027-01-18 at 07:58 UTC", "In Chatly, ", "Integrations → Webhooks"]),
+        ("es", ["7 eventos", "hasta el 2027-01-18 a las 07:58 UTC", "En Chatly, ", "Integraciones → Webhooks"]),
+    ] {
+        let emails: Vec<_> = notices.iter().map(|notice| email(notice, &facts(locale, "Acme", ""))).collect();
+        for part in emails.iter().flat_map(|email| [&email.text, &email.html]) {
+            assert!(expected.iter().all(|words| part.contains(words)) && !part.contains("usted"), "{part}");
+        }
+        let openings: std::collections::HashSet<_> = emails.iter().map(|email| email.text.lines().next()).collect();
+        assert_eq!(openings.len(), notices.len(), "each says what it is about");
+    }
+}
+
+#[test]
+fn a_response_keeps_its_first_lines_and_braces_stay_text() {
+    let response = format!("Error {{limit}}\n\n--\n{}", "at crm.js\n".repeat(20));
+    let email = email(&notice(NoticeKind::Disabled, "quota"), &facts("en", "{limit}", &response));
+    assert!(email.text.starts_with("We disabled this webhook in {limit} on"), "{}", email.text);
+    assert!(email.text.contains("\n  Error {limit}\n  --\n  at crm.js\n"), "{}", email.text);
+    assert_eq!(email.html.matches("\nat crm.js").count(), EXCERPT_LINES_MAX - 2);
+}
+
+#[test]
+fn the_owner_of_a_disabled_webhook_is_asked_to_enable_it_and_not_to_resend() {
+    let text = email(&notice(NoticeKind::Warning, "expiring"), &facts("en", "Acme", "")).text;
+    assert!(text.contains("Enable the webhook") && !text.contains("/dropped"), "{text}");
+}
+
+#[test]
+fn events_that_are_no_longer_stored_are_told() {
+    let mut facts = facts("en", "Acme", "");
+    facts.last = None;
+    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+    (endpoint.disabled, endpoint.dropped) = (None, DroppedSummary { gone: 3, ..DroppedSummary::default() });
+    let text = email(&notice(NoticeKind::Warning, "dropped"), &facts).text;
+    assert!(text.contains("No longer stored: 3 events") && !text.contains("need to do anything"), "{text}");
 }

@@ -4,13 +4,13 @@
 -- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
 -- `old_rows`.
 --@include time policy
---@constants SKIPPED_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ABSENT
+--@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ABSENT
 
 -- The list may have this many rows more than the limit.
 local LOG_SLACK = 256
 
--- Whether a row is about a skipped event.
-local function is_skip(row) return string.find(row, SKIPPED_ROW) ~= nil end
+-- Whether a row is about a skipped event or a test event.
+local function is_skip_or_test(row) return (string.find(row, SKIPPED_ROW) or string.find(row, TEST_ROW)) ~= nil end
 
 local function is_failure(row) return string.find(row, FAILED_ROW) ~= nil end
 
@@ -20,15 +20,15 @@ local function contact_of(row) return string.match(row, ROW_CONTACT) end
 -- Returns what does not identify the contact: the summary without it.
 local function without_contact(row) return (string.gsub(row, ROW_AROUND_CONTACT, '%1' .. ABSENT .. '%2')) end
 
--- Returns the newest row as the record `numbered_row`, unless it is about a skipped event.
+-- Returns the newest row as the record `numbered_row`, unless it is about a skipped event or a test event.
 local function newest_attempt(endpoint)
   local newest = call('LINDEX', endpoint.log, -1)
-  if not newest or policy.log_attempts == 0 or is_skip(newest) then return nil end
+  if not newest or policy.log_attempts == 0 or is_skip_or_test(newest) then return nil end
   return (call('HGET', endpoint.key, 'log_removed') or 0) + call('LLEN', endpoint.log) .. ' ' .. newest
 end
 
--- Adds a row. The last attempt is stored apart while rows about skipped events follow it. Returns whether the list has too
--- many rows.
+-- Adds a row. The last attempt is stored apart while rows about skipped events or test events follow it; `is_skipped` is
+-- true for both. Returns whether the list has too many rows.
 local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
   if is_skipped then
     local attempt = newest_attempt(endpoint)

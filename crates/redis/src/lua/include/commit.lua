@@ -2,7 +2,7 @@
 --
 -- `record_failure(lane, request)` and `record_recovery(lane, has_failed)` must be defined before. They are nil in the script
 -- for groups without a failure.
---@include lease statistics attempts_log release
+--@include lease statistics attempts_log release delivered
 --@records commit_request commit_result step outcome
 
 -- The head is delivered or skipped. It stays in the list as a kept payload.
@@ -138,6 +138,7 @@ local function commit(lane, request, row)
   local is_disabled, is_dropped, retry_at_ms, waits = 0, 0, 0, false
   local changes_pool = not is_skipped and set_pool(lane, has_failed and SUSPECT or HEALTHY)
   if not has_failed then
+    lane.delivered_below = is_skipped and delivered_below(lane) or read_attempt(request.attempt).seq + 1
     finish_head(lane, request.body_bytes)
   elseif not is_recovery then
     is_disabled, is_dropped, retry_at_ms, waits = record_failure(lane, request)

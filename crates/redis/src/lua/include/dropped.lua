@@ -4,7 +4,7 @@
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
---@include queue outbox dropped_list
+--@include queue outbox dropped_list drop_warnings
 --@records drop
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
@@ -17,6 +17,8 @@ local function remove_from_dropped(endpoint, id)
   call('HDEL', endpoint.dropped_bodies, id)
   call('ZREM', endpoint.dropped_by_number, id)
   call('ZREM', endpoint.dropped_by_time, id)
+  local list = dropped_list(endpoint)
+  if list.discarded > 0 and read_dropped_event(entry).reason == 'discarded' then list.discarded = list.discarded - 1 end
   resize_dropped_list(endpoint, -1, -read_metadata(metadata).bytes)
   return metadata, body
 end
@@ -27,8 +29,17 @@ local function delete_dropped(endpoint, id)
   if metadata then release_body(endpoint.workspace.partition, read_metadata(metadata).body_id) end
 end
 
+-- Deletes an event of the dropped list because of a limit.
+local function lose_dropped(endpoint, id)
+  local text = call('HGET', endpoint.dropped, id)
+  if not text then return end
+  local entry = read_dropped_event(text)
+  delete_dropped(endpoint, id)
+  if entry.reason ~= 'discarded' then count_gone(endpoint, seq_of(entry.metadata)) end
+end
+
 local function delete_oldest_dropped(endpoint)
-  delete_dropped(endpoint, call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1])
+  lose_dropped(endpoint, call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1])
 end
 
 local function add_dropped(endpoint, event, metadata, body, reason)
@@ -37,6 +48,9 @@ local function add_dropped(endpoint, event, metadata, body, reason)
   if event.body_id == NO_SHARED_BODY then call('HSET', endpoint.dropped_bodies, event.id, body) end
   call('ZADD', endpoint.dropped_by_number, event.seq, event.id)
   call('ZADD', endpoint.dropped_by_time, now_text, event.id)
+  local list = dropped_list(endpoint)
+  if reason ~= 'discarded' and list.unwarned_since_ms == 0 then list.unwarned_since_ms = now end
+  if reason == 'discarded' then list.discarded = list.discarded + 1 end
   resize_dropped_list(endpoint, 1, event.bytes)
   while dropped_list(endpoint).events > policy.dropped_events do delete_oldest_dropped(endpoint) end
 end
@@ -62,6 +76,10 @@ local function drop_event(lane, is_head, reason, keep)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
   if is_head then clear_head(lane) end
+  if reason ~= 'discarded' and not is_erased(event) then
+    warn_of_drop(endpoint)
+    if not keep then count_gone(endpoint, event.seq) end
+  end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
   if keep and not is_erased(event) then

@@ -1,17 +1,36 @@
--- The size of an endpoint's dropped list, in the field `dropped` of its hash.
+-- The record of an endpoint's dropped list, in the field `dropped` of its hash.
 --@include frame
 --@records dropped_list dropped_event
 
--- Returns the number of `events` and `bytes`.
+-- Returns the record `dropped_list`.
 local function dropped_list(endpoint)
   endpoint.dropped_list = endpoint.dropped_list or read_dropped_list(call('HGET', endpoint.key, 'dropped'))
   return endpoint.dropped_list
 end
 
+local function save_dropped_list(endpoint) call('HSET', endpoint.key, 'dropped', pack_dropped_list(endpoint.dropped_list)) end
+
 local function resize_dropped_list(endpoint, events, bytes)
   local list = dropped_list(endpoint)
   list.events, list.bytes = list.events + events, list.bytes + bytes
-  call('HSET', endpoint.key, 'dropped', pack_dropped_list(list))
+  if list.events == 0 then list.unwarned_since_ms = 0 end
+  save_dropped_list(endpoint)
+end
+
+-- Counts a dropped event that is no longer stored, although the owner has not asked for that.
+local function count_gone(endpoint, seq)
+  local list = dropped_list(endpoint)
+  list.gone, list.gone_seq = list.gone + 1, math.max(list.gone_seq, seq)
+  save_dropped_list(endpoint)
+end
+
+-- Returns that count, or 0 if a newer event has been delivered. All lanes must be loaded.
+local function gone_events(endpoint)
+  local list = dropped_list(endpoint)
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.delivered_below > list.gone_seq + 1 then return 0 end
+  end
+  return list.gone
 end
 
 -- Returns the metadata of an entry of the hash `dropped`.

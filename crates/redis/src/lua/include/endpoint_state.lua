@@ -29,7 +29,8 @@ local function schedule_recovery(endpoint, reason, disabled_ms)
   local health, waits = health_of(endpoint), {}
   for wait_ms in string.gmatch(policy.recovery_waits_ms, '%d+') do waits[#waits + 1] = tonumber(wait_ms) end
   local wait_ms = waits[math.min(health.failed_recoveries + 1, #waits)]
-  local probes = health.can_recover == 1 and reason == 'quota' and wait_ms and now + wait_ms <= disabled_ms + RECOVERY_MS_MAX
+  local may_recover = health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')
+  local probes = may_recover and wait_ms and now + wait_ms <= disabled_ms + RECOVERY_MS_MAX
   if not probes or health.failed_recoveries == 0 then health.prober = '' end
   health.is_probing, health.not_before_ms = probes and 1 or 0, probes and now + wait_ms or 0
   save_health(endpoint)

@@ -33,3 +33,13 @@ local function waiting_copies(endpoint, id)
   end
   return waiting
 end
+
+-- Records that a resent event waits in a lane.
+local function record_copy(lane, id, seq)
+  local copies = {}
+  for _, copy in ipairs(waiting_copies(lane.endpoint, id)) do
+    if copy.seq ~= seq then copies[#copies + 1] = make_resent_copy(copy.seq, copy.lane.id) end
+  end
+  copies[#copies + 1] = make_resent_copy(seq, lane.id)
+  call('HSET', lane.endpoint.resent, id, table.concat(copies, ',') .. ',')
+end

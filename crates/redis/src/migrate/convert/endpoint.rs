@@ -169,6 +169,7 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         signing_key: None,
         rate: None,
         recover: false,
+        on_exhausted: None,
         unverified: false,
         contact_key,
         created_ms,

@@ -122,7 +122,8 @@ impl PartitionCopy<'_> {
         let [dropped, bodies, by_number, new_by_time, drops] =
             ["dropped:", "dropped_bodies:", "dropped_by_number:", "dropped_by_time:", "drops:"]
                 .map(|kind| self.key(kind, &copy.path));
-        let (mut list, mut pages) = (DroppedListRecord { events: 0, bytes: 0 }, Pages::new());
+        let mut list = DroppedListRecord::decode_stored(&[]).expect("zeros are an empty list");
+        let mut pages = Pages::new();
         while pages.count > 0 {
             let ids: Vec<_> = self
                 .migration

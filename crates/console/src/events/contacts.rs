@@ -1,0 +1,104 @@
+//! The names of the contacts in a list of events.
+//!
+//! The log only has a hash of each contact, so a name comes from a payload that is still stored. It is shown to those who may
+//! read payloads, and disappears when the contact's data is erased.
+
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, future, stream};
+use recadero_api::path::EndpointPath;
+use recadero_api::scopes::Scopes;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::decide::text::one_line;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Endpoint;
+use serde::Deserialize;
+use serde_json::Value;
+
+use super::event_log::LoggedEvent;
+use crate::frame::page::Page;
+
+/// The longest name, in characters.
+const NAME_CHARS_MAX: usize = 60;
+
+/// How many payloads of the latest deliveries are read for each row of the log. Lanes deliver in another order than the one in
+/// which payloads are listed.
+const KEPT_PAYLOADS_PER_ROW: usize = 2;
+
+const CONCURRENT_READS: usize = 4;
+
+/// No further event is looked up after this time. Finding one deep in a long queue takes many steps.
+const LOOKUP_TIME_MAX: Duration = Duration::from_millis(500);
+
+/// The name of an event's contact, or else what identifies it.
+pub fn name(event: &QueuedEvent) -> Option<String> {
+    #[derive(Deserialize)]
+    struct Body {
+        contact: Value,
+    }
+    let Body { contact } = serde_json::from_slice(&event.body).ok()?;
+    let field = |name| match &contact[name] {
+        Value::String(text) => text.clone(),
+        Value::Number(number) => number.to_string(),
+        _ => String::new(),
+    };
+    let full_name = format!("{} {}", field("firstName"), field("lastName"));
+    let candidates = [full_name].into_iter().chain(["name", "email", "phone", "id"].map(field));
+    candidates.map(|text| one_line(&text, NAME_CHARS_MAX)).find(|text| !text.is_empty())
+}
+
+/// The names of the contacts of events that wait or were dropped.
+pub async fn of_events(
+    api: &Api,
+    page: &Page,
+    at: &EndpointPath,
+    events: Vec<EventId>,
+) -> Result<HashMap<EventId, String>, Problem> {
+    let events = if may_read(page) { locate(api, at, events).await? } else { Vec::new() };
+    Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
+}
+
+/// Completes rows of the log from the stored events: the contact, and whether an event still waits after its last attempt.
+pub async fn complete(
+    api: &Api,
+    page: &Page,
+    (at, endpoint): (&EndpointPath, &Endpoint),
+    rows: &mut [LoggedEvent],
+) -> Result<(), Problem> {
+    let failed = rows.iter().filter(|row| row.latest.next.is_some()).map(|row| row.latest.event_id.clone());
+    let failed = locate(api, at, failed.collect()).await?;
+    for row in rows.iter_mut() {
+        if failed.iter().any(|found| found.event.id == row.latest.event_id && found.place.is_some()) {
+            row.latest.still_waits(page.texts, endpoint);
+        }
+    }
+    if !may_read(page) || rows.iter().all(|row| row.latest.contact.is_none()) {
+        return Ok(());
+    }
+    let kept = api.store.kept_payloads(&at.workspace, &at.endpoint, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
+    let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
+    for event in failed.iter().map(|found| &found.event).chain(&kept) {
+        if let Some(contact) = event.contact {
+            names.entry(contact.keyed(endpoint.config.contact_key)).or_insert_with(|| name(event));
+        }
+    }
+    for row in rows {
+        row.contact = row.latest.contact.and_then(|contact| names.get(&contact)?.clone());
+    }
+    Ok(())
+}
+
+fn may_read(page: &Page) -> bool {
+    page.context.session.as_ref().is_some_and(|session| session.access().has(Scopes::PAYLOADS_READ))
+}
+
+async fn locate(api: &Api, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {
+    let deadline = api.clock.monotonic() + LOOKUP_TIME_MAX;
+    let in_time = stream::iter(events).take_while(|_| future::ready(api.clock.monotonic() < deadline));
+    let find = async |event: EventId| api.store.locate_event(&at.workspace, &at.endpoint, &event).await;
+    let found: Vec<_> = in_time.map(find).buffered(CONCURRENT_READS).try_collect().await?;
+    Ok(found.into_iter().flatten().collect())
+}

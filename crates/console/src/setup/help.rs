@@ -1,0 +1,57 @@
+//! The help for whoever writes a receiver, with the numbers of this installation.
+//!
+//! It needs no session, because that person often has no account on the platform.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use recadero_api::Api;
+use recadero_core::decide::attempt::SuccessRule;
+use recadero_core::decide::policy::OnExhausted;
+
+use super::secret::Snippets;
+use crate::frame::page::{Page, show};
+use crate::texts::{Text, Texts};
+use crate::widgets::timestamp::duration;
+
+#[derive(Template)]
+#[template(path = "console/help.html")]
+struct Help {
+    page: Page,
+    texts: &'static Texts,
+    response: String,
+    /// `None` if failed events are not retried.
+    retries: Option<String>,
+    after_last_attempt: Text,
+    quota: String,
+    snippets: Snippets,
+}
+
+pub fn routes() -> Router<Arc<Api>> {
+    Router::new().route("/console/help", get(help))
+}
+
+async fn help(page: Page, State(api): State<Arc<Api>>) -> Response {
+    let (texts, policy) = (page.texts, &api.policy);
+    let statuses = match policy.success {
+        SuccessRule::Exactly200 => "200",
+        SuccessRule::Any2xx => "200–299",
+    };
+    let waits: Vec<_> = policy.retry_delays.iter().copied().map(duration).collect();
+    show(&Help {
+        texts,
+        response: (texts.help.response)(statuses, &duration(policy.timeout)),
+        retries: (!waits.is_empty()).then(|| (texts.help.retries)(&waits.join(", "))),
+        after_last_attempt: match api.default_on_exhausted() {
+            OnExhausted::Drop => texts.help.then_dropped,
+            OnExhausted::Hold => texts.help.then_held,
+        },
+        quota: (texts.help.quota)(policy.quota.limit, &duration(policy.quota.window)),
+        snippets: Snippets::new(texts),
+        page,
+    })
+}

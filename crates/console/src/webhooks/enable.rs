@@ -1,0 +1,185 @@
+//! Enables an endpoint, after asking what its receiver should get of the events that it has missed.
+//!
+//! The first of these events shows whether the receiver works. The response waits for its attempt, so that the result is on
+//! the next page without a script. Rejected: a test event, which a production system would store like any other.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use recadero_api::endpoints::{Backlog, Enabled};
+use recadero_api::page::Params;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Code, Problem, audit};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
+use tokio::time::{Instant, sleep};
+
+use super::actions::origin;
+use super::figures::{Figures, Undelivered};
+use super::questions::{self, endpoint_path, from_field};
+use crate::access::form::FormData;
+use crate::frame::flash::Flash;
+use crate::frame::page::Page;
+use crate::frame::problem::explain;
+use crate::texts::Texts;
+use crate::widgets::confirm::{Choice, Question};
+use crate::widgets::result;
+use crate::widgets::timestamp::duration;
+use crate::widgets::webhook_name::WebhookName;
+
+/// How long a worker may take to begin the first attempt, and to record it.
+const WORKER_DELAY_MAX: Duration = Duration::from_secs(1);
+
+/// The longest wait for the first attempt, whatever its time limit. A proxy would end a much longer request.
+const WAIT_MAX: Duration = Duration::from_secs(10);
+
+/// How often the store is asked whether the first attempt has ended.
+const POLL_INTERVAL: Duration = Duration::from_millis(100);
+
+/// What became of the first event after enabling.
+enum FirstEvent {
+    /// There was nothing to send.
+    None,
+    Pending,
+    Attempted(Box<AttemptRow>),
+}
+
+pub fn routes() -> Router<Arc<Api>> {
+    Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/enable", get(ask).post(enable))
+}
+
+async fn ask(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+    page.require_write()?;
+    api.require_plan(&at.workspace).await?;
+    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+    let back = origin(&at, params.get("from"));
+    if endpoint.disabled.is_none() {
+        return Ok(page.context.redirect(&back));
+    }
+    let page = page.in_workspace(&api, &at.workspace).await?;
+    let texts = &page.texts.enable;
+    let (waiting, dropped) = (endpoint.backlog_events, endpoint.dropped.events);
+    let restorable = api.restorable_events(&at.workspace, &at.endpoint).await?;
+    let (title, effect) = match (endpoint.config.unverified, waiting + restorable) {
+        (true, _) => (texts.verify, texts.verify_effect),
+        (false, 0) => (texts.question, texts.effect_without_events),
+        (false, _) => (texts.question, texts.effect),
+    };
+    let mut effects = vec![effect.to_owned()];
+    effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
+    effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
+    let path = format!("{}{}", page.base(), endpoint_path(&at));
+    let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, api.now_ms()));
+    let question = Question {
+        title: title(&WebhookName::of(&endpoint.config).text()),
+        figures: (waiting + dropped > 0).then_some(figures),
+        effects,
+        legend: texts.legend,
+        choices: choices(&api, page.texts, waiting, restorable),
+        fields: from_field(&at, &back),
+        button: page.texts.enable_label(&endpoint).to_owned(),
+        action: format!("{}/enable", endpoint_path(&at)),
+        cancel: back,
+        ..Question::default()
+    };
+    Ok(questions::show(page, &at, &endpoint, question))
+}
+
+/// The choices that differ for these numbers of events. The one that loses least is first, and selected.
+fn choices(api: &Api, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choice> {
+    let texts = &texts.enable;
+    let mut choices = Vec::new();
+    let mut add = |value, label, hint| {
+        choices.push(Choice { name: "backlog", value, label, hint, is_selected: choices.is_empty() });
+    };
+    let without_dropped = if restorable > 0 { (texts.deliver_hint)(restorable) } else { String::new() };
+    if restorable > 0 {
+        add("all", (texts.all)(restorable + waiting), (texts.all_hint)(restorable, waiting));
+    }
+    if waiting > 0 {
+        let retention = duration(api.policy.limits.dropped_retention);
+        add("deliver", (texts.deliver)(waiting), without_dropped);
+        add("discard", texts.only_new.to_owned(), (texts.discard_hint)(waiting, &retention));
+    } else if restorable > 0 {
+        add("deliver", texts.only_new.to_owned(), without_dropped);
+    }
+    choices
+}
+
+async fn enable(
+    page: Page,
+    at: EndpointPath,
+    State(api): State<Arc<Api>>,
+    form: FormData,
+) -> Result<Response, Problem> {
+    let backlog = match form.get("backlog") {
+        "all" => Backlog::All,
+        "discard" => Backlog::Discard,
+        _ => Backlog::Deliver,
+    };
+    let before = api.endpoint(&at.workspace, &at.endpoint).await?;
+    let back = origin(&at, Some(form.get("from")));
+    let enabled = match api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await {
+        Err(problem) if problem.code() == Code::UnverifiedUrl => {
+            audit::describe_void();
+            return Ok(Flash::failure(explain(page.texts, &problem).text).redirect(&page, &back));
+        }
+        enabled => enabled?,
+    };
+    let first = match before.disabled {
+        // The endpoint is enabled even if its log cannot be read.
+        Some(_) => await_first_event(&api, &at, &before).await.unwrap_or(FirstEvent::Pending),
+        None => FirstEvent::None,
+    };
+    Ok(summary(&api, page.texts, &enabled, &first).redirect(&page, &back))
+}
+
+/// Waits for the first attempt that the endpoint did not have `before`.
+async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> Result<FirstEvent, Problem> {
+    let known = before.last_attempt.as_ref().map(|attempt| attempt.number);
+    let is_new = |attempt: &Attempt| Some(attempt.number) > known;
+    let deadline = Instant::now() + (api.policy.timeout + WORKER_DELAY_MAX).min(WAIT_MAX);
+    while Instant::now() < deadline {
+        let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+        if let Some(last) = endpoint.last_attempt.filter(is_new) {
+            // Other attempts may have followed the first one since the last poll.
+            let earlier = api.store.attempts(&at.workspace, &at.endpoint, Some(last.number), PAGE_ROWS_MAX).await?;
+            let first = earlier.into_iter().rfind(|it| is_new(it) && !it.is_test() && !it.row.outcome.is_skip());
+            return Ok(FirstEvent::Attempted(Box::new(first.unwrap_or(last).row)));
+        }
+        if endpoint.backlog_events == 0 {
+            return Ok(FirstEvent::None);
+        }
+        sleep(POLL_INTERVAL).await;
+    }
+    Ok(FirstEvent::Pending)
+}
+
+/// The message about the result. It is a success only if nothing has failed and no event was left out.
+fn summary(api: &Api, all_texts: &Texts, enabled: &Enabled, first: &FirstEvent) -> Flash {
+    let texts = &all_texts.enable;
+    let (first, is_well) = match first {
+        FirstEvent::None => (None, true),
+        FirstEvent::Pending => (Some(texts.first_pending.to_owned()), false),
+        FirstEvent::Attempted(row) if row.outcome == Outcome::Delivered => {
+            (Some(texts.first_delivered.to_owned()), true)
+        }
+        FirstEvent::Attempted(row) => {
+            (Some((texts.first_failed)(&result::label(all_texts, row, api.policy.timeout))), false)
+        }
+    };
+    let counts = [
+        (enabled.restored, texts.restored),
+        (enabled.discarded, texts.discarded),
+        (enabled.left, texts.left),
+        (enabled.gone, texts.gone),
+    ];
+    let counts = counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, sentence)| sentence(count));
+    let text = [texts.enabled.to_owned()].into_iter().chain(counts).chain(first).collect::<Vec<_>>().join(" ");
+    if is_well && enabled.left + enabled.gone == 0 { Flash::success(text) } else { Flash::warning(text) }
+}

@@ -1,0 +1,46 @@
+//! How many events the conditions of an endpoint let through, and how many they exclude.
+
+use std::ops::AddAssign;
+
+use crate::decide::ids::{EndpointId, WorkspaceId};
+
+/// Events of the types for which an endpoint has a condition.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct ConditionCounts {
+    /// Those that fulfilled their condition.
+    pub matched: u64,
+    /// Those that did not, and were not sent.
+    pub excluded: u64,
+}
+
+/// What a router has counted for an endpoint.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct EndpointCounts {
+    pub workspace: WorkspaceId,
+    pub endpoint: EndpointId,
+    pub counts: ConditionCounts,
+}
+
+/// The counts of an endpoint for one hour. Events belong to the hour in which the store got their counts.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct ConditionHour {
+    /// The start of the hour, in Unix milliseconds.
+    pub hour_ms: u64,
+    /// Its events.
+    pub counts: ConditionCounts,
+}
+
+impl ConditionCounts {
+    /// Whether there were events, and none fulfilled its condition.
+    pub fn excludes_all(self) -> bool {
+        self.excluded > 0 && self.matched == 0
+    }
+}
+
+impl AddAssign for ConditionCounts {
+    fn add_assign(&mut self, other: Self) {
+        self.matched += other.matched;
+        self.excluded += other.excluded;
+    }
+}

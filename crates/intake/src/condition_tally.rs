@@ -1,0 +1,82 @@
+//! Counts the events that conditions let through or exclude, and adds the sums to the store's statistics.
+//!
+//! No event waits for this. The price is that counts are lost if the process crashes or the store fails.
+//!
+//! Rejected: counting in the append. It would be exact, but an excluded event would cost a write for each endpoint that
+//! does not want it.
+
+use std::collections::BTreeMap;
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::AppendStore;
+use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
+use tokio::sync::Notify;
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+/// How long counts are added up before they are saved.
+const SAVE_AFTER: Duration = Duration::from_secs(2);
+
+/// How long saving may delay the end of a router.
+const LAST_SAVE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The maximum number of endpoints with unsaved counts. Events of further ones are not counted.
+const ENDPOINTS_MAX: usize = 20_000;
+
+type Sums = BTreeMap<(WorkspaceId, EndpointId), ConditionCounts>;
+
+/// The counts that a router has not saved yet.
+#[derive(Default)]
+pub(super) struct ConditionTally {
+    sums: Mutex<Sums>,
+    has_counts: Notify,
+}
+
+impl ConditionTally {
+    /// Counts an event. `verdicts` says for each endpoint with a condition whether the event fulfils it.
+    pub(super) fn count(&self, workspace: &WorkspaceId, verdicts: &[(EndpointId, bool)]) {
+        if verdicts.is_empty() {
+            return;
+        }
+        let mut sums = self.sums();
+        if sums.is_empty() {
+            self.has_counts.notify_one();
+        }
+        for (endpoint, is_match) in verdicts {
+            let key = (workspace.clone(), endpoint.clone());
+            if sums.len() < ENDPOINTS_MAX || sums.contains_key(&key) {
+                *sums.entry(key).or_default() +=
+                    ConditionCounts { matched: u64::from(*is_match), excluded: u64::from(!is_match) };
+            }
+        }
+    }
+
+    /// Saves counts until `stop` is cancelled, and then the remaining ones.
+    pub(super) async fn run(&self, store: &dyn AppendStore, stop: &CancellationToken) {
+        let saving = async {
+            loop {
+                self.has_counts.notified().await;
+                sleep(SAVE_AFTER).await;
+                self.save(store).await;
+            }
+        };
+        stop.run_until_cancelled(saving).await;
+        let _ = timeout(LAST_SAVE_TIMEOUT, self.save(store)).await;
+    }
+
+    async fn save(&self, store: &dyn AppendStore) {
+        let sums = std::mem::take(&mut *self.sums()).into_iter();
+        let counts: Vec<_> =
+            sums.map(|((workspace, endpoint), counts)| EndpointCounts { workspace, endpoint, counts }).collect();
+        if !counts.is_empty() {
+            // A failed call may have counted, so it is not repeated. The next append reports a store that fails.
+            let _ = store.count_conditions(&counts).await;
+        }
+    }
+
+    fn sums(&self) -> MutexGuard<'_, Sums> {
+        self.sums.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,53 @@
+//! Writes and reads the counts of conditions. See `lua/include/condition_counts.lua`.
+
+use std::collections::BTreeMap;
+
+use recadero_core::clock::HOUR_MS;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::store::Result;
+use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour, EndpointCounts};
+
+use crate::reply::{array, array_of, number};
+use crate::{RedisStore, scripts};
+
+/// The maximum number of endpoints in one call.
+const ENDPOINTS_PER_CALL: usize = 128;
+
+impl RedisStore {
+    pub(super) async fn add_condition_counts(&self, counts: &[EndpointCounts]) -> Result<()> {
+        // Each endpoint once, in the order of a frame.
+        let mut sums = BTreeMap::<_, ConditionCounts>::new();
+        for EndpointCounts { workspace, endpoint, counts } in counts {
+            *sums.entry((self.partition(workspace), workspace, endpoint)).or_default() += *counts;
+        }
+        let sums = Vec::from_iter(sums);
+        let groups = self.call_groups(&sums, |((partition, ..), _)| *partition);
+        let calls: Vec<_> = groups.flat_map(|group| group.chunks(ENDPOINTS_PER_CALL)).collect();
+        for sums in calls {
+            let mut frame = self.frame();
+            for ((_, workspace, endpoint), _) in sums {
+                frame.add_endpoint(workspace, endpoint);
+            }
+            let mut call = self.call(&scripts::COUNT_CONDITIONS, &frame.sorted());
+            for (_, counts) in sums {
+                call.arg(counts.matched.to_string()).arg(counts.excluded.to_string());
+            }
+            self.connections.run(&call).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn read_condition_hours(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+    ) -> Result<Vec<ConditionHour>> {
+        let call = self.endpoint_call(&scripts::CONDITION_HOURS, workspace, endpoint);
+        let read = |hour| {
+            let [hour, matched, excluded] = array_of(hour)?;
+            let counts = ConditionCounts { matched: number(matched)?, excluded: number(excluded)? };
+            Ok(ConditionHour { hour_ms: number(hour)? * HOUR_MS, counts })
+        };
+        array(self.connections.run(&call).await?)?.into_iter().map(read).collect()
+    }
+}

@@ -1,0 +1,138 @@
+-- Puts dropped events back into the lanes of a disabled endpoint, newest first. One bounded step; `RestoreRequest` has the
+-- rules.
+--
+-- ARGV[4]  the version of the lane generations by which the lanes were named, also those that have ended
+-- ARGV[5]  the highest number of an event, as a bound of ZREVRANGEBYSCORE
+-- ARGV[6]  the maximum number of dropped events to examine
+-- ARGV[7]  `1` to only count the events
+-- Returns {result, events restored, detail}. The result is `done` with the number of events that are gone, `more` with the
+--         number below which to continue, `leased` (an attempt is in progress) or `changed` (read the lane generations and
+--         call again).
+--
+--@flags allow-oom
+--@keys partition key due_healthy due_suspect bodies body_uses
+--@keys workspace key
+--@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
+--@keys lane queue kept
+--@include dropped delivered release waiting lane_choice
+--@constants RESTORE_STEP_BYTES
+local endpoint, highest, limit, only_counts = endpoints[1], ARGV[5], tonumber(ARGV[6]), ARGV[7] == '1'
+if not exists(endpoint) or endpoint.is_enabled == 1 then return {'done', 0, 0} end
+local generations = generations_of(endpoint)
+if generations.version ~= ARGV[4] then return {'changed', 0, 0} end
+local list, lanes_of, delivered = dropped_list(endpoint), lanes_by_generation(endpoint), {}
+for _, lane in ipairs(endpoint.lanes) do
+  if is_leased(lane) and not only_counts then return {'leased', 0, 0} end
+  delivered[lane] = delivered_below(lane)
+end
+
+-- Whether the receiver has got an event that has to come after this one.
+local function is_overtaken(event)
+  for _, targets in pairs(lanes_of) do
+    if delivered[lane_of(event.contact, targets)] > event.seq then return true end
+  end
+  return list.delivered_below > event.seq
+end
+
+local function target_of(event)
+  local generation = generations[1]
+  for i = 2, #generations do
+    if generations[i].first_seq <= event.seq then generation = generations[i] end
+  end
+  return lane_of(event.contact, lanes_of[generation.number])
+end
+
+-- Kept payloads are in the order of their numbers. Those of skipped events can be newer than a restored event.
+local function delete_kept_above(lane, seq)
+  set_kept_aside(lane)
+  local newest = call('LINDEX', lane.kept, -2)
+  while newest and seq_of(newest) > seq do
+    call('LTRIM', lane.kept, 0, -3)
+    release_body(endpoint.workspace.partition, read_metadata(newest).body_id)
+    newest = call('LINDEX', lane.kept, -2)
+  end
+end
+
+-- Merges events, newest first, with those at the front of a lane. Only a head that was tried outlasts newer events, so
+-- there is rarely more than one.
+local function merge(lane, events)
+  if not is_complete(lane) then recount(lane) end
+  local oldest_seq, ahead = events[#events].seq, {}
+  delete_kept_above(lane, oldest_seq)
+  local head = call('LINDEX', lane.queue, 0)
+  if head and seq_of(head) < oldest_seq then end_lease(lane) else clear_head(lane) end
+  while head and seq_of(head) < events[1].seq do
+    ahead[#ahead + 1] = call('LPOP', lane.queue, 2)
+    head = call('LINDEX', lane.queue, 0)
+  end
+  local function push_ahead(above_seq)
+    while #ahead > 0 and seq_of(ahead[#ahead][1]) > above_seq do
+      local elements = table.remove(ahead)
+      call('LPUSH', lane.queue, elements[2], elements[1])
+    end
+  end
+  for _, event in ipairs(events) do
+    push_ahead(event.seq)
+    call('LPUSH', lane.queue, event.body, event.metadata)
+    lane.waiting_events, lane.waiting_bytes = lane.waiting_events + 1, lane.waiting_bytes + event.bytes
+  end
+  push_ahead(0)
+  if lane.state == IDLE then set_state(lane, HELD) end
+  for _, event in ipairs(events) do
+    if event.resent == 1 then record_copy(lane, event.id, event.seq) end
+  end
+end
+
+local ids = call('ZREVRANGEBYSCORE', endpoint.dropped_by_number, highest, '-inf', 'WITHSCORES', 'LIMIT', 0, limit)
+local continue_below = #ids == 2 * limit and tonumber(ids[#ids])
+local waiting_events, waiting_bytes = sum_backlog(endpoint.lanes)
+local restored, restored_bytes, by_lane = 0, 0, {}
+
+local function take(entry, event)
+  event.metadata, event.body = remove_from_dropped(endpoint, event.id)
+  call('LREM', endpoint.drops, -1, make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id))
+  local lane = target_of(event)
+  by_lane[lane] = by_lane[lane] or {}
+  table.insert(by_lane[lane], event)
+  restored, restored_bytes = restored + 1, restored_bytes + event.bytes
+end
+
+for i = 1, #ids, 2 do
+  local entry = read_dropped_event(call('HGET', endpoint.dropped, ids[i]))
+  local event = read_metadata(entry.metadata)
+  local fits = waiting_events + restored < policy.backlog_events
+    and waiting_bytes + restored_bytes + event.bytes <= policy.backlog_bytes
+  if entry.reason == 'discarded' or is_overtaken(event) then
+    -- It stays in the dropped list.
+  elseif only_counts then
+    restored = restored + 1
+  elseif not fits then
+    continue_below = nil
+    break
+  else
+    take(entry, event)
+    if restored_bytes >= RESTORE_STEP_BYTES then
+      continue_below = event.seq
+      break
+    end
+  end
+end
+
+if not only_counts then
+  for _, lane in ipairs(endpoint.lanes) do
+    if by_lane[lane] then merge(lane, by_lane[lane]) end
+  end
+  if restored > 0 then
+    list.restored_ms = now
+    save_dropped_list(endpoint)
+    count_waiting(endpoint, restored)
+    endpoint.events_bound, endpoint.changed = endpoint.events_bound + restored, true
+  end
+  if continue_below and health_of(endpoint).is_probing == 1 then
+    endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
+    save_health(endpoint)
+  end
+  save_and_release()
+end
+if continue_below then return {'more', restored, continue_below} end
+return {'done', restored, gone_events(endpoint)}

@@ -1,0 +1,55 @@
+//! The warnings that an endpoint drops events, and that dropped events expire.
+
+use recadero::decide::notice::{Channel, NoticeKind};
+use recadero::store::records::ResendFrom;
+use recadero::store::seek::Seek;
+
+use crate::store::backends::Open;
+use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ws};
+
+promises! {
+    the_owner_is_warned_at_the_first_drop_and_then_at_most_once_a_day,
+    the_owner_is_warned_once_a_day_before_dropped_events_expire,
+    there_is_no_warning_of_events_that_were_discarded_or_recovered,
+}
+
+/// Runs maintenance, and returns the warnings that are then mailed, with their counts.
+async fn warnings(fixture: &StoreFixture) -> Vec<(String, Option<u64>)> {
+    fixture.run_maintenance().await;
+    let mails = fixture.settle_notices().await.into_iter().filter(|it| it.channel == Channel::Mail);
+    mails.map(|it| it.notice).filter(|it| it.kind == NoticeKind::Warning).map(|it| (it.reason, it.count)).collect()
+}
+
+async fn the_owner_is_warned_at_the_first_drop_and_then_at_most_once_a_day(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    for (wait, count) in [(SECOND, 1), (24 * HOUR - SECOND, 0), (SECOND, 1)] {
+        fixture.advance(wait);
+        fixture.fail_times("ep_a", 2).await;
+        assert_eq!(warnings(&fixture).await, vec![("dropped".to_owned(), None); count]);
+    }
+}
+
+async fn the_owner_is_warned_once_a_day_before_dropped_events_expire(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.fail_times("ep_a", 2).await;
+    fixture.disable("ep_a").await;
+    fixture.settle_notices().await;
+    for (wait, count) in [(48 * HOUR - SECOND, 0), (SECOND, 1), (HOUR, 0), (48 * HOUR, 0)] {
+        fixture.advance(wait);
+        assert_eq!(warnings(&fixture).await, vec![("expiring".to_owned(), Some(2)); count]);
+    }
+}
+
+async fn there_is_no_warning_of_events_that_were_discarded_or_recovered(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    let (workspace, endpoint) = (ws("w"), ep("ep_a"));
+    fixture.fail_times("ep_a", 1).await;
+    fixture.settle_notices().await;
+    let dropped = fixture.store.dropped(&workspace, &endpoint, Seek::First, 1).await.expect("dropped");
+    let ids = [dropped[0].event.id.clone()];
+    fixture.store.resend(&workspace, &endpoint, ResendFrom::Dropped, &ids).await.expect("resend");
+    fixture.disable("ep_a").await;
+    assert_eq!(fixture.store.enable(&workspace, &endpoint, true).await.expect("enable"), Some(1));
+    fixture.advance(60 * HOUR);
+    assert_eq!(warnings(&fixture).await, []);
+}
