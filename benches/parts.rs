@@ -11,6 +11,9 @@ use recadero::decide::conditions::{Content, Pattern};
 use recadero::decide::event::{Header, PublishedMessage, decode};
 use recadero::decide::event_types::EventTypes;
 use recadero::decide::ids::{EndpointId, EventId, EventType};
+use recadero::decide::json::Pointer;
+use recadero::decide::sources::{Mapping, Origin, Origins, Source};
+use recadero::message::{Message, Properties, Tag};
 use recadero::webhook::custom_headers::CustomHeaders;
 use recadero::webhook::headers::{HeaderInput, build};
 use recadero::webhook::sign::{KeyPair, Secret, private_key};
@@ -44,6 +47,30 @@ fn decode_event(bencher: Bencher) {
         };
         decode(&published, &types, MAX_EVENT_BYTES).unwrap()
     });
+}
+
+/// The event of [`decode_event`] in an envelope, with every value at a pointer.
+#[divan::bench]
+fn decode_event_of_source(bencher: Bencher) {
+    let at = |pointer| Origin::Body(Pointer::parse(pointer).unwrap());
+    let mapping = Mapping::new(Origins {
+        workspace: at("/tenant/id"),
+        event_type: at("/data/event_type"),
+        event_id: Some(at("/data/event_id")),
+        order_key: Some(at("/data/contact/id")),
+        payload: Pointer::parse("/data").unwrap(),
+    });
+    let (source, types) =
+        (Source { exchange: "domain.events".to_owned(), keys: Vec::new(), mapping }, EventTypes::new([]));
+    let body = [&br#"{"tenant":{"id":"acme"},"data":"#[..], &body(), b"}"].concat().into();
+    let message = Message {
+        tag: Tag(1),
+        routing_key: String::new(),
+        properties: Properties::default(),
+        body,
+        redelivered: false,
+    };
+    bencher.bench(|| source.decode(black_box(&message), &types, MAX_EVENT_BYTES, || unreachable!()).unwrap());
 }
 
 /// Patterns that make a matcher with backtracking take exponential or quadratic time, on a value of this size.

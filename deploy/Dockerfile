@@ -60,6 +60,7 @@ COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 # `recadero bench` runs the second program.
 COPY --from=build /recadero /recadero-bench /usr/local/bin/
 COPY LICENSE README.md /usr/share/doc/recadero/
+COPY crates/core/events/platform.yaml /usr/share/recadero/
 
 # A numeric id, because runAsNonRoot of Kubernetes requires one. The user needs no name and no home directory.
 USER 10001:10001

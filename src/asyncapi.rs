@@ -15,7 +15,7 @@ use recadero_core::decide::event::RejectReason;
 use recadero_core::decide::event_types::{Description, EventTypes, relocate_references};
 use recadero_core::decide::ids::{EVENT_ID_PATTERN, WORKSPACE_PATTERN};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
-use recadero_core::message::{CONTACT_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
+use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
 use recadero_core::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REPAIRED_HEADER, USER_HEADER,
@@ -258,6 +258,7 @@ fn rejected_headers() -> Value {
                 "enum": RejectReason::ALL.map(RejectReason::as_str),
             },
             DETAIL_HEADER: text("An explanation of the reason, in one line."),
+            SOURCE_HEADER: text("The exchange that the message was published to, unless that is Recadero's own."),
             USER_HEADER: text("The published message's `user_id`."),
             EXPIRATION_HEADER: text("The published message's `expiration`."),
             OMITTED_HEADER: text("The names of headers that were left out because they were too large or unreadable."),

@@ -7,17 +7,21 @@
 
 mod check;
 mod credentials;
+mod event_rules;
 mod event_types_file;
 mod options;
 mod otel;
 mod parse;
 mod raw_options;
 mod servers;
+mod signature;
+mod sources_file;
 mod spelling;
 
 use std::net::SocketAddr;
 use std::time::Duration;
 
+pub use event_rules::{EventRuleOptions, EventRules};
 use ipnet::IpNet;
 pub(crate) use parse::parse_duration;
 pub use raw_options::{ConfigError, RawOptions};
@@ -26,6 +30,7 @@ use recadero_amqp::topology::Topology;
 use recadero_api::ConsoleOptions;
 use recadero_core::decide::event_types::{Description, EventTypes};
 use recadero_core::decide::policy::{Limits, Plans, Policy, Quota};
+use recadero_core::decide::sources::Sources;
 use recadero_core::roles::Roles;
 use recadero_core::sensitive::Sensitive;
 use recadero_core::tls::client_name;
@@ -35,6 +40,7 @@ use recadero_redis::{Access, Address, Durability, Encryption};
 use recadero_sender::EgressProxy;
 use recadero_telemetry::log::Log;
 use recadero_telemetry::otlp::TracingSettings;
+pub(crate) use signature::parse as parse_signature;
 use url::Url;
 
 /// The maximum number of retry delays.
@@ -47,6 +53,8 @@ pub struct Settings {
     pub roles: Roles,
     /// RabbitMQ.
     pub amqp: Amqp,
+    /// The exchanges of other services whose messages become events.
+    pub sources: Sources,
     /// Whether to declare missing exchanges and queues instead of only checking them.
     pub declare: bool,
     /// The maximum number of unacknowledged events per router.
@@ -160,9 +168,11 @@ impl ServeOptions {
             notifier: has_role("notifier"),
         };
         let client_name = client_name(&roles.name());
+        let amqp = servers::amqp(options.rabbitmq, &client_name)?;
         let settings = Settings {
             roles,
-            amqp: servers::amqp(options.rabbitmq, &client_name)?,
+            sources: sources_file::read(options.intake.sources.sources_file.as_deref(), &amqp.topology)?,
+            amqp,
             declare: options.intake.declare,
             prefetch: options.intake.amqp_prefetch,
             store: servers::store(options.store, client_name)?,
@@ -255,6 +265,16 @@ impl AmqpOptions {
     }
 }
 
+/// The option with the sources, not yet validated.
+pub type SourcesOptions = RawOptions<options::SourcesFile>;
+
+impl SourcesOptions {
+    /// Reads the sources that are to be bound to this topology.
+    pub fn check(&self, topology: &Topology) -> Result<Sources, ConfigError> {
+        sources_file::read(self.parse()?.sources_file.as_deref(), topology)
+    }
+}
+
 /// The options of commands that only need Redis, not yet validated.
 pub type StoreOptions = RawOptions<options::Store>;
 
@@ -271,21 +291,20 @@ pub type CatalogueOptions = RawOptions<options::Catalogue>;
 impl CatalogueOptions {
     /// Validates the options.
     pub fn check(&self) -> Result<EventTypes, ConfigError> {
-        Ok(EventTypes::with_descriptions([], self.parse()?.event_types_file.unwrap_or_default()))
+        Ok(self.parse()?.event_types_file.unwrap_or_default().with_extra([]))
     }
 }
 
 fn event_types(rules: &options::Rules) -> Result<EventTypes, ConfigError> {
-    let descriptions = rules.catalogue.event_types_file.clone().unwrap_or_default();
-    for Description { event_type, plans, .. } in &descriptions {
-        if let Some(plan) =
-            plans.iter().find(|plan| !rules.entitled_plans.iter().any(|it| it.eq_ignore_ascii_case(plan)))
-        {
+    let file = rules.catalogue.event_types_file.clone().unwrap_or_default();
+    let entitled = Plans { entitled: rules.entitled_plans.clone(), default: rules.default_plan.clone() };
+    for Description { event_type, plans, .. } in &file.descriptions {
+        if let Some(plan) = plans.iter().find(|plan| !entitled.includes_webhooks(Some(plan))) {
             let problem = format!("{event_type}: the plan {plan} does not include webhooks (RECADERO_ENTITLED_PLANS)");
             return Err(ConfigError::new("event-types-file", problem));
         }
     }
-    Ok(EventTypes::with_descriptions(rules.extra_event_types.clone(), descriptions))
+    Ok(file.with_extra(rules.extra_event_types.clone()).with_unknown(rules.unknown_event_types))
 }
 
 fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, ConfigError> {
@@ -298,12 +317,14 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         retry_delays: rules.retry_delays,
         retry_after_max: rules.retry_after_max,
         success: rules.success,
+        endpoint_success: rules.endpoint_success,
         gone: rules.gone,
         on_exhausted: rules.on_exhausted,
         quota: Quota { limit: rules.quota_limit, window: rules.quota_window, scope: rules.quota_scope },
         recovery: rules.recovery,
         gentle_enable: rules.gentle_enable,
         verify_urls: rules.verify_urls,
+        signature: rules.signature,
         plans: Plans { entitled: rules.entitled_plans, default: rules.default_plan },
         memory_max: limits.redis_max_memory,
         limits: Limits {

@@ -114,6 +114,8 @@ config:
   # Maximum number of unacknowledged events per router.
   # @schema {minimum: 1, maximum: 65535}
   amqp-prefetch: 512
+  # File that binds exchanges of other services. Path in the container: mount it with extraVolumes, or use `sources`.
+  sources-file: ""
   # URL of Redis, its Sentinels or a Cluster, without user and password. With them, use `secrets`.
   redis-url: ""
   # Additional root certificates for Redis and its Sentinels. Path in the container: mount it with extraVolumes.
@@ -145,9 +147,11 @@ config:
   retry-delays: 30s,60s,90s
   # Longest wait that a receiver can ask for with Retry-After.
   retry-after-max: 15m
-  # Response status that counts as delivered: 200 or 2xx.
-  # @schema {type: [string, integer], pattern: "^(?<one_of_200_and_2xx>200|2xx)$", minimum: 200, maximum: 200}
+  # Response statuses that count as delivered, unless an endpoint says otherwise: 200, 2xx, or a list such as "200,204".
+  # @schema {type: [string, integer], pattern: "^(?<one_of_200_and_2xx_or_a_list>200|2xx|[2-5][0-9]{2}(, ?[2-5][0-9]{2})+)$", minimum: 200, maximum: 200}
   success: "200"
+  # Let each endpoint choose the statuses that count as delivered.
+  endpoint-success: true
   # What the status 410 (Gone) does: disable the endpoint at once, or fail the attempt like other statuses.
   gone: disable
   # What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint.
@@ -167,7 +171,10 @@ config:
   gentle-enable: true
   # Require the receiver at a new URL to answer a challenge before it gets events.
   verify-urls: false
-  # Plans that include webhooks.
+  # Signature to send beside Recadero's own: github, stripe, shopify, svix, or a description in quotes, as in
+  # docs/reference/deliveries.md.
+  signature: ""
+  # Plans that include webhooks, or "*" for a platform without plans.
   # @schema {$ref: "#/definitions/names"}
   entitled-plans: advanced,enterprise
   # Plan of a workspace that was never set up.
@@ -175,6 +182,9 @@ config:
   # Event types to accept in addition to the built-in ones.
   # @schema {$ref: "#/definitions/names"}
   extra-event-types: ""
+  # What becomes of events of other types: reject, accept or ignore.
+  # @schema {enum: ["", reject, accept, ignore]}
+  unknown-event-types: reject
   # File that describes event types. Path in the container: mount it with extraVolumes, or use `eventTypes`.
   event-types-file: ""
   # CIDRs of proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted: your ingress controller's pods, such as
@@ -284,6 +294,14 @@ config:
 # `deprecated` and `plans`.
 # @schema {items: {type: object, required: [event_type]}}
 eventTypes: []
+
+# Use `eventTypes` in place of the built-in event types, instead of adding them.
+replaceBuiltInEventTypes: false
+
+# Exchanges of other services whose messages become events, as in docs/guides/sources.md: `exchange`, `keys`, `format`,
+# `workspace`, `event_type`, `event_id`, `order_key` and `payload`.
+# @schema {items: {type: object, required: [exchange, workspace]}}
+sources: []
 
 # Name of an existing Secret to use instead of `secrets`. Its keys are environment variables.
 existingSecret: ""

@@ -138,6 +138,8 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
         }
         let mut findings = recadero_amqp::inspect(url, topology, settings.roles, settings.declare).await;
         if findings.iter().any(|finding| finding.severity == Severity::Ok) {
+            let binds = settings.roles.router && settings.declare;
+            findings.extend(recadero_amqp::inspect_sources(url, topology, &settings.sources, binds).await);
             findings.extend(recadero_amqp::inspect_policies(url, topology, options.management_url.as_ref()).await);
         }
         findings

@@ -56,8 +56,9 @@ const FORMAT: &str = concat!(
 /// Make workspaces and endpoints match a YAML file
 ///
 /// Workspaces that are not in the file do not change. If a workspace in the file has a list of `endpoints`, its other
-/// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by id and then by URL.
-/// The whole file is checked before anything changes. The secrets of new endpoints are printed.
+/// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by `external_id`, then by
+/// id, then by URL. The whole file is checked before anything changes. The secrets of new endpoints are printed, unless
+/// they are in the file.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = FORMAT)]
 struct Apply {
@@ -77,11 +78,14 @@ struct Apply {
 /// Print all workspaces and endpoints as a YAML file for `apply`
 ///
 /// The file contains the names of custom headers but not their values, which are secrets. Applying it keeps the current
-/// values.
+/// values. To move to another installation, use `--with-secrets`.
 #[derive(clap::Args, Clone)]
 struct Export {
     #[command(flatten)]
     api: Api,
+    /// Include all secrets, header values and credentials, and which endpoints are disabled; the audit log records it
+    #[arg(long)]
+    with_secrets: bool,
 }
 
 #[derive(clap::Args, Clone)]
@@ -104,7 +108,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::Apply(options) => super::block_on(apply(options)),
         Command::Export(options) => super::block_on(async {
-            let workspaces = options.api.client()?.workspaces().await?;
+            let workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
             print!("{}", input::yaml::write(&File { workspaces })?);
             Ok(())
         }),
@@ -170,7 +174,12 @@ async fn execute(client: &Client, step: &PlannedStep) -> anyhow::Result<Option<V
         }
         PlannedStep::Create { workspace, body, .. } => {
             let path = format!("/v1/workspaces/{workspace}/endpoints");
-            return client.request(Method::POST, &path, Some(body)).await.map(Some);
+            let mut created = client.request(Method::POST, &path, Some(body)).await?;
+            // The output often ends up in a log, and whoever has the file knows the secret.
+            if let Some(secret) = created.get_mut("secret").filter(|_| body.get("secret").is_some()) {
+                secret.take();
+            }
+            return Ok(Some(created));
         }
     }
     Ok(None)
@@ -183,7 +192,8 @@ fn details(created: &Value) -> String {
         "" => String::new(),
         error => format!(" (disabled until its URL is verified: {error})"),
     };
-    format!(" id {} secret {}{unverified}", text("id"), text("secret"))
+    let secret = created["secret"].as_str().map(|secret| format!(" secret {secret}")).unwrap_or_default();
+    format!(" id {}{secret}{unverified}", text("id"))
 }
 
 /// A step for programs (contract, section 7).
@@ -224,7 +234,7 @@ mod tests {
         // Fields with their default values are left out or empty.
         let Value::Object(workspace) = serde_json::to_value(&file.workspaces[0]).expect("JSON") else { panic!() };
         let Value::Object(endpoint) = workspace["endpoints"][0].clone() else { panic!() };
-        assert_eq!((workspace.len(), endpoint.len()), (9, 12), "add new fields to the example");
+        assert_eq!((workspace.len(), endpoint.len()), (9, 19), "add new fields to the example");
         for (name, value) in workspace.iter().chain(&endpoint) {
             let is_default = value.is_null() || *value == "" || *value == (name == "keep_payloads");
             assert!(!is_default, "{name} has no example");

@@ -15,7 +15,8 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use recadero_core::clock::Clock;
-use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose};
+use recadero_core::decide::custom_signature::CustomSignature;
+use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose_with};
 use recadero_core::webhook::{challenge, sign};
 use tokio::net::TcpListener;
 use url::Url;
@@ -23,7 +24,7 @@ use url::Url;
 use self::forward::Forwarder;
 use self::output::{Format, Received};
 use crate::command::{Style, UsageError};
-use crate::config::parse_duration;
+use crate::config::{parse_duration, parse_signature};
 use crate::input::flags::{self, Cleaned};
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`.
@@ -54,10 +55,15 @@ pub struct Options {
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified
     ///
     /// Repeat the option during a secret rotation, with the newest secret first: a signature by any of the secrets is
-    /// accepted. A text that does not begin with whsec_ verifies only X-Webhook-Signature.
+    /// accepted. A text that does not begin with whsec_ verifies only X-Webhook-Signature, unless it was imported as it is.
     #[arg(long = "secret", value_name = "SECRET", env = "RECADERO_SECRET", hide_env_values = true)]
     #[arg(help_heading = SIGNATURES)]
     secrets: Vec<String>,
+    /// Custom signature to verify as well: github, stripe, shopify, svix, or its description
+    ///
+    /// It decides whether a request verifies.
+    #[arg(long, value_name = "SIGNATURE", env = "RECADERO_SIGNATURE", help_heading = SIGNATURES)]
+    signature: Option<String>,
     /// Answer 401 to requests that do not verify
     #[arg(long, requires = "secrets", help_heading = SIGNATURES)]
     reject_invalid: bool,
@@ -85,6 +91,7 @@ fn delay(text: &str) -> Result<Duration, &'static str> {
 struct Listener {
     /// Newest first.
     secrets: Vec<Secret>,
+    signature: Option<Arc<CustomSignature>>,
     reject_invalid: bool,
     forwarder: Option<Forwarder>,
     status: StatusCode,
@@ -95,16 +102,22 @@ struct Listener {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     let is_set = |secret: &&String| !secret.is_empty();
-    let secrets: Vec<_> = options.secrets.iter().filter(is_set).map(|text| secret(text)).collect::<Result<_, _>>()?;
+    let signature = options.signature.as_deref().filter(|text| !text.trim().is_empty()).map(parse_signature);
+    let signature = signature.transpose().map_err(|problem| UsageError { option: "signature", problem })?;
+    // Another sender's secret can have any text after `whsec_`.
+    let foreign = |text: &str| signature.is_some().then(|| Secret::from_text(text));
+    let parse = |text: &String| secret(text).or_else(|error| foreign(text).ok_or(error));
+    let secrets: Vec<_> = options.secrets.iter().filter(is_set).map(parse).collect::<Result<_, _>>()?;
     let mode = if secrets.is_empty() {
         "without --secret, signatures are not verified"
-    } else if secrets.iter().all(|secret| secret.expose().starts_with(sign::PREFIX)) {
+    } else if signature.is_some() || secrets.iter().all(|secret| secret.expose().starts_with(sign::PREFIX)) {
         "verifying signatures"
     } else {
-        "a secret that does not begin with `whsec_` verifies only X-Webhook-Signature"
+        "a secret that does not begin with `whsec_` verifies only X-Webhook-Signature, unless it was imported as it is"
     };
     let listener = Listener {
         secrets,
+        signature,
         reject_invalid: options.reject_invalid || options.forward.is_some(),
         forwarder: options.forward.map(Forwarder::new).transpose()?,
         status: StatusCode::from_u16(options.status).context("--status")?,
@@ -154,6 +167,7 @@ async fn receive(State(listener): State<Arc<Listener>>, method: Method, headers:
         headers: &headers,
         body: &body,
         diagnosis: diagnosis.as_ref(),
+        signature: listener.signature.as_deref(),
         secrets: listener.secrets.len(),
         // The usual answer is not worth a mention.
         answer: (is_refused || listener.forwarder.is_some()).then_some(response.status()),
@@ -176,7 +190,7 @@ impl Listener {
             now,
             tolerance: TOLERANCE,
         };
-        (!self.secrets.is_empty()).then(|| diagnose(headers, body, &context))
+        (!self.secrets.is_empty()).then(|| diagnose_with(self.signature.as_deref(), headers, body, &context))
     }
 }
 

@@ -2,6 +2,7 @@
 
 mod check;
 mod destination;
+mod mapped;
 mod source;
 mod splitter;
 
@@ -12,12 +13,13 @@ use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
 use recadero_core::decide::ids::{EventType, WorkspaceId};
 use recadero_core::decide::input::typed::choice;
+use recadero_core::decide::sources::Sources;
 use tokio::time::interval;
 use url::Url;
 
 use self::destination::Destination;
 use self::source::Source;
-use crate::config::AmqpOptions;
+use crate::config::{AmqpOptions, EventRuleOptions, SourcesOptions};
 use crate::input::flags::{self, ApiToken, Cleaned};
 
 /// The maximum number of events in a batch. The next batch is sent when all of them are confirmed.
@@ -33,7 +35,9 @@ Examples:
   recadero publish --type message.sent --count 500 --rate 50   Publish 50 events per second for 10 seconds
   recadero publish --file events.ndjson                        Publish your own events
   recadero publish --api http://127.0.0.1:8080 --token TOKEN   Publish over HTTP, for example to `recadero dev`
-  recadero publish --check --file events.ndjson                Find values that receivers may write differently";
+  recadero publish --check --file events.ndjson                Find values that receivers may write differently
+  recadero publish --check --file messages.json --sources-file sources.yaml
+                                                               Show what messages of sources would become";
 
 /// Publish sample events or your own events
 ///
@@ -61,6 +65,10 @@ pub struct Options {
     ///
     /// Many receivers parse the body and sign what `JSON.stringify` makes of it, instead of the raw body. This option
     /// lists the values that would change, such as 1.0 or integers of more than 15 digits, and fails if there are any.
+    ///
+    /// With --sources-file, --file has messages of sources instead: bodies for the first source, or objects with the fields
+    /// exchange, routing_key, headers, properties and body. This option shows the event that each would become, and fails
+    /// if one would be rejected.
     #[arg(long, help_heading = EVENTS)]
     check: bool,
     /// URL of the API, to publish over HTTP instead of to RabbitMQ
@@ -71,6 +79,10 @@ pub struct Options {
     token: Option<String>,
     #[command(flatten)]
     amqp: AmqpOptions,
+    #[command(flatten)]
+    sources: SourcesOptions,
+    #[command(flatten)]
+    rules: EventRuleOptions,
 }
 
 const EVENTS: &str = "Events";
@@ -79,7 +91,7 @@ const HTTP: &str = "HTTP";
 /// Publishes the events, or only checks them.
 pub fn run(options: Options) -> anyhow::Result<()> {
     if options.check {
-        return super::block_on(check::check(&options));
+        return run_check(&options);
     }
     let destination = match (&options.api, &options.token) {
         (Some(api), Some(token)) => Destination::api(api, ApiToken::parse(token)?)?,
@@ -90,6 +102,17 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         destination.close().await;
         result
     })
+}
+
+fn run_check(options: &Options) -> anyhow::Result<()> {
+    let sources = match options.sources.is_set("sources-file") {
+        true => options.sources.check(&options.amqp.check("publish")?.topology)?,
+        false => Sources::default(),
+    };
+    match options.file.as_ref().filter(|_| !sources.as_slice().is_empty()) {
+        Some(file) => super::block_on(mapped::check(file, options.count, &sources, &options.rules.check()?)),
+        None => super::block_on(check::check(options)),
+    }
 }
 
 async fn publish_all(options: &Options, destination: &Destination) -> anyhow::Result<()> {
@@ -129,7 +152,7 @@ fn batch_size(rate: u32) -> usize {
 }
 
 fn workspace(text: &str) -> Result<WorkspaceId, String> {
-    WorkspaceId::parse(text).ok_or_else(|| "expected 1 to 128 characters of A-Z a-z 0-9 . _ -".to_owned())
+    WorkspaceId::parse(text).ok_or_else(|| "expected 1 to 128 characters of A-Z a-z 0-9 . _ - : @ | + =".to_owned())
 }
 
 fn known_type(text: &str) -> Result<EventType, String> {

@@ -161,7 +161,10 @@ async fn serve_components(
         store: components.store.clone(),
         sender: components.sender.clone(),
         publisher: components.publisher.clone(),
-        rejected_messages: Arc::new(AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone())),
+        rejected_messages: Arc::new(
+            AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone())
+                .with_sources(settings.sources.clone()),
+        ),
         exchange: settings.amqp.topology.exchange.clone(),
         policy: settings.policy.clone(),
         event_types: settings.event_types.clone(),
@@ -269,7 +272,13 @@ fn build_components(settings: &Settings, store: Arc<RedisStore>, telemetry: Tele
         true => publisher.declaring_outcomes(settings.declare),
         false => publisher,
     });
-    let broker = AmqpBroker::new(&amqp.url, amqp.topology.clone(), settings.declare, publisher.clone());
+    let broker = AmqpBroker::with_sources(
+        &amqp.url,
+        amqp.topology.clone(),
+        settings.sources.clone(),
+        settings.declare,
+        publisher.clone(),
+    );
 
     let egress = &settings.egress;
     let options = HttpOptions {
@@ -281,7 +290,7 @@ fn build_components(settings: &Settings, store: Arc<RedisStore>, telemetry: Tele
     let lookup = SystemLookup::new(egress.name_servers.clone());
     let sender = HttpSender::new(&options, Arc::new(egress.guard.clone()), Arc::new(lookup), clock.clone())
         .map_err(|error| ConfigError::new("ca-file", error))?;
-    let sender: Arc<dyn Sender> = Arc::new(sender);
+    let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
     let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
     let writer = EmailWriter { store: store.clone(), policy, public_url, platform: settings.console.name.clone() };
     let notice_urls = UrlChannel::all(&writer, &sender, &clock);

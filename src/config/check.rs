@@ -4,6 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
 use recadero_core::decide::ids::EventType;
+use recadero_core::decide::policy::{ALL_PLANS, Plans};
 use recadero_core::decide::text::check_name;
 use recadero_core::sensitive::Sensitive;
 use recadero_notify::smtp::Sender;
@@ -46,6 +47,11 @@ pub fn redis_prefix(text: &str) -> Result<String, String> {
 /// Parses an event type.
 pub fn event_type(text: &str) -> Result<EventType, String> {
     EventType::parse(text).ok_or_else(|| invalid(text, "an event type of 1 to 128 characters: A-Z a-z 0-9 . _ -"))
+}
+
+/// Parses a plan that includes webhooks, or `*` for all.
+pub fn entitled_plan(text: &str) -> Result<String, String> {
+    if text == ALL_PLANS { Ok(text.to_owned()) } else { Plans::check_name(text) }
 }
 
 /// Parses a token or key. It must be long enough and fit into an HTTP header.

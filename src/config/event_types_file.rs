@@ -1,5 +1,5 @@
 //! The file with descriptions of event types (`RECADERO_EVENT_TYPES_FILE`), in YAML or JSON. Its fields have the names
-//! that they have in responses of the API. `crates/core/events/contact.lifecycle.updated.yaml` is an example.
+//! that they have in responses of the API. `crates/core/events/platform.yaml` is an example.
 //!
 //! An error names the file, the event type and the reason.
 
@@ -33,9 +33,28 @@ const TEXT_CHARS_MAX: usize = 300;
 /// The id of a sample that has none.
 const SAMPLE_ID: &str = "sample";
 
+/// The valid content of the file.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct EventTypesFile {
+    pub descriptions: Vec<Description>,
+    pub replaces_built_in: bool,
+}
+
+impl EventTypesFile {
+    /// The catalogue of an installation with this file, and with these further types.
+    pub fn with_extra(self, extra: impl IntoIterator<Item = EventType>) -> EventTypes {
+        match self.replaces_built_in {
+            true => EventTypes::without_built_in(extra, self.descriptions),
+            false => EventTypes::with_descriptions(extra, self.descriptions),
+        }
+    }
+}
+
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Catalogue {
+    /// Whether the built-in types exist even if the file does not list them. By default they do.
+    built_in: Option<bool>,
     event_types: Vec<Entry>,
 }
 
@@ -60,17 +79,21 @@ struct Texts {
 }
 
 /// Reads and validates the file. Its extension says whether it is JSON; otherwise, it is YAML.
-pub fn read(path: &str) -> Result<Vec<Description>, String> {
+pub fn read(path: &str) -> Result<EventTypesFile, String> {
     let text = input::read_text(path, FILE_BYTES_MAX).map_err(|problem| format!("{path:?} {problem}"))?;
     parse(&text, path.to_ascii_lowercase().ends_with(".json")).map_err(|problem| format!("{path:?}: {problem}"))
 }
 
-fn parse(text: &str, is_json: bool) -> Result<Vec<Description>, String> {
+fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
     let catalogue = if is_json { json::read(text) } else { yaml::Document::parse(text).and_then(|file| file.read()) };
     let catalogue: Catalogue = catalogue.map_err(|mistake| mistake.to_string())?;
     let count = catalogue.event_types.len();
     if count > ENTRIES_MAX {
         return Err(format!("the file has {count} event types; the maximum is {ENTRIES_MAX}"));
+    }
+    let replaces_built_in = catalogue.built_in == Some(false);
+    if replaces_built_in && count == 0 {
+        return Err("event_types is empty and built_in is false; list at least one event type".to_owned());
     }
     let mut names = BTreeSet::new();
     let check_entry = |entry: Entry| {
@@ -80,7 +103,8 @@ fn parse(text: &str, is_json: bool) -> Result<Vec<Description>, String> {
         }
         describe(event_type.clone(), entry).map_err(|problem| format!("{event_type}: {problem}"))
     };
-    catalogue.event_types.into_iter().map(check_entry).collect()
+    let descriptions = catalogue.event_types.into_iter().map(check_entry).collect::<Result<_, _>>()?;
+    Ok(EventTypesFile { descriptions, replaces_built_in })
 }
 
 /// Validates an entry. What it leaves out stays as it is for a built-in type.

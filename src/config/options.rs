@@ -5,6 +5,7 @@
 
 use std::convert::Infallible;
 use std::net::SocketAddr;
+use std::sync::Arc;
 use std::time::Duration;
 
 use clap::{ArgAction, Args};
@@ -12,7 +13,8 @@ use ipnet::IpNet;
 use recadero_amqp::AmqpUrl;
 use recadero_api::{AccentColor, Spanish, Theme};
 use recadero_core::decide::attempt::SuccessRule;
-use recadero_core::decide::event_types::Description;
+use recadero_core::decide::custom_signature::CustomSignature;
+use recadero_core::decide::event_types::UnknownEventTypes;
 use recadero_core::decide::ids::EventType;
 use recadero_core::decide::policy::{GoneRule, OnExhausted, Plans, QuotaScope};
 use recadero_core::sensitive::Sensitive;
@@ -22,8 +24,9 @@ use recadero_sender::EgressProxy;
 use recadero_telemetry::log::LogFormat;
 use url::Url;
 
+use super::event_types_file::EventTypesFile;
 use super::parse::{choice, count, duration, size};
-use super::{check, event_types_file};
+use super::{check, event_types_file, signature};
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -33,9 +36,6 @@ const YEAR: Duration = Duration::from_secs(31_557_600);
 
 /// The content of a file. Clap would take `Vec<u8>` for a list.
 pub type Pem = Vec<u8>;
-
-/// The descriptions of event types in a file.
-pub type Descriptions = Vec<Description>;
 
 /// All options, in the order of the help.
 #[derive(Args, Clone)]
@@ -135,6 +135,18 @@ pub struct Intake {
     #[arg(long, env = "RECADERO_AMQP_PREFETCH", value_name = "COUNT")]
     #[arg(default_value = "512", value_parser = count::<u16>(1..=65_535))]
     pub amqp_prefetch: u16,
+    #[command(flatten)]
+    pub sources: SourcesFile,
+}
+
+/// The sources, which the commands that bind them and that check their messages need, too.
+#[derive(Args, Clone)]
+#[command(next_help_heading = "RabbitMQ")]
+pub struct SourcesFile {
+    /// File that binds exchanges of other services and says where their messages have the parts of an event, in YAML or
+    /// JSON
+    #[arg(long, env = "RECADERO_SOURCES_FILE", value_name = "FILE")]
+    pub sources_file: Option<String>,
 }
 
 #[derive(Args, Clone)]
@@ -278,10 +290,14 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_RETRY_AFTER_MAX", value_name = "DURATION")]
     #[arg(default_value = "15m", value_parser = duration(Duration::ZERO..=DAY))]
     pub retry_after_max: Duration,
-    /// Response status that counts as delivered
+    /// Statuses that count as delivered; also a list such as 200,204
     #[arg(long, env = "RECADERO_SUCCESS", value_name = "STATUS", default_value = "200")]
-    #[arg(value_parser = choice(&[("200", SuccessRule::Exactly200), ("2xx", SuccessRule::Any2xx)]))]
+    #[arg(value_parser = super::parse::Success)]
     pub success: SuccessRule,
+    /// Let each endpoint choose the statuses that count as delivered
+    #[arg(long, env = "RECADERO_ENDPOINT_SUCCESS", value_name = "BOOL")]
+    #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub endpoint_success: bool,
     /// What the status 410 (Gone) does: disable the endpoint at once, or fail the attempt like other statuses
     #[arg(long, env = "RECADERO_GONE", value_name = "RULE", default_value = "disable")]
     #[arg(value_parser = choice(&[("disable", GoneRule::Disable), ("fail", GoneRule::Fail)]))]
@@ -315,9 +331,12 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_VERIFY_URLS", value_name = "BOOL")]
     #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub verify_urls: bool,
-    /// Plans that include webhooks
+    /// Signature to send beside Recadero's own: github, stripe, shopify, svix, or a description in YAML or JSON
+    #[arg(long, env = "RECADERO_SIGNATURE", value_name = "SIGNATURE", value_parser = signature::parse)]
+    pub signature: Option<Arc<CustomSignature>>,
+    /// Plans that include webhooks, or * for all
     #[arg(long, env = "RECADERO_ENTITLED_PLANS", value_name = "LIST")]
-    #[arg(default_value = "advanced,enterprise", value_delimiter = ',', value_parser = Plans::check_name)]
+    #[arg(default_value = "advanced,enterprise", value_delimiter = ',', value_parser = check::entitled_plan)]
     pub entitled_plans: Vec<String>,
     /// Plan of a workspace that was never set up
     #[arg(long, env = "RECADERO_DEFAULT_PLAN", value_name = "PLAN")]
@@ -327,6 +346,12 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_EXTRA_EVENT_TYPES", value_name = "LIST")]
     #[arg(value_delimiter = ',', value_parser = check::event_type)]
     pub extra_event_types: Vec<EventType>,
+    /// What becomes of events of other types: reject, accept or ignore
+    #[arg(long, env = "RECADERO_UNKNOWN_EVENT_TYPES", value_name = "RULE", default_value = "reject")]
+    #[arg(value_parser = choice(&[
+        ("reject", UnknownEventTypes::Reject), ("accept", UnknownEventTypes::Accept), ("ignore", UnknownEventTypes::Ignore),
+    ]))]
+    pub unknown_event_types: UnknownEventTypes,
     #[command(flatten)]
     pub catalogue: Catalogue,
     /// Maximum size of an event; larger events are rejected
@@ -342,10 +367,10 @@ pub struct Rules {
 /// The event catalogue, which the commands that print documents need, too.
 #[derive(Args, Clone)]
 pub struct Catalogue {
-    /// File that describes event types, in YAML or JSON: names, samples, schemas, plans. It adds types and can describe
-    /// the standard ones differently
+    /// File that describes event types, in YAML or JSON: names, samples, schemas, plans. It adds types and can change or
+    /// replace the standard ones
     #[arg(long, env = "RECADERO_EVENT_TYPES_FILE", value_name = "FILE", value_parser = event_types_file::read)]
-    pub event_types_file: Option<Descriptions>,
+    pub event_types_file: Option<EventTypesFile>,
 }
 
 /// Limits on what is kept and on concurrency.

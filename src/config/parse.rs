@@ -1,12 +1,15 @@
 //! Parsers for numbers, durations, sizes and choices. An error says what is wrong with the value and what is expected.
 
+use std::ffi::OsStr;
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::str::FromStr;
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use clap::builder::{PossibleValuesParser, TypedValueParser};
+use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
+use clap::{Arg, Command};
+use recadero_core::decide::success::SuccessRule;
 
 /// The error for a value that may be shown. Values that can contain a secret must not be passed to it.
 pub fn invalid(text: &str, expected: impl fmt::Display) -> String {
@@ -46,6 +49,24 @@ pub fn size(range: RangeInclusive<u64>) -> impl TypedValueParser<Value = u64> {
 pub fn choice<T: Copy + Send + Sync>(choices: &'static [(&str, T)]) -> impl TypedValueParser<Value = T> {
     let names = PossibleValuesParser::new(choices.iter().map(|(name, _)| *name));
     names.map(|text| choices.iter().find(|(name, _)| *name == text).expect("one of the names").1)
+}
+
+/// Parses a success rule. The help and completions offer the two that have names.
+#[derive(Clone)]
+pub struct Success;
+
+impl TypedValueParser for Success {
+    type Value = SuccessRule;
+
+    fn parse_ref(&self, command: &Command, argument: Option<&Arg>, value: &OsStr) -> Result<SuccessRule, clap::Error> {
+        let expected = "200, 2xx or a list of statuses from 200 to 599, such as 200,204";
+        let parse = move |text: &str| text.parse::<SuccessRule>().map_err(|_| invalid(text, expected));
+        parse.parse_ref(command, argument, value)
+    }
+
+    fn possible_values(&self) -> Option<Box<dyn Iterator<Item = PossibleValue> + '_>> {
+        Some(Box::new(["200", "2xx"].into_iter().map(PossibleValue::new)))
+    }
 }
 
 /// A number or a size.

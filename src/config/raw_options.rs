@@ -121,6 +121,20 @@ impl<T: Args> RawOptions<T> {
         RawOptions(self.0.clone(), PhantomData)
     }
 
+    /// Reads the command line and the environment. The command has only the options for which `has_flag` is true.
+    pub(super) fn collect(matches: &ArgMatches, has_flag: fn(&Arg) -> bool) -> Self {
+        let mut values = BTreeMap::new();
+        for argument in arguments::<T>() {
+            let id = argument.get_id().as_str();
+            let is_given = has_flag(&argument) && matches.value_source(id) == Some(ValueSource::CommandLine);
+            let given = is_given.then(|| matches.get_one::<OsString>(id)).flatten().filter(|value| !value.is_empty());
+            // An empty flag is treated as unset, so the environment variable applies.
+            let value = given.cloned().or_else(|| std::env::var_os(variable(&argument)));
+            values.extend(value.map(|value| (flag(&argument).to_owned(), value)));
+        }
+        Self(values, PhantomData)
+    }
+
     /// Parses the values into their types.
     pub(super) fn parse(&self) -> Result<T, ConfigError> {
         let mut flags = Vec::new();
@@ -165,16 +179,7 @@ impl<T: Args> RawOptions<T> {
 
 impl<T: Args> FromArgMatches for RawOptions<T> {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
-        let mut values = BTreeMap::new();
-        for argument in arguments::<T>() {
-            let id = argument.get_id().as_str();
-            let is_given = matches.value_source(id) == Some(ValueSource::CommandLine);
-            let given = matches.get_one::<OsString>(id).filter(|value| is_given && !value.is_empty());
-            // An empty flag is treated as unset, so the environment variable applies.
-            let value = given.cloned().or_else(|| std::env::var_os(variable(&argument)));
-            values.extend(value.map(|value| (flag(&argument).to_owned(), value)));
-        }
-        Ok(Self(values, PhantomData))
+        Ok(Self::collect(matches, |_| true))
     }
 
     fn update_from_arg_matches(&mut self, matches: &ArgMatches) -> Result<(), clap::Error> {
@@ -199,7 +204,7 @@ fn derived<T: Args>() -> Vec<Arg> {
 }
 
 /// The same arguments for the command line. They accept any text, and each secret has another one for a file.
-fn arguments<T: Args>() -> Vec<Arg> {
+pub(super) fn arguments<T: Args>() -> Vec<Arg> {
     let mut arguments = Vec::new();
     for derived in derived::<T>() {
         let any_text = AnyText(derived.get_possible_values());

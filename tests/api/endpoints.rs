@@ -181,7 +181,8 @@ async fn an_invalid_endpoint_is_refused_with_the_name_of_the_field(kind: StoreKi
         ("rate", json!({"events": 1, "burst": 10_001}), "422 invalid_body rate.burst: must be 1 to 10000"),
         ("rate", json!({"events": 1, "per_minute": 1}), "422 invalid_body rate.per_minute: unknown field"),
         ("recover", json!("yes"), "422 invalid_body recover: "),
-        ("secret", json!("whsec_mine"), "422 invalid_body secret: unknown field"),
+        ("secret", json!(""), "422 invalid_body secret: must have 1 to 1024 characters"),
+        ("password", json!("mine"), "422 invalid_body password: unknown field"),
     ] {
         let body = with(field, value.clone());
         let created = service.post(ENDPOINTS, &body).await;

@@ -89,7 +89,7 @@ async fn invalid_events_are_refused(kind: StoreKind) {
         (r#"{"a":1}"#.to_owned(), "422 invalid_body event_type: is missing"),
         (r#"{"event_type":7}"#.to_owned(), "422 invalid_body event_type: must be a string"),
         (r#"{"event_type":"message.read"}"#.to_owned(), "422 invalid_event_type event_type: "),
-        (r#"{"event_type":"message.sent","event_id":"a.b"}"#.to_owned(), "422 invalid_body event_id: "),
+        (r#"{"event_type":"message.sent","event_id":"a b"}"#.to_owned(), "422 invalid_body event_id: "),
         (r#"{"event_type":"message.sent","event_id":7}"#.to_owned(), "422 invalid_body event_id: "),
         (r#"{"event_type":"message.sent","event_id":""}"#.to_owned(), "422 invalid_body event_id: "),
         (r#"{"event_type":"message.sent","a":1,"a":2}"#.to_owned(), "422 invalid_body "),

@@ -79,6 +79,7 @@ impl Sink for RecordedTelemetry {
             TelemetryEvent::Enabled { .. } => "enabled".to_owned(),
             TelemetryEvent::Disabled { reason, .. } => format!("disabled {}", reason.as_str()),
             TelemetryEvent::Dropped { reason, count, .. } => format!("dropped {} {count}", reason.as_str()),
+            TelemetryEvent::HandedOver { count, .. } => format!("handed over {count}"),
             TelemetryEvent::Resent { count, .. } => format!("resent {count}"),
             TelemetryEvent::Request { method, route, status, .. } => {
                 self.1.lock().unwrap().push(format!("{method} {route} {status}"));

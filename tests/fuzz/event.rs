@@ -91,8 +91,13 @@ fn expected(published: &PublishedMessage<'_>) -> Result<Expected, &'static str> 
         Header::Integer(number) => number.to_string(),
         Header::Other => return Err("invalid_workspace_id"),
     };
-    let is_allowed = |c: char| matches!(c, 'A'..='Z' | 'a'..='z' | '0'..='9' | '.' | '_' | '-');
-    if workspace.is_empty() || workspace.len() > 128 || !workspace.chars().all(is_allowed) {
+    let is_allowed = |c: char| matches!(c, 'A'..='Z' | 'a'..='z' | '0'..='9' | '.' | '_' | '-') || ":@|+=".contains(c);
+    let is_step_in_path = |id: &str| id == "." || id == "..";
+    if workspace.is_empty()
+        || workspace.len() > 128
+        || !workspace.chars().all(is_allowed)
+        || is_step_in_path(&workspace)
+    {
         return Err("invalid_workspace_id");
     }
     let id_in_body = match body.get("event_id") {
@@ -105,7 +110,7 @@ fn expected(published: &PublishedMessage<'_>) -> Result<Expected, &'static str> 
         (None, None) => return Err("missing_event_id"),
         (property, id) => id.unwrap_or_else(|| property.unwrap_or_default().to_owned()),
     };
-    if id.is_empty() || id.len() > 128 || !id.chars().all(|c| matches!(c, '!'..='~') && c != '.') {
+    if id.is_empty() || id.len() > 128 || !id.chars().all(|c| matches!(c, '!'..='~')) || is_step_in_path(&id) {
         return Err("invalid_event_id");
     }
     match body.get("event_type") {

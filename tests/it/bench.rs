@@ -38,6 +38,16 @@ async fn a_full_queue_is_delivered_in_order_and_without_loss() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn events_of_a_source_are_measured_in_turns_with_ordinary_ones() {
+    let report = bench(&["--events", "1000", "--endpoints", "10", "--lanes", "4", "--mapping", "--turns", "1"]).await;
+    for run in [&report["mapped"][0], &report["service"][0]] {
+        assert_eq!((&run["deliveries"], &run["order"]["right"]), (&1000.into(), &true.into()), "{report}");
+    }
+    assert!(report["ratio"]["median"].as_f64() > Some(0.0), "{report}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn order_per_contact_is_kept_while_some_endpoints_hang_or_fail() {
     let load = ["--events", "4000", "--endpoints", "20", "--lanes", "8", "--fan-out", "2", "--workspaces", "2"];
     let report = bench(&[&load[..], &["--hanging", "0.1", "--failing", "0.1", "--rate", "1000"]].concat()).await;

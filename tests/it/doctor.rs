@@ -41,7 +41,7 @@ fn assert_named(findings: &[String], words: &[&str]) {
 }
 
 /// Starts a name server that knows no names.
-fn start_name_server() -> String {
+pub fn start_name_server() -> String {
     let socket = UdpSocket::bind("127.0.0.1:0").unwrap();
     let address = socket.local_addr().unwrap().to_string();
     std::thread::spawn(move || {

@@ -32,7 +32,7 @@ async fn a_field_may_reach_its_limit_and_the_error_names_it() {
     let endpoint = service.connect("acme", "https://r.example/").await.path();
     let oauth2 = |n| json!({"auth": {"type": "oauth2", "token_url": "https://t.example/", "client_id": "a", "params": fields(n)}});
     type Body<'a> = &'a dyn Fn(usize) -> Value;
-    let of_endpoint: [(&str, Body); 13] = [
+    let of_endpoint: [(&str, Body); 16] = [
         ("`url`", &|n| json!({"url": format!("https://r.example/{}", text(n - 18))})),
         ("`events`", &|n| json!({"events": vec!["message.sent"; n]})),
         ("`description`", &|n| json!({"description": text(n)})),
@@ -43,6 +43,12 @@ async fn a_field_may_reach_its_limit_and_the_error_names_it() {
         ("levels of a pattern", &|n| json!({"conditions": {"message.sent": nested(n, json!([1]))}})),
         ("text in `auth`", &|n| json!({"auth": {"type": "basic", "username": "a", "password": text(n)}})),
         ("`auth.params`", &oauth2),
+        ("`external_id`", &|n| json!({"external_id": text(n)})),
+        ("an imported secret", &|n| json!({"secret": text(n)})),
+        (
+            "`older_secrets`",
+            &|n| json!({"older_secrets": vec![json!({"secret": "a", "until": "2099-01-01T00:00:00Z"}); n]}),
+        ),
         ("`rate.events`", &|n| json!({"rate": {"events": n}})),
         ("`rate.per_seconds`", &|n| json!({"rate": {"events": 1, "per_seconds": n}})),
         ("`rate.burst`", &|n| json!({"rate": {"events": 1, "burst": n}})),

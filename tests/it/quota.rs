@@ -202,7 +202,8 @@ async fn each_warning_change_of_status_and_dropped_event_is_published_once() {
     assert_eq!((&disabled[0]["workspace"], &disabled[0]["reason"]), (&json!("acme"), &json!("quota")));
     let enabled = with_type(&messages, "endpoint.enabled");
     assert_eq!((enabled.len(), &enabled[0]["workspace"]), (1, &json!("acme")));
-    assert_eq!(with_type(&of_acme, "endpoint.warning").len(), 1, "one warning per window, beyond half of the quota");
+    let warnings: Vec<_> = with_type(&of_acme, "endpoint.warning").iter().map(|body| &body["reason"]).collect();
+    assert_eq!(warnings, ["dropped", "quota"], "one of the first drop, and one per window beyond half of the quota");
     let dropped: Vec<_> =
         with_type(&of_acme, "event.dropped").iter().map(|body| (&body["event"], &body["reason"])).collect();
     let mut dropped: Vec<u32> = dropped

@@ -102,7 +102,7 @@ fn invalid_messages() -> Vec<(&'static str, &'static str, BasicProperties, Vec<u
         ("invalid_workspace_id", sent, workspace(text(&too_long)), bytes("{}")),
         ("invalid_workspace_id", sent, workspace(AMQPValue::Boolean(true)), bytes("{}")),
         ("missing_event_id", sent, no_id(), bytes("{}")),
-        ("invalid_event_id", sent, event("acme", "a.b"), bytes("{}")),
+        ("invalid_event_id", sent, event("acme", "a b"), bytes("{}")),
         ("invalid_event_id", sent, event("acme", &too_long), bytes("{}")),
         ("invalid_event_id", sent, no_id(), bytes("{\"event_id\":\"a b\"}")),
         ("invalid_event_id", sent, no_id(), bytes("{\"event_id\":7}")),

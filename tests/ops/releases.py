@@ -417,6 +417,9 @@ def observe(site, facts, meanwhile=lambda: None):
         wait_for("the notices", lambda: site.pending_notices() == 0)
         old_ids = {outcome["message_id"] for outcome in seen["outcomes"]}
         seen["later_outcomes"] = sorted(
-            [outcome["type"], outcome["endpoint"], outcome["message_id"] in old_ids] for outcome in read_outcomes(site)
+            [outcome["type"], outcome["endpoint"], outcome["message_id"] in old_ids]
+            for outcome in read_outcomes(site)
+            # The releases do not warn of drops.
+            if (outcome["type"], outcome.get("reason")) != ("endpoint.warning", "dropped")
         )
     return seen

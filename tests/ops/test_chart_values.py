@@ -390,6 +390,14 @@ class Options(unittest.TestCase):
         self.assertEqual(endpoints["ports"], [{"port": 443}, {"port": 8443}])
         self.assertIn({"ipBlock": {"cidr": "10.20.0.0/16"}}, endpoints["to"])
 
+    def test_a_platform_can_bring_its_own_signature_and_event_types(self):
+        objects, _ = GOOD["good-foreign-platform"]
+        ((_, template),) = serving(objects)
+        self.assertEqual(json.loads(environment(objects, template)["RECADERO_SIGNATURE"])["signed"], "{time}.{body}")
+        self.assertEqual(environment(objects, template)["RECADERO_UNKNOWN_EVENT_TYPES"], "accept")
+        (file,) = one(objects, "ConfigMap", "demo-recadero-event-types")["data"].values()
+        self.assertIs(json.loads(file)["built_in"], False)
+
     def test_event_types_are_a_file_that_the_binary_accepts(self):
         objects, _ = GOOD["good-event-types"]
         ((name, file),) = one(objects, "ConfigMap", "demo-recadero-event-types")["data"].items()
@@ -409,6 +417,25 @@ class Options(unittest.TestCase):
             done = subprocess.run([BINARY, "openapi", "--event-types-file", path], capture_output=True, text=True, timeout=60)
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertIn("order.placed", json.loads(done.stdout)["webhooks"])
+
+    def test_sources_are_a_file_that_the_service_and_the_hook_read(self):
+        objects, _ = GOOD["good-sources"]
+        own, of_hook = (one(objects, "ConfigMap", f"demo-recadero-{name}") for name in ("sources", "topology"))
+        self.assertEqual((of_hook["data"], of_hook["metadata"]["annotations"]["helm.sh/hook"]), (own["data"], "pre-install,pre-upgrade"))
+        ((name, file),) = own["data"].items()
+        for pod, template in pods(objects):
+            (mount,), (volume,) = template["spec"]["containers"][0]["volumeMounts"], template["spec"]["volumes"]
+            self.assertEqual(volume["configMap"]["name"], (of_hook if pod.endswith("-topology") else own)["metadata"]["name"])
+            self.assertEqual(environment(objects, template)["RECADERO_SOURCES_FILE"], f"{mount['mountPath']}/{name}", pod)
+        ((_, template),) = serving(objects)
+        self.assertIn("checksum/sources", template["metadata"]["annotations"])
+        message = json.dumps({"routing_key": "message.sent.acme", "body": {"type": "message.sent", "data": {}}})
+        with tempfile.TemporaryDirectory() as directory:
+            path = Path(directory) / name
+            path.write_text(file, encoding="utf-8")
+            command = [BINARY, "publish", "--check", "--file", "-", "--sources-file", path]
+            done = subprocess.run(command, input=message, capture_output=True, text=True, timeout=60)
+        self.assertRegex(done.stdout, r"workspace +acme", done.stderr)
 
     def test_the_binary_accepts_the_options(self):
         # Both listeners have the same address. The binary checks that last, so its complaint means that all else is valid.

@@ -132,7 +132,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::AnySuccess,
-        file: "crates/core/src/decide/attempt.rs",
+        file: "crates/core/src/decide/success.rs",
         correct: "status == 200",
         wrong: "Self::Any2xx.accepts(status)",
     },
@@ -163,7 +163,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::ClaimsDisabled,
         file: "crates/memory/src/store/state/endpoint.rs",
-        correct: "self.disabled.is_none()",
+        correct: "!self.is_paused && «self.disabled.is_none()»",
         wrong: "true",
     },
     Patch {
@@ -287,10 +287,10 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::ReconnectAsFailure,
         file: "crates/delivery/src/worker.rs",
-        correct: "attempted.result.outcome(context.policy.success)",
+        correct: "attempted.result.outcome(success)",
         wrong: "match attempted.transport.reconnected {
                     true => Outcome::Failed(recadero_core::decide::attempt::FailureReason::Protocol),
-                    false => attempted.result.outcome(context.policy.success),
+                    false => attempted.result.outcome(success),
                 }",
     },
     Patch {
@@ -386,6 +386,30 @@ const PATCHES: &[Patch] = &[
         file: "crates/memory/src/store/state/restore.rs",
         correct: "lane.is_leased(now_ms)",
         wrong: "false",
+    },
+    Patch {
+        bug: Bug::HandsOverTooMany,
+        file: "crates/memory/src/store/state/hand_over.rs",
+        correct: "*first <= last_seq",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::HandoverLeavesNamed,
+        file: "crates/memory/src/store/state/hand_over.rs",
+        correct: "let HandoverRequest { last_seq, limit } = «request»",
+        wrong: "HandoverRequest { last_seq: request.last_seq - 1, ..request }",
+    },
+    Patch {
+        bug: Bug::HandsOverOneStep,
+        file: "crates/memory/src/store/state/hand_over.rs",
+        correct: "any(|seq| «seq <= last_seq»)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::HandoverKeepsDropped,
+        file: "crates/memory/src/store/state/dropped_list.rs",
+        correct: "self.by_seq.keys().next().copied()",
+        wrong: "None",
     },
     Patch {
         bug: Bug::RestoresOneStep,

@@ -5,11 +5,12 @@
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
 //!   possible, and [`quota`] counts failures.
 //! - [`memory`] follows the memory of the store.
-//! - [`restoration`] follows dropped events back into their lanes.
+//! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
 
 mod at_end;
 mod attempts;
+mod handover;
 mod health;
 mod memory;
 mod model;
@@ -99,6 +100,8 @@ pub enum Invariant {
     /// Section 4, *Restoring dropped events*: an event is restored if, and only if, the owner has not discarded it, no
     /// later one of its lane was delivered, and the backlog has room. No event expires soon after that.
     Restoration,
+    /// Section 4, *Taking over from another sender*: the events up to the named one are removed, and no others.
+    Handover,
     /// Section 2, *Outcomes*, and section 4, *Notices*: there is one notice for each disabling, enabling and drop.
     Notices,
     /// Section 4, *Memory*: history gives way first. Events are evicted only from inactive endpoints, and only if the

@@ -12,11 +12,14 @@ const SEEDS: u64 = 2_000;
 /// save time: if scenarios change, the others are tried.
 fn assert_found(bug: Bug, first_seed: u64) {
     bugs::assert_applied(bug);
-    let violation = |seed: u64| run(&Scenario::from_seed(seed)).1.into_iter().next();
-    let find = || std::iter::once(first_seed).chain(0..SEEDS).find_map(|seed| Some((seed, violation(seed)?)));
+    let violation = |scenario: &Scenario| run(scenario).1.into_iter().next();
+    let others = std::iter::once(first_seed).chain(0..SEEDS).map(Scenario::from_seed);
+    let mut scenarios = std::iter::once(Scenario::without_stories(first_seed)).chain(others);
+    let find = || scenarios.find_map(|scenario| violation(&scenario).map(|found| (scenario, found)));
     let found = testing::with_bug(bug, find);
-    let Some((seed, found)) = found else { panic!("{bug:?} violates no invariant in {SEEDS} seeds") };
-    assert_eq!(violation(seed), None, "seed {seed} also fails without {bug:?}");
+    let Some((scenario, found)) = found else { panic!("{bug:?} violates no invariant in {SEEDS} seeds") };
+    let seed = scenario.seed;
+    assert_eq!(violation(&scenario), None, "seed {seed} also fails without {bug:?}");
     println!("{bug:?} is found by seed {seed}: {:?} {}", found.invariant, found.text);
 }
 
@@ -106,6 +109,10 @@ bugs! {
     restores_beyond_limit RestoresBeyondLimit 0,
     restores_to_newest_lanes RestoresToNewestLanes 0,
     restores_behind_head RestoresBehindHead 0,
+    hands_over_too_many HandsOverTooMany 0,
+    handover_leaves_named HandoverLeavesNamed 0,
+    hands_over_one_step HandsOverOneStep 0,
+    handover_keeps_dropped HandoverKeepsDropped 0,
     restored_expire RestoredExpire 0,
     held_without_disabling HeldWithoutDisabling 0,
     hold_ignored HoldIgnored 0,

@@ -12,6 +12,7 @@ use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
+use recadero::store::hand_over::HandoverRequest;
 use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Token};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
@@ -42,6 +43,7 @@ pub enum Op {
     DeleteEndpoint(WorkspaceId, EndpointId),
     Enable(WorkspaceId, EndpointId, bool),
     Restore(WorkspaceId, EndpointId, RestoreRequest),
+    HandOver(WorkspaceId, EndpointId, HandoverRequest),
     Disable(WorkspaceId, EndpointId),
     Resend(WorkspaceId, EndpointId, ResendFrom, Vec<EventId>),
     Unblock(LaneId, EventId, Unblock),
@@ -82,6 +84,14 @@ impl OpLog {
         }
     }
 
+    /// Whether the last logged operations are rounds of maintenance, one of them in this partition.
+    pub fn is_maintained(&self, partition: Partition) -> bool {
+        let Some(ops) = &self.ops else { return true };
+        let ops = ops.lock().unwrap();
+        let rounds = ops.iter().rev().map_while(|it| if let Op::Maintain(it) = it.op { Some(it) } else { None });
+        rounds.into_iter().any(|it| it == partition)
+    }
+
     /// Applies an operation and logs it.
     pub async fn apply(&self, store: &dyn Store, op: Op) -> String {
         let appender = store.open_appender().await.unwrap();
@@ -116,6 +126,9 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::DeleteEndpoint(workspace, endpoint) => format_reply(&store.delete_endpoint(workspace, endpoint).await),
         Op::Enable(workspace, endpoint, discard) => format_reply(&store.enable(workspace, endpoint, *discard).await),
         Op::Restore(workspace, endpoint, request) => format_reply(&store.restore(workspace, endpoint, *request).await),
+        Op::HandOver(workspace, endpoint, request) => {
+            format_reply(&store.hand_over(workspace, endpoint, *request).await)
+        }
         Op::Disable(workspace, endpoint) => format_reply(&store.disable(workspace, endpoint).await),
         Op::Resend(workspace, endpoint, from, events) => {
             let reply = store.resend(workspace, endpoint, *from, events).await;

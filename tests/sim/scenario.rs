@@ -149,6 +149,14 @@ pub enum Action {
         events_per_step: usize,
         steps_max: usize,
     },
+    /// Removes the events up to a waiting one, which `choice` selects, and enables the endpoint. The API's process crashes
+    /// if that takes more than `steps_max` steps.
+    HandOver {
+        endpoint: usize,
+        choice: usize,
+        events_per_step: usize,
+        steps_max: usize,
+    },
     DeleteEndpoint {
         endpoint: usize,
     },
@@ -219,6 +227,16 @@ pub enum Action {
 
 impl Scenario {
     pub fn from_seed(seed: u64) -> Self {
+        Self::generate(seed, true)
+    }
+
+    /// The same without the stories of exhausted events and handovers. They stop an endpoint for a long time, and so hide
+    /// rare races for which a seed is known.
+    pub fn without_stories(seed: u64) -> Self {
+        Self::generate(seed, false)
+    }
+
+    fn generate(seed: u64, has_stories: bool) -> Self {
         let mut random = Generator(StdRng::seed_from_u64(seed));
         let workspaces = 1 + random.below(2);
         let endpoints: Vec<_> = (0..random.range(1, 4)).map(|_| (random.below(workspaces), random.lanes())).collect();
@@ -294,8 +312,13 @@ impl Scenario {
             scenario.backlog_bytes = bytes.range(64, 400) as u64;
         }
         Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
-        Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
+        if has_stories {
+            Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
+        }
         Generator(StdRng::seed_from_u64(seed | 1 << 60)).add_erasures(&mut scenario);
+        if has_stories {
+            Generator(StdRng::seed_from_u64(seed | 1 << 54)).add_handover(&mut scenario);
+        }
         scenario
     }
 
@@ -457,7 +480,8 @@ impl Generator {
         scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
     }
 
-    /// A receiver that fails until events are dropped or held, once or twice, and an owner who then wants all of them.
+    /// A receiver that fails until events are dropped or held, once or twice, and an owner who then wants all of them,
+    /// or who waits for the automatic recovery.
     fn add_exhaustion(&mut self, scenario: &mut Scenario) {
         if !self.chance(4) {
             return;
@@ -485,10 +509,17 @@ impl Generator {
                 });
             }
         }
-        story.push(Action::Disable { endpoint });
-        story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Slow(self.pick(&[5, 2_000, 4_500])) });
-        for steps_max in [self.range(1, 2), usize::MAX, usize::MAX] {
-            story.push(Action::Restore { endpoint, events_per_step: self.range(1, 3), steps_max });
+        if scenario.holds && self.chance(2) {
+            // Nobody enables the endpoint.
+            (scenario.recovery_s, scenario.leave_disabled, scenario.quota_limit) = (vec![20, 60], true, 30);
+            story.insert(0, Action::ChangeRecovery { endpoint, recover: true });
+            story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Healthy });
+        } else {
+            story.push(Action::Disable { endpoint });
+            story.push(Action::SetBehaviour { endpoint, behaviour: Behaviour::Slow(self.pick(&[5, 2_000, 4_500])) });
+            for steps_max in [self.range(1, 2), usize::MAX, usize::MAX] {
+                story.push(Action::Restore { endpoint, events_per_step: self.range(1, 3), steps_max });
+            }
         }
         let mut at_ms = self.time_ms() / 2;
         for action in story {
@@ -512,6 +543,32 @@ impl Generator {
             let at_ms = published.choose(&mut self.0).copied().unwrap_or(0) + self.duration_ms();
             let (endpoint, contact) = (self.below(scenario.endpoints.len()), self.below(3) as u64);
             scenario.actions.push((at_ms, Action::EraseContact { endpoint, contact }));
+        }
+        scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
+    }
+
+    /// Events that collect for a disabled endpoint, which is then taken over from another sender.
+    fn add_handover(&mut self, scenario: &mut Scenario) {
+        let erases = |(_, action): &(u64, Action)| matches!(action, Action::EraseContact { .. });
+        if scenario.actions.iter().any(erases) || !self.chance(8) {
+            return;
+        }
+        let endpoint = self.below(scenario.endpoints.len());
+        let (workspace, _) = scenario.endpoints[endpoint];
+        let contacts = (0..self.range(3, 9)).map(|_| Some(self.below(3) as u64)).collect();
+        let mut story = vec![Action::Disable { endpoint }, Action::Publish { workspace, contacts }];
+        for steps_max in [1, usize::MAX, usize::MAX] {
+            story.push(Action::HandOver {
+                endpoint,
+                choice: self.below(9),
+                events_per_step: self.range(1, 3),
+                steps_max,
+            });
+        }
+        let mut at_ms = self.time_ms();
+        for action in story {
+            at_ms += 100 + self.below(4_000) as u64;
+            scenario.actions.push((at_ms.min(LENGTH_MS - 1), action));
         }
         scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
     }

@@ -216,6 +216,9 @@ impl Simulation {
             Action::Restore { endpoint, events_per_step, steps_max } => {
                 self.restore(*endpoint, *events_per_step, *steps_max).await;
             }
+            Action::HandOver { endpoint, choice, events_per_step, steps_max } => {
+                self.hand_over(*endpoint, *choice, *events_per_step, *steps_max).await;
+            }
             Action::DeleteEndpoint { endpoint } => self.delete_endpoint(*endpoint).await,
             Action::Recover { endpoint } => self.recover(*endpoint).await,
             Action::Resend { endpoint, back } => self.resend(*endpoint, *back).await,

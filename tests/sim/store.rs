@@ -200,8 +200,12 @@ impl SimStore {
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
         let dropped_before = self.dropped().await;
         let reply = self.memory.maintain(partition, from).await;
-        if reply.as_ref().is_ok_and(|step| !step.dropped.is_empty()) {
+        let has_dropped = reply.as_ref().is_ok_and(|step| !step.dropped.is_empty());
+        if has_dropped {
             self.trace_dropped_by_limit(&dropped_before).await;
+        }
+        // The first round after a delivery can reset the count of events that are gone.
+        if has_dropped || !self.op_log.is_maintained(partition) {
             self.op_log.record(|| (Op::Maintain(partition), op_log::format_maintenance_step(&reply)));
         }
         reply

@@ -121,6 +121,21 @@ pub enum TraceEvent {
     RestorationEnded {
         endpoint: String,
     },
+    /// A waiting or dropped event was removed, because another sender has delivered everything up to `after`.
+    EventHandedOver {
+        endpoint: String,
+        event: String,
+        after: String,
+    },
+    /// A step of a handover has ended, and another one has to follow.
+    HandoverContinues {
+        endpoint: String,
+    },
+    /// All events up to `after` have been removed.
+    HandoverEnded {
+        endpoint: String,
+        after: String,
+    },
     /// The owner ended the wait for a retry.
     EventRetried {
         endpoint: String,

@@ -13,6 +13,7 @@ use recadero::decide::pace;
 use recadero::decide::policy::OnExhausted;
 use recadero::decide::signing::Secrets;
 use recadero::publisher::OutgoingMessage;
+use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::EventState;
 use recadero::store::records::{Config, DroppedEvent, Endpoint, ResendFrom, Unblock, Workspace};
 use recadero::store::restore::{RestoreProgress, RestoreRequest};
@@ -301,6 +302,59 @@ impl Simulation {
                 RestoreProgress::Done { .. } => {
                     self.trace.record(TraceEvent::RestorationEnded { endpoint: id.to_string() });
                     return self.enable(number, false).await;
+                }
+            }
+        }
+    }
+
+    /// The numbers and ids of an endpoint's waiting events.
+    async fn waiting(&self, endpoint: &KnownEndpoint) -> Vec<(u64, EventId)> {
+        let (mut waiting, mut next) = (Vec::new(), Some(0));
+        while let Some(after) = next {
+            let part = self.store.memory.history(&endpoint.workspace_id(), &endpoint.id, after, ALL).await.unwrap();
+            let events = part.events.into_iter().filter(|event| event.state == EventState::Waiting);
+            waiting.extend(events.map(|event| (event.seq, event.id)));
+            next = part.next;
+        }
+        waiting
+    }
+
+    /// The same for waiting and dropped events.
+    async fn undelivered(&self, endpoint: &KnownEndpoint) -> Vec<(u64, EventId)> {
+        let dropped = self.dropped(endpoint).await.into_iter().map(|dropped| (dropped.seq, dropped.event.id));
+        dropped.chain(self.waiting(endpoint).await).collect()
+    }
+
+    /// Takes a disabled endpoint over from another sender. It gives up after `steps_max` steps, and while an attempt is in
+    /// progress.
+    pub async fn hand_over(&self, number: usize, choice: usize, events_per_step: usize, steps_max: usize) {
+        let Some(known) = self.known_endpoint(number) else { return };
+        let waiting = self.waiting(&known).await;
+        if waiting.is_empty() || !self.is_disabled(&known).await {
+            return;
+        }
+        let (workspace, id, named) = (known.workspace_id(), known.id.clone(), &waiting[choice % waiting.len()].1);
+        let Some(last_seq) = self.store.memory.waiting_seq(&workspace, &id, named).await.unwrap() else { return };
+        let request = HandoverRequest { last_seq, limit: events_per_step };
+        let (endpoint, after) = (|| id.to_string(), || named.to_string());
+        for _ in 0..steps_max {
+            let before = self.undelivered(&known).await;
+            let reply = self.store.memory.hand_over(&workspace, &id, request).await;
+            self.store.op_log.record(|| (Op::HandOver(workspace.clone(), id.clone(), request), format_reply(&reply)));
+            let left = self.undelivered(&known).await;
+            for (_, event) in before.iter().filter(|event| !left.contains(event)) {
+                self.trace.record(TraceEvent::EventHandedOver {
+                    endpoint: endpoint(),
+                    event: event.to_string(),
+                    after: after(),
+                });
+            }
+            match reply.unwrap() {
+                HandoverStep::More(_) => self.trace.record(TraceEvent::HandoverContinues { endpoint: endpoint() }),
+                HandoverStep::Leased => return,
+                HandoverStep::Done(_) => {
+                    self.trace.record(TraceEvent::HandoverEnded { endpoint: endpoint(), after: after() });
+                    return self.trace.record(TraceEvent::EndpointEnabled { endpoint: endpoint() });
                 }
             }
         }

@@ -7,7 +7,7 @@
 
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
-use recadero_core::message::{CONTACT_HEADER, WORKSPACE_HEADER};
+use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, WORKSPACE_HEADER};
 use recadero_core::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REPAIRED_HEADER, USER_HEADER,
 };
@@ -21,7 +21,8 @@ const OMITTED_BYTES: usize = 4 * NAMES_CHARS_MAX + 32;
 /// Bytes that stay free for the headers that RabbitMQ adds to a delivery. Most clients refuse a frame that is too large.
 const RESERVED_BYTES: usize = 128;
 /// Headers that are removed last, unless they have more than [`NEEDED_BYTES_MAX`], which no valid one has.
-const NEEDED: [&str; 5] = [WORKSPACE_HEADER, CONTACT_HEADER, USER_HEADER, EXPIRATION_HEADER, REPAIRED_HEADER];
+const NEEDED: [&str; 6] =
+    [WORKSPACE_HEADER, CONTACT_HEADER, SOURCE_HEADER, USER_HEADER, EXPIRATION_HEADER, REPAIRED_HEADER];
 const NEEDED_BYTES_MAX: usize = 512;
 
 /// Removes the largest headers until the properties fit into a frame of this size. 0 means no limit.

@@ -76,6 +76,8 @@ struct Arriving {
     tag: Tag,
     redelivered: bool,
     routing_key: Vec<u8>,
+    /// The exchange, if it is a foreign one.
+    source: Option<Vec<u8>>,
     /// The bytes of the body that are still to come. `None` until the content header has arrived.
     remaining: Option<u64>,
     /// `None` if nobody wants the message.
@@ -205,7 +207,9 @@ impl Splitter {
         write_text(exchange, &mut method);
         write_text(b"", &mut method);
         let (tag, redelivered) = (Tag(u64::from_be_bytes(tag)), redelivered[0] & 1 == 1);
-        let arriving = Arriving { method, inbox, tag, redelivered, routing_key, remaining: None, content: None };
+        let source = inbox.upgrade().is_some_and(|inbox| inbox.is_source(exchange)).then(|| exchange.to_vec());
+        let arriving =
+            Arriving { method, inbox, tag, redelivered, routing_key, source, remaining: None, content: None };
         self.arriving.insert(channel, arriving);
         Ok(())
     }
@@ -218,6 +222,9 @@ impl Arriving {
         let Some(inbox) = self.inbox.upgrade() else { return };
         let (tag, redelivered) = (self.tag, self.redelivered);
         let mut message = Message { tag, routing_key, properties, body: Bytes::new(), redelivered };
+        if let Some(exchange) = &self.source {
+            message.set_source(exchange);
+        }
         let whole = usize::try_from(body_bytes).ok().filter(|bytes| *bytes <= inbox.body_bytes_max);
         let id = whole.is_none().then(|| IdHasher::new(&message));
         if whole.is_none() {

@@ -8,7 +8,7 @@
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError, Weak};
 use std::task::Waker;
 
 use bytes::Bytes;
@@ -37,6 +37,8 @@ pub(super) struct Inbox {
     pub(super) body_bytes_max: usize,
     /// How many parts of bodies have arrived. It shows that a large message is on its way.
     pub(super) parts: AtomicUsize,
+    /// Recadero's exchange for events, if the queue has events. A message from another exchange gets its source noted.
+    pub(super) own_exchange: OnceLock<String>,
     inboxes: Arc<Inboxes>,
 }
 
@@ -59,8 +61,8 @@ impl Inboxes {
 
     /// Creates the inbox of a channel, before its consumer is started.
     pub(super) fn open(self: &Arc<Self>, channel: u16, body_bytes_max: usize) -> Arc<Inbox> {
-        let (messages, parts) = Default::default();
-        let inbox = Arc::new(Inbox { messages, body_bytes_max, parts, inboxes: Arc::clone(self) });
+        let (messages, parts, own_exchange) = Default::default();
+        let inbox = Arc::new(Inbox { messages, body_bytes_max, parts, own_exchange, inboxes: Arc::clone(self) });
         let mut by_channel = lock(&self.by_channel);
         by_channel.retain(|_, inbox| inbox.strong_count() > 0);
         by_channel.insert(channel, Arc::downgrade(&inbox));
@@ -87,6 +89,11 @@ impl Inboxes {
 }
 
 impl Inbox {
+    /// Whether a message that was published to this exchange has a source. The default exchange is none.
+    pub(super) fn is_source(&self, exchange: &[u8]) -> bool {
+        self.own_exchange.get().is_some_and(|own| own.as_bytes() != exchange && !exchange.is_empty())
+    }
+
     pub(super) fn push(&self, message: Message) {
         lock(&self.messages).push_back(message);
     }

@@ -9,16 +9,18 @@
 //!
 //! Rejected: publishing a probe. The platform's own queues would receive it, and routers of older releases reject it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use lapin::{Channel, Connection};
 use recadero_core::broker::TopologyStatus;
+use recadero_core::decide::sources::Sources;
 use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 
 use crate::entity::{Entity, Presence};
 use crate::error::with_timeout;
+use crate::sources::{self, SourceStatus, Step};
 use crate::topology::Topology;
 
 /// After this many checks, those are tried again that RabbitMQ has refused. It logs an error for each refusal.
@@ -29,6 +31,7 @@ pub(super) type Unroutable = Arc<std::sync::Mutex<BTreeSet<String>>>;
 
 pub(super) struct TopologyKeeper {
     topology: Topology,
+    pub(super) sources: Sources,
     /// Whether to declare missing entities or only report them.
     declare: bool,
     unroutable: Unroutable,
@@ -47,11 +50,13 @@ struct State {
     lost: BTreeSet<String>,
     /// Entities that were declared again and are not reported yet.
     restored: BTreeSet<String>,
+    /// The exchanges of sources that have been bound, and whether that worked the last time.
+    bound: BTreeMap<String, bool>,
 }
 
 impl TopologyKeeper {
-    pub(super) fn new(topology: Topology, declare: bool, unroutable: Unroutable) -> Self {
-        Self { topology, declare, unroutable, state: Mutex::default() }
+    pub(super) fn new(topology: Topology, sources: Sources, declare: bool, unroutable: Unroutable) -> Self {
+        Self { topology, sources, declare, unroutable, state: Mutex::default() }
     }
 
     /// Declares or compares the whole topology, before a connection is used.
@@ -62,7 +67,9 @@ impl TopologyKeeper {
             if self.declare && state.was_complete {
                 self.find_lost(&mut channel, &mut state).await?;
             }
-            self.prepare_all(&mut channel, &mut state).await
+            self.prepare_all(&mut channel, &mut state).await?;
+            // The periodic check reports a source that has a problem.
+            self.keep_sources(connection, &mut state).await.map(drop)
         };
         let prepared = preparing.await;
         channel.close().await;
@@ -90,7 +97,33 @@ impl TopologyKeeper {
             Err(BrokerError::Refused(text)) => Some(text),
             missing => missing?,
         };
+        let mut problems = Vec::from_iter(missing);
+        if state.was_complete {
+            problems.extend(self.keep_sources(connection, &mut state).await?);
+        }
+        let missing = (!problems.is_empty()).then(|| problems.join("; "));
         Ok(TopologyStatus { restored: std::mem::take(&mut state.restored).into_iter().collect(), missing })
+    }
+
+    /// Binds the exchanges of the sources, or only looks for them. Returns their problems.
+    async fn keep_sources(&self, connection: &Connection, state: &mut State) -> Result<Vec<String>, BrokerError> {
+        let step = if self.declare { Step::Bind } else { Step::Check };
+        let mut problems = Vec::new();
+        for SourceStatus { exchange, problem } in
+            sources::visit(connection, &self.topology, &self.sources, step).await?
+        {
+            if let Some(problem) = problem {
+                state.bound.entry(exchange).and_modify(|is_bound| *is_bound = false);
+                problems.push(problem);
+            } else if self.declare {
+                match state.bound.insert(exchange.clone(), true) {
+                    None => tracing::info!(exchange, "source bound"),
+                    Some(false) => _ = state.restored.insert(format!("the bindings of the exchange {exchange}")),
+                    Some(true) => {}
+                }
+            }
+        }
+        Ok(problems)
     }
 
     async fn report(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<Option<String>, BrokerError> {

@@ -8,6 +8,7 @@
 //! - `subscription`: one consumer on its own channel
 //! - `publisher`: publishing with confirms
 //! - `topology`, `entity`, `keeper`: declare exchanges, queues and bindings, and restore lost ones
+//! - `sources`: binds the exchanges of other services
 //! - `rejects`, `expired`, `held`: list, replay and count rejected messages
 //! - `properties`: converts the properties of messages to publish
 //! - `fit`: makes headers fit into a frame
@@ -35,6 +36,7 @@ mod policies;
 mod properties;
 mod publisher;
 mod rejects;
+mod sources;
 mod split_stream;
 mod subscription;
 #[cfg(feature = "testing")]
@@ -50,6 +52,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use async_trait::async_trait;
 use lapin::types::ShortString;
 use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
+use recadero_core::decide::sources::Sources;
 use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use recadero_core::rejects::REJECTED;
 
@@ -62,6 +65,7 @@ pub use self::policies::inspect_policies;
 pub use self::properties::to_amqp;
 pub use self::publisher::AmqpPublisher;
 pub use self::rejects::AmqpRejectedMessages;
+pub use self::sources::{SourceStatus, inspect_sources, prepare_sources};
 use self::subscription::AmqpSubscription;
 use self::topology::{Report, Topology};
 pub use self::transport::connect;
@@ -92,7 +96,19 @@ impl AmqpBroker {
     /// to be missing, it declares the topology, or only checks it if `declare` is false (`RECADERO_DECLARE`). Rejected
     /// messages are sent through `publisher`.
     pub fn new(url: &AmqpUrl, topology: Topology, declare: bool, publisher: Arc<AmqpPublisher>) -> Self {
-        let keeper = Arc::new(TopologyKeeper::new(topology.clone(), declare, Arc::clone(&publisher.unroutable)));
+        Self::with_sources(url, topology, Sources::default(), declare, publisher)
+    }
+
+    /// Like [`AmqpBroker::new`]. The exchanges of the sources are bound together with the topology.
+    pub fn with_sources(
+        url: &AmqpUrl,
+        topology: Topology,
+        sources: Sources,
+        declare: bool,
+        publisher: Arc<AmqpPublisher>,
+    ) -> Self {
+        let keeper =
+            Arc::new(TopologyKeeper::new(topology.clone(), sources, declare, Arc::clone(&publisher.unroutable)));
         let link = Link::new(url, "consume")
             .requiring(RequiredTopology::All(Arc::clone(&keeper)))
             .with_memory_bytes_max(MEMORY_BYTES_MAX.max(usize::from(topology.queues) * QUEUE_MEMORY_BYTES));
@@ -136,11 +152,16 @@ impl Broker for AmqpBroker {
         usize::from(self.topology.queues)
     }
 
+    fn sources(&self) -> &Sources {
+        &self.keeper.sources
+    }
+
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError> {
         let queue = self.topology.queue(queue);
-        let channel = self.link.consumer_channel(BODY_BYTES_MAX).await?;
+        let (channel, inbox) = self.link.consumer_channel(BODY_BYTES_MAX).await?;
+        inbox.own_exchange.get_or_init(|| self.topology.exchange.clone());
         self.ensure_topology().await?;
-        let subscription = AmqpSubscription::open(channel, &queue, prefetch, self.link.address()).await;
+        let subscription = AmqpSubscription::open((channel, inbox), &queue, prefetch, self.link.address()).await;
         if matches!(subscription, Err(BrokerError::Refused(_))) {
             self.topology_missing.store(true, Ordering::Relaxed);
         }

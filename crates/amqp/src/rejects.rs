@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
+use recadero_core::decide::sources::Sources;
 use recadero_core::message::Message;
 use recadero_core::publisher::{BrokerError, Publisher};
 use recadero_core::rejects::{RejectedMessages, ReplayResult, Summarize, Summary, id, restore};
@@ -28,6 +29,7 @@ const STEP_TIME_MAX: Duration = Duration::from_secs(4);
 pub struct AmqpRejectedMessages {
     link: Link,
     publisher: Arc<dyn Publisher>,
+    sources: Sources,
     /// Allows one operation at a time, because the messages that one operation holds are invisible to others.
     exclusive: Mutex<()>,
 }
@@ -35,7 +37,13 @@ pub struct AmqpRejectedMessages {
 impl AmqpRejectedMessages {
     /// Creates a reader that connects on first use. Replayed messages are sent through `publisher`.
     pub fn new(url: &AmqpUrl, publisher: Arc<dyn Publisher>) -> Self {
-        Self { link: Link::new(url, "rejected"), publisher, exclusive: Mutex::default() }
+        Self { link: Link::new(url, "rejected"), publisher, sources: Sources::default(), exclusive: Mutex::default() }
+    }
+
+    /// Lets listings read the messages of these sources.
+    #[must_use]
+    pub fn with_sources(self, sources: Sources) -> Self {
+        Self { sources, ..self }
     }
 
     /// Closes the connection. The next operation opens a new one.
@@ -102,6 +110,10 @@ impl AmqpRejectedMessages {
 
 #[async_trait]
 impl RejectedMessages for AmqpRejectedMessages {
+    fn sources(&self) -> &Sources {
+        &self.sources
+    }
+
     async fn list(&self, skip: usize, limit: usize) -> Result<Vec<Message>, BrokerError> {
         // The caller keeps these bodies, so they are copies that do not count towards the connection's limit.
         let copy = |message: Message| Message { body: Bytes::copy_from_slice(&message.body), ..message };

@@ -162,14 +162,23 @@ impl Topology {
         Ok(())
     }
 
-    fn hash(&self) -> String {
+    /// Whether an exchange is one of Recadero's.
+    pub fn has_exchange(&self, name: &str) -> bool {
+        [self.exchange.as_str(), &self.hash(), &self.canary_name(), REJECTED, OUTCOMES].contains(&name)
+    }
+
+    fn canary_name(&self) -> String {
+        format!("{}.canary", self.exchange)
+    }
+
+    pub(super) fn hash(&self) -> String {
         format!("{}.hash", self.exchange)
     }
 
     /// An exchange that shows whether the exchange for events has been deleted, and its binding to that exchange.
     /// RabbitMQ removes both together with it. No message passes through them.
     pub(super) fn canary(&self) -> [Entity; 2] {
-        let name = format!("{}.canary", self.exchange);
+        let name = self.canary_name();
         [
             Entity::Canary { name: name.clone() },
             Entity::ExchangeBinding { to: self.exchange.clone(), from: name, key: "" },

@@ -32,6 +32,8 @@ tokio::task_local! {
 pub struct Details {
     /// The endpoint, if it is new.
     pub endpoint: Option<EndpointId>,
+    /// The event, if the request's body names it.
+    pub event: Option<EventId>,
     /// The fields that were changed.
     pub fields: Vec<&'static str>,
     /// The name of a new token.
@@ -66,8 +68,19 @@ pub fn describe_change(before: &Config, after: &Config) {
         ("rate", before.rate != after.rate),
         ("recover", before.recover != after.recover),
         ("on_exhausted", before.on_exhausted != after.on_exhausted),
+        ("success", before.success != after.success),
+        ("external_id", before.external_id != after.external_id),
     ]);
     describe(|details| details.is_void = before.version == after.version);
+}
+
+/// Adds the keys that an import has replaced. A rotation has an action of its own instead.
+pub(crate) fn describe_imported_keys(before: &Config, after: &Config) {
+    let has_other_key = after.signing_key.is_some() && before.signing_key != after.signing_key;
+    describe(|details| {
+        details.fields.extend((before.secrets != after.secrets).then_some("secret"));
+        details.fields.extend(has_other_key.then_some("ed25519_key"));
+    });
 }
 
 /// Describes a change of a workspace's settings.
@@ -83,7 +96,8 @@ pub fn describe_workspace_change(before: &Workspace, after: &Workspace) {
     ]);
 }
 
-fn describe_fields<const COUNT: usize>(fields: [(&'static str, bool); COUNT]) {
+/// Names those of the fields that are marked.
+pub(crate) fn describe_fields<const COUNT: usize>(fields: [(&'static str, bool); COUNT]) {
     let changed = fields.into_iter().filter_map(|(field, has_changed)| has_changed.then_some(field)).collect();
     describe(|details| details.fields = changed);
 }
@@ -159,6 +173,7 @@ impl Pending {
         let entry = self.entry.clone().filter(|_| !details.is_void)?;
         Some(AuditEntry {
             endpoint: details.endpoint.clone().or(entry.endpoint),
+            event: details.event.clone().or(entry.event),
             fields: details.fields.iter().map(|field| (*field).to_owned()).collect(),
             token: details.token.clone(),
             ..entry

@@ -34,7 +34,7 @@ impl ConsolePage {
     pub fn parse(path: &str) -> Option<Self> {
         let below = path.strip_prefix(WORKSPACES)?;
         let (workspace, rest) = below.split_at(below.find('/').unwrap_or(below.len()));
-        let workspace = WorkspaceId::parse(workspace)?;
+        let workspace = WorkspaceId::from_path_segment(workspace)?;
         rest.strip_prefix('/').is_none_or(is_known).then(|| Self { workspace, rest: rest.to_owned() })
     }
 
@@ -51,13 +51,13 @@ impl ConsolePage {
 
     /// The path below the console's.
     pub fn below_console(&self) -> String {
-        format!("/workspaces/{}{}", self.workspace, self.rest)
+        format!("/workspaces/{}{}", self.workspace.path_segment(), self.rest)
     }
 }
 
 impl fmt::Display for ConsolePage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{WORKSPACES}{}{}", self.workspace, self.rest)
+        write!(f, "{WORKSPACES}{}{}", self.workspace.path_segment(), self.rest)
     }
 }
 
@@ -72,9 +72,11 @@ fn is_known(path: &str) -> bool {
     }
 }
 
-/// Whether a segment is written as the console writes the id of an event. Browsers read `%2e` as a dot, which no id has.
+/// Whether a segment is written as the console writes the id of an event. Browsers read `%2e` as a dot, and dots alone as a
+/// step up.
 fn is_event_segment(segment: &str) -> bool {
     (1..=EVENT_SEGMENT_BYTES_MAX).contains(&segment.len())
-        && segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_%".contains(&byte))
+        && segment.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"-_.%".contains(&byte))
+        && !matches!(segment, "." | "..")
         && !segment.to_ascii_lowercase().contains("%2e")
 }

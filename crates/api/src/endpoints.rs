@@ -6,7 +6,8 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::decide::input::typed::clean;
 use recadero_core::store::StoreError;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::store::seek::Seek;
@@ -22,7 +23,9 @@ use crate::{Api, Code, Problem, ProblemReason, audit, problem};
 pub mod across;
 pub mod check;
 pub mod create;
+mod export;
 pub mod health;
+pub mod import;
 pub mod matching;
 pub mod public_key;
 mod put;
@@ -42,6 +45,10 @@ const UPDATE_ATTEMPTS_MAX: usize = 4;
 #[derive(Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Enable {
+    /// The id of a waiting event. Another sender has delivered everything up to and including it, so these events are
+    /// removed, and only later ones are delivered.
+    #[schema(example = "evt-1042")]
+    after: Option<String>,
     /// What to do with the events that are waiting. Defaults to `deliver`.
     backlog: Option<Backlog>,
 }
@@ -69,6 +76,8 @@ pub enum Backlog {
     params(
         WorkspacePath,
         PageParams,
+        ("external_id" = Option<String>, Query, nullable = false,
+            description = "Only return the endpoint with this external id."),
     ),
     responses(
         (status = 200, body = Page<EndpointView>),
@@ -79,10 +88,16 @@ pub async fn list(
     WorkspacePath(workspace): WorkspacePath,
     params: Params,
 ) -> Result<Json<Page<EndpointView>>, Problem> {
-    params.allow_only(&["limit", "cursor"])?;
+    params.allow_only(&["limit", "cursor", "external_id"])?;
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
-    let endpoints = api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?;
+    let endpoints = match params.get("external_id") {
+        None => api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?,
+        Some(external_id) => {
+            let id = api.resolve_external_id(&workspace, external_id).await?;
+            api.store.endpoints_among(&workspace, id.as_slice()).await?
+        }
+    };
     Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
 }
 
@@ -152,6 +167,8 @@ pub async fn delete(State(api): State<Arc<Api>>, at: EndpointPath, known: IfMatc
     request_body = Enable,
     responses(
         (status = 200, body = EndpointView, headers(("ETag" = String))),
+        (status = 409, description = "`conflict`: the event of `after` does not wait, or the endpoint is enabled already",
+            body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
 pub async fn enable(
@@ -160,12 +177,31 @@ pub async fn enable(
     Body(enable): Body<Enable>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let backlog = enable.backlog.unwrap_or_default();
+    if let Some(after) = enable.after {
+        let removed = api.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
+        let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
+        view.body.add_handover(removed);
+        return Ok(view);
+    }
     let enabled = api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
     let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
     if backlog == Backlog::All {
         view.body.add_restoration(enabled);
     }
     Ok(view)
+}
+
+/// Checks the field `after`.
+fn last_delivered(after: &str, backlog: Backlog) -> Result<EventId, Problem> {
+    if backlog != Backlog::Deliver {
+        return Err(Problem::with_field(
+            Code::InvalidBody,
+            "after",
+            "delivers the events behind it; leave out backlog",
+        ));
+    }
+    EventId::parse(&clean(after))
+        .ok_or_else(|| Problem::with_field(Code::InvalidBody, "after", "must be the id of an event"))
 }
 
 /// Disable an endpoint
@@ -186,6 +222,14 @@ pub async fn disable(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Ta
     Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
 }
 
+/// Whether the receiver at a changed URL has to answer a challenge, if the operator requires verified URLs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum NewUrl {
+    Challenged,
+    /// The change is an import.
+    Trusted,
+}
+
 fn concurrent_change() -> Problem {
     Problem::new(Code::Conflict, "another request changed the endpoint at the same time; read it again and retry")
         .with_reason(ProblemReason::EndpointChanged)
@@ -202,6 +246,17 @@ impl Api {
         known: &IfMatch,
         edit: impl Fn(&mut Config, u64) -> Result<(), Problem>,
     ) -> Result<Endpoint, Problem> {
+        self.update_config_with(workspace, id, known, NewUrl::Challenged, edit).await
+    }
+
+    async fn update_config_with(
+        &self,
+        workspace: &WorkspaceId,
+        id: &EndpointId,
+        known: &IfMatch,
+        new_url: NewUrl,
+        edit: impl Fn(&mut Config, u64) -> Result<(), Problem>,
+    ) -> Result<Endpoint, Problem> {
         for _ in 0..UPDATE_ATTEMPTS_MAX {
             let mut endpoint = self.endpoint(workspace, id).await?;
             let before = endpoint.config.clone();
@@ -214,6 +269,9 @@ impl Api {
                 endpoint.config.updated_ms = now_ms;
             }
             audit::describe_change(&before, &endpoint.config);
+            if new_url == NewUrl::Trusted {
+                audit::describe_imported_keys(&before, &endpoint.config);
+            }
             if !is_changed {
                 // The request may repeat one whose change a failover can still undo. Storing the same configuration
                 // changes nothing, and succeeds only when that cannot happen.
@@ -224,7 +282,7 @@ impl Api {
                 }
             }
             self.require_format_of(&endpoint.config)?;
-            if endpoint.config.url != before.url && !before.unverified {
+            if endpoint.config.url != before.url && !before.unverified && new_url == NewUrl::Challenged {
                 self.verify_url(workspace, &endpoint).await?;
             }
             match self.store.put_endpoint(workspace, id, &endpoint.config).await? {

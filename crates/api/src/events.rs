@@ -10,6 +10,7 @@ use axum::extract::State;
 use axum::http::{HeaderMap, HeaderValue};
 use axum::{Extension, Json};
 use recadero_core::clock::rfc3339;
+use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::queue_place::LocatedEvent;
@@ -115,13 +116,15 @@ pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<R
 /// the event to the endpoint in Recadero's name.
 pub fn visible_headers(
     may_write: bool,
+    signature: Option<(&CustomSignature, &WorkspaceId)>,
     endpoint: &EndpointId,
     attempt: &Attempt,
     event: Option<&QueuedEvent>,
     config: &Config,
 ) -> HeaderMap {
-    let mut headers = reconstructed_headers::headers(endpoint, attempt, event, config);
-    for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE] {
+    let mut headers = reconstructed_headers::headers_with(signature, endpoint, attempt, event, config);
+    let custom = signature.map(|(signature, _)| signature.header().name.clone());
+    for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE].into_iter().chain(custom) {
         if let Some(value) = headers.get_mut(signature).filter(|_| !may_write) {
             *value = HeaderValue::from_static(reconstructed_headers::HIDDEN);
         }
@@ -139,7 +142,8 @@ impl Api {
         let may_read = caller.has(Scopes::PAYLOADS_READ);
         let newest = attempts.iter().find(|row| !row.row.outcome.is_skip());
         let headers = newest.filter(|newest| !newest.row.is_summary()).map(|newest| {
-            let headers = visible_headers(caller.may_write(), &at.endpoint, newest, event.as_ref(), &config);
+            let signature = self.policy.signature.as_deref().zip(Some(&at.workspace));
+            let headers = visible_headers(caller.may_write(), signature, &at.endpoint, newest, event.as_ref(), &config);
             headers
                 .iter()
                 .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()))
@@ -147,6 +151,7 @@ impl Api {
         });
         let event_type =
             event.as_ref().map(|event| &event.event_type).or(attempts.first().map(|row| &row.row.event_type));
+        let policy = config.policy_under(&self.policy);
         Ok(EventView {
             event_type: event_type.ok_or_else(Problem::no_event)?.clone(),
             event_id: at.event,
@@ -154,7 +159,7 @@ impl Api {
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
             queue: place.map(QueuePlaceView::from),
             headers,
-            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, &self.policy)).collect(),
+            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, &policy)).collect(),
         })
     }
 

@@ -10,7 +10,7 @@ use recadero_core::decide::mail_address::is_mail_address;
 use recadero_core::decide::pace::Rate;
 use recadero_core::decide::policy::Plans;
 use recadero_core::decide::signing::OVERLAP_HOURS_MAX;
-use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::subscription::{ALL_EVENTS, parse_wildcard};
 use recadero_core::webhook::custom_headers::{CUSTOM_HEADERS_MAX, CustomHeaders, HeaderProblem};
 use recadero_core::webhook::guard::{Guard, UrlProblem};
 
@@ -105,7 +105,8 @@ pub fn url_in(field: &str, guard: &Guard, text: &str) -> Result<String, Problem>
     Ok(if normal.strip_suffix('/') == Some(text) { text.to_owned() } else { normal })
 }
 
-/// Checks a subscription: `*` alone, or accepted event types. Removes duplicates.
+/// Checks a subscription: accepted event types and wildcards, or `*`. That stands alone, unless the others add unknown types
+/// to it. Removes duplicates.
 pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, Problem> {
     if names.is_empty() {
         return Err(invalid("events", "is empty; list at least one event type, or [\"*\"] for all")
@@ -117,19 +118,25 @@ pub fn events(types: &EventTypes, names: Vec<String>) -> Result<Vec<EventType>, 
     }
     let spelling = |name: &String| types.typed(name).map_or_else(|| clean(name).into_owned(), ToString::to_string);
     let names = without_duplicates(names.iter().map(spelling).collect());
-    if names.iter().any(|name| name == ALL_EVENTS) {
-        return match names.len() {
-            1 => Ok(vec![EventType::trusted(ALL_EVENTS)]),
-            _ => Err(invalid("events", "\"*\" means all event types; list it alone")),
-        };
+    let adds_to_all = |name: &String| name == ALL_EVENTS || types.accepts_unknown() && !types.contains(name);
+    if names.iter().any(|name| name == ALL_EVENTS) && !names.iter().all(adds_to_all) {
+        return Err(invalid("events", "\"*\" means all event types; list it alone"));
     }
-    names.iter().map(|name| known_event_type(types, "events", name)).collect()
+    let subscription = |name: &String| match parse_wildcard(name) {
+        Some(wildcard) => Ok(wildcard),
+        None if name == ALL_EVENTS => Ok(EventType::trusted(ALL_EVENTS)),
+        None => known_event_type(types, "events", name),
+    };
+    names.iter().map(subscription).collect()
 }
 
 /// Returns an accepted event type, or an error about the field that names it.
 pub fn known_event_type(types: &EventTypes, field: &str, name: &str) -> Result<EventType, Problem> {
-    types.typed(name).cloned().ok_or_else(|| {
-        let sentence = format!("{name:?} is not a known event type; GET /v1/event-types lists them");
+    types.typed(name).cloned().or_else(|| types.accept(name)).ok_or_else(|| {
+        let mut sentence = format!("{name:?} is not a known event type; GET /v1/event-types lists them");
+        if field == "events" && name.contains('*') {
+            sentence += ", and a wildcard is the beginning of a type followed by .*, such as contact.*";
+        }
         Problem::with_field(Code::InvalidEventType, field, sentence)
             .with_reason(ProblemReason::UnknownEventType { event_type: name.to_owned() })
     })

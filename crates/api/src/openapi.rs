@@ -11,7 +11,6 @@ use axum::response::Response;
 use axum::routing::get;
 use axum::{Json, Router};
 use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
 use utoipa::openapi::path::{Operation, ParameterIn};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
@@ -62,9 +61,9 @@ pub fn document_of(installation: &Installation<'_>) -> OpenApi {
         .license(Some(LicenseBuilder::new().name("Apache-2.0").identifier(Some("Apache-2.0")).build()))
         .build();
     let components = document.components.get_or_insert_default();
-    let accepted = installation.event_types.iter().map(EventType::as_str);
     let url = schemas::endpoint_url(installation.allow_http);
-    components.schemas.insert(schemas::EVENT_TYPE.to_owned(), schemas::event_type(accepted).into());
+    components.schemas.insert(schemas::EVENT_TYPE.to_owned(), schemas::event_type(installation.event_types).into());
+    components.schemas.insert(schemas::WILDCARD.to_owned(), schemas::wildcard(installation.event_types).into());
     let described = installation.event_types.descriptions();
     let with_sample = schemas::event_type_with_sample(described.iter().map(|of| of.event_type.as_str()));
     components.schemas.insert(schemas::SAMPLE_TYPE.to_owned(), with_sample.into());

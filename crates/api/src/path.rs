@@ -16,7 +16,7 @@ use crate::{Code, Problem, ProblemReason};
 #[into_params(names("workspace"), parameter_in = Path)]
 pub struct WorkspacePath(
     /// The id of the workspace.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub WorkspaceId,
 );
 
@@ -25,7 +25,7 @@ pub struct WorkspacePath(
 #[into_params(parameter_in = Path)]
 pub struct NoticePath {
     /// The id of the workspace.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
     /// The channel: `slack`, `teams` or `webhook`.
     #[param(value_type = String, pattern = "^(slack|teams|webhook)$")]
@@ -37,7 +37,7 @@ pub struct NoticePath {
 #[into_params(parameter_in = Path)]
 pub struct EndpointPath {
     /// The id of the workspace.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
     /// The id of the endpoint.
     #[param(value_type = String, pattern = "^ep_[A-Za-z0-9]{1,125}$")]
@@ -49,7 +49,7 @@ pub struct EndpointPath {
 #[into_params(parameter_in = Path)]
 pub struct ContactPath {
     /// The id of the workspace.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
     /// The id of the contact on the platform.
     pub contact: String,
@@ -60,13 +60,13 @@ pub struct ContactPath {
 #[into_params(parameter_in = Path)]
 pub struct EventPath {
     /// The id of the workspace.
-    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
     pub workspace: WorkspaceId,
     /// The id of the endpoint.
     #[param(value_type = String, pattern = "^ep_[A-Za-z0-9]{1,125}$")]
     pub endpoint: EndpointId,
     /// The id of the event.
-    #[param(value_type = String, pattern = "^[!-\\-/-~]{1,128}$")]
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[!-~]{1,128}$")]
     pub event: EventId,
 }
 

@@ -19,15 +19,18 @@ use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
 use axum::{Extension, Json};
 use recadero_core::decide::event::{
-    Header, PublishedMessage, RejectReason, Rejection, decode, reject_invalid_json, reject_non_object,
+    Header, PublishedMessage, RejectReason, Rejection, check_ids_of_format_3, decode, reject_invalid_json,
+    reject_non_object,
 };
-use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::{EventId, EventType, WorkspaceId};
 use recadero_core::decide::input::file;
 use recadero_core::decide::json;
 use recadero_core::decide::json::Field;
 use recadero_core::decide::trace::Traceparent;
 use recadero_core::message::TRACEPARENT_HEADER;
 use recadero_core::publisher::OutgoingMessage;
+use recadero_core::store::format::FORMAT_FOREIGN_IDS;
 use serde::Serialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -49,7 +52,7 @@ pub struct Event {
     #[expect(dead_code, reason = "only describes the body, which is published unchanged")]
     event_type: String,
     /// The id of the event. If you leave it out, one is generated.
-    #[schema(pattern = "^[!-\\-/-~]{1,128}$")]
+    #[schema(pattern = "^(?!\\.{1,2}$)[!-~]{1,128}$")]
     #[expect(dead_code, reason = "only describes the body, which is published unchanged")]
     event_id: Option<String>,
 }
@@ -137,7 +140,13 @@ impl Api {
             contact_id: Header::Absent,
             traceparent,
         };
-        let event = decode(&published, &self.event_types, self.event_bytes_max).map_err(invalid_event)?;
+        // An event of an ignored type is published like any other. The router counts and discards it.
+        let ignored = self.event_types.ignores(&event_type).then(|| EventTypes::new(EventType::parse(&event_type)));
+        let types = ignored.as_ref().unwrap_or(&self.event_types);
+        let event = decode(&published, types, self.event_bytes_max).map_err(invalid_event)?;
+        if self.store.format() < FORMAT_FOREIGN_IDS {
+            check_ids_of_format_3(&event).map_err(invalid_event)?;
+        }
         limiter.check(self, workspace, &event.event_type).await?;
         // The original body: with the id added, it could be larger than the limit.
         let mut message = OutgoingMessage::event(&self.exchange, workspace, &event.event_type, Some(&event.id), body);

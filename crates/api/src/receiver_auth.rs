@@ -112,6 +112,15 @@ impl AuthChange {
         Self(Credentials::OAuth2 { token_url, client_id, client_secret, scope, params, client_auth })
     }
 
+    /// The same with an empty client secret in place of none, so that it does not stand for the current one.
+    #[must_use]
+    pub fn with_every_secret(mut self) -> Self {
+        if let Credentials::OAuth2 { client_secret, .. } = &mut self.0 {
+            client_secret.get_or_insert_default();
+        }
+        self
+    }
+
     /// Applies the change to the current credentials and checks the result.
     pub fn apply(self, guard: &Guard, current: Option<&ReceiverAuth>) -> Result<ReceiverAuth, Problem> {
         let mut errors = Errors::default();

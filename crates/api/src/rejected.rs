@@ -6,7 +6,7 @@ use std::time::Duration;
 use axum::Json;
 use axum::extract::State;
 use recadero_core::message::Message;
-use recadero_core::rejects::{LIST_MAX, Summary, infer_rejection, replay_all};
+use recadero_core::rejects::{LIST_MAX, Summary, replay_all};
 use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 use utoipa::ToSchema;
@@ -123,8 +123,9 @@ pub async fn replay(
 impl Api {
     /// Summarizes at most `limit` rejected messages after the first `skip`.
     pub async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
+        let sources = self.rejected_messages.sources();
         let summarize =
-            |message: &Message| Summary::of(message, infer_rejection(message, &self.event_types, self.event_bytes_max));
+            |message: &Message| Summary::by_rules(message, sources, &self.event_types, self.event_bytes_max);
         Ok(self.rejected_messages.summaries(skip, limit, &summarize).await?)
     }
 

@@ -13,8 +13,8 @@ use recadero_core::keyed_permits::{Exhausted, KeyedPermits, Permit};
 use recadero_core::store::format::FORMAT_TEST_ROWS;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow};
-use recadero_core::webhook::BEGIN_WITHIN;
-use recadero_core::webhook::probe::probe;
+use recadero_core::webhook::probe::probe_with;
+use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints};
 use serde::Deserialize;
 use utoipa::ToSchema;
 use uuid::Uuid;
@@ -69,8 +69,9 @@ pub async fn send(
     at: EndpointPath,
     Body(test_event): Body<TestEvent>,
 ) -> Result<Json<AttemptView>, Problem> {
+    let policy = api.endpoint(&at.workspace, &at.endpoint).await.map(|it| it.config.policy_under(&api.policy));
     let (_, attempt) = api.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
-    Ok(Json(AttemptView::new(attempt, &api.policy)))
+    Ok(Json(AttemptView::new(attempt, policy.as_deref().unwrap_or(&api.policy))))
 }
 
 /// A sample that a user has edited.
@@ -103,13 +104,19 @@ impl Api {
         self.require_plan(workspace).await?;
         let _permit = test_permit(workspace, self.policy.timeout)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: id.clone(), generation: 0, index: 0 };
-        let (sender, now) = (self.sender.clone(), self.clock.unix());
+        let (endpoints, now) = (self.unprepared_endpoints(), self.clock.unix());
         let event = sample_event(description, edited, self.now_ms());
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
-        let row = probe(sender, self.policy.success, lane, endpoint, event.clone(), now, begin_by).await;
+        let success = endpoint.config.success_under(&self.policy);
+        let row = probe_with(endpoints, success, lane, endpoint, event.clone(), now, begin_by).await;
         let row = row.map_err(|postponed| not_sent(postponed, self.policy.timeout))?;
         let number = self.log_test_event(workspace, id, &row).await.unwrap_or_default();
         Ok((event, Attempt { number, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
+    }
+
+    /// Sends a request outside the lanes. The endpoint is prepared for that request only.
+    pub(crate) fn unprepared_endpoints(&self) -> PreparedEndpoints {
+        PreparedEndpoints::new(self.sender.clone()).with_signature(self.policy.signature.clone())
     }
 
     /// Returns the number of the row, if the log has it. The event was sent, so its result is shown even if the store fails.

@@ -11,21 +11,24 @@
 
 mod client_certificate;
 mod conditions;
+pub mod import;
 mod receiver_auth;
 mod token;
 
+use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::pace::Rate;
 use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::success::FINAL_STATUSES;
 use recadero_core::webhook::custom_headers::{
     CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, reserved_names,
 };
 use recadero_core::webhook::guard::URL_BYTES_MAX;
 use recadero_core::webhook::sign::Mistake;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType};
-use utoipa::openapi::{KnownFormat, Object, Ref, Schema, SchemaFormat, Type};
+use utoipa::openapi::{KnownFormat, Object, Ref, RefOr, Schema, SchemaFormat, Type};
 
 pub use self::client_certificate::client_certificate;
 pub use self::conditions::{
@@ -37,6 +40,9 @@ use crate::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, NAME_CHARS_MAX, NOTIFY_MA
 
 /// The name of the schema for the event types that an installation accepts.
 pub const EVENT_TYPE: &str = "EventTypeName";
+
+/// The name of the schema for the subscriptions that stand for several event types.
+pub const WILDCARD: &str = "EventTypeWildcard";
 
 /// The name of the schema for the event types that have a sample.
 pub const SAMPLE_TYPE: &str = "SampleEventTypeName";
@@ -73,10 +79,24 @@ fn or_null(of: Type) -> SchemaType {
 }
 
 /// The schema of an event type: one of those that the installation accepts.
-pub fn event_type<'a>(accepted: impl IntoIterator<Item = &'a str>) -> Object {
+pub fn event_type(types: &EventTypes) -> Object {
+    if types.accepts_unknown() {
+        let description = "An event type. This installation also accepts types that it does not know.";
+        return string().description(Some(description)).pattern(Some("^[A-Za-z0-9._-]{1,128}$")).build();
+    }
     let description = "An event type that this installation accepts: one of the standard types, or one that \
                        the operator has added.";
-    string().description(Some(description)).enum_values(Some(accepted)).build()
+    string().description(Some(description)).enum_values(Some(types.iter().map(|it| it.as_str()))).build()
+}
+
+/// The schema of a wildcard. `*` is one among others only where they can add unknown types to it.
+pub fn wildcard(types: &EventTypes) -> Object {
+    let pattern = match types.accepts_unknown() {
+        true => r"^([A-Za-z0-9._-]{1,126}\.)?\*$",
+        false => r"^[A-Za-z0-9._-]{1,126}\.\*$",
+    };
+    let description = "All event types that begin with the text before the asterisk.";
+    string().description(Some(description)).pattern(Some(pattern)).examples(["contact.*"]).build()
 }
 
 /// The schema of an event type with a sample.
@@ -121,10 +141,14 @@ pub fn events() -> Schema {
     let all = list("All event types, including types that are added later.");
     let all = all.items(string().enum_values(Some([ALL_EVENTS])).build());
     let some = list("The listed event types.").items(Ref::from_schema_name(EVENT_TYPE));
+    let entry = AnyOfBuilder::new().item(Ref::from_schema_name(EVENT_TYPE)).item(Ref::from_schema_name(WILDCARD));
+    let with_wildcards =
+        list("The listed event types, and those of the wildcards.").items(RefOr::T(Schema::from(entry.build())));
     AnyOfBuilder::new()
         .description(Some("The event types to deliver, or `[\"*\"]` for all of them."))
         .item(all.build())
         .item(some.build())
+        .item(with_wildcards.build())
         .examples([serde_json::json!([ALL_EVENTS])])
         .build()
         .into()
@@ -170,6 +194,21 @@ pub fn on_exhausted() -> Object {
     let rules = [Some(OnExhausted::Drop.as_str()), Some(OnExhausted::Hold.as_str()), None];
     let text_or_null = SchemaType::from_iter([Type::String, Type::Null]);
     ObjectBuilder::new().schema_type(text_or_null).enum_values(Some(rules)).description(Some(description)).build()
+}
+
+pub fn success() -> Schema {
+    let description = "The statuses that count as delivered: `\"200\"`, `\"2xx\"` or a list. A redirect is never followed. Without \
+        it, the operator's default applies.";
+    let integer = || ObjectBuilder::new().schema_type(Type::Integer);
+    let status = integer().minimum(Some(*FINAL_STATUSES.start())).maximum(Some(*FINAL_STATUSES.end()));
+    AnyOfBuilder::new()
+        .description(Some(description))
+        .item(string().enum_values(Some(["200", "2xx"])).build())
+        .item(ArrayBuilder::new().items(status.build()).min_items(Some(1)).build())
+        .item(integer().enum_values(Some([200])).build())
+        .item(ObjectBuilder::new().schema_type(Type::Null).build())
+        .build()
+        .into()
 }
 
 pub fn workspace_rate() -> Object {

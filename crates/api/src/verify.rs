@@ -14,9 +14,12 @@ use axum::http::{HeaderMap, HeaderValue};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
+use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::webhook::header_names::{WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_SIGNATURE};
-use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose};
+use recadero_core::webhook::header_names::{
+    WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SIGNATURE,
+};
+use recadero_core::webhook::sign::{Context, Diagnosis, Secret, TOLERANCE, Verdict, diagnose_with};
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
@@ -51,6 +54,10 @@ pub struct SignatureCheck {
     webhook_signature: SignatureVerdict,
     /// The result for the header `X-Webhook-Signature`.
     x_webhook_signature: SignatureVerdict,
+    /// The result for the custom signature. Only present if this installation sends one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    custom_signature: Option<SignatureVerdict>,
 }
 
 /// The result for one signature.
@@ -69,8 +76,9 @@ pub struct SignatureVerdict {
 
 impl From<&Diagnosis> for SignatureCheck {
     fn from(diagnosis: &Diagnosis) -> Self {
-        let Diagnosis { standard, body } = diagnosis;
-        Self { webhook_signature: standard.into(), x_webhook_signature: body.into() }
+        let Diagnosis { standard, body, custom } = diagnosis;
+        let custom_signature = custom.as_ref().map(|(_, verdict)| verdict.into());
+        Self { webhook_signature: standard.into(), x_webhook_signature: body.into(), custom_signature }
     }
 }
 
@@ -115,7 +123,7 @@ pub async fn verify(
     Body(request): Body<ReceivedRequest>,
 ) -> Result<Json<SignatureCheck>, Problem> {
     let headers = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let headers = signature_headers(headers);
+    let headers = signature_headers_with(api.policy.signature.as_deref(), headers);
     let body = match (request.body, request.body_base64) {
         (Some(body), None) => body.into(),
         (None, Some(encoded)) => {
@@ -135,16 +143,30 @@ pub async fn verify(
 
 /// The headers that matter for signatures, of names and values that a person may have copied from anywhere.
 pub fn signature_headers<'a>(headers: impl IntoIterator<Item = (&'a str, &'a str)>) -> HeaderMap {
-    let known = [WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE];
+    signature_headers_with(None, headers)
+}
+
+/// The same with the headers of a custom signature.
+pub fn signature_headers_with<'a>(
+    signature: Option<&CustomSignature>,
+    headers: impl IntoIterator<Item = (&'a str, &'a str)>,
+) -> HeaderMap {
+    let mut known = vec![WEBHOOK_ID, WEBHOOK_TIMESTAMP, WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE, X_WEBHOOK_EVENT_ID];
+    known.extend(signature.into_iter().flat_map(CustomSignature::names).map(|it| it.name.clone()));
+    // The console reads an underscore in a pasted name as a hyphen, because CGI writes it so.
+    let is_same = |known: &str, name: &str| {
+        known.replace('_', "-").eq_ignore_ascii_case(name) || known.eq_ignore_ascii_case(name)
+    };
     let known = headers.into_iter().filter_map(|(name, value)| {
-        let name = known.iter().find(|known| known.as_str().eq_ignore_ascii_case(name.trim()))?;
+        let name = known.iter().find(|known| is_same(known.as_str(), name.trim()))?;
         Some((name.clone(), HeaderValue::from_str(value.trim()).ok()?))
     });
     known.collect()
 }
 
-/// What [`diagnose`] needs to know. It is owned, because the search runs on another thread.
+/// What [`diagnose_with`] needs to know. It is owned, because the search runs on another thread.
 struct Evidence {
+    signature: Option<Arc<CustomSignature>>,
     headers: HeaderMap,
     body: Bytes,
     received: Duration,
@@ -169,7 +191,7 @@ impl Evidence {
                 now: self.received,
                 tolerance: TOLERANCE,
             };
-            let diagnosis = diagnose(&self.headers, &self.body, &context);
+            let diagnosis = diagnose_with(self.signature.as_deref(), &self.headers, &self.body, &context);
             (self, diagnosis)
         };
         let stopping = |_| Problem::new(Code::Overloaded, "the service is stopping; try again");
@@ -189,12 +211,12 @@ impl Api {
         received_ms: u64,
     ) -> Result<Diagnosis, Problem> {
         let config = self.endpoint(workspace, id).await?.config;
-        let parse = |text: &str| Secret::parse(text).ok();
         let evidence = Evidence {
+            signature: self.policy.signature.clone(),
             headers,
             body,
             received: Duration::from_millis(received_ms),
-            secrets: config.secrets.iter().filter_map(|secret| parse(&secret.text)).collect(),
+            secrets: config.secrets.iter().map(|secret| Secret::from_text(&secret.text)).collect(),
             signing: config.secrets.signing(received_ms).len(),
             others: Vec::new(),
             sent_body: None,
@@ -204,12 +226,13 @@ impl Api {
             return Ok(diagnosis);
         }
         // Few requests need this, and a workspace can have thousands of endpoints.
-        let event = evidence.headers.get(WEBHOOK_ID).and_then(|id| EventId::parse(id.to_str().ok()?));
+        let id_header = evidence.headers.get(X_WEBHOOK_EVENT_ID).or(evidence.headers.get(WEBHOOK_ID));
+        let event = id_header.and_then(|id| EventId::parse(id.to_str().ok()?));
         if let Some(event) = event {
             evidence.sent_body = self.store.payload(workspace, id, &event).await?.map(|event| event.body);
         }
         for other in self.store.endpoints(workspace).await?.iter().filter(|other| other.id != *id) {
-            let secrets = other.config.secrets.iter().filter_map(|secret| parse(&secret.text));
+            let secrets = other.config.secrets.iter().map(|secret| Secret::from_text(&secret.text));
             evidence.others.extend(secrets.map(|secret| (other.id.clone(), secret)));
         }
         Ok(evidence.diagnose().await?.1)

@@ -19,6 +19,7 @@ event_types:
         countryCode: MY
         status: open
         created_at: 1663274081
+      action: update
       lifecycle: Customer
       oldLifecycle: Hot Lead
       event_type: contact.lifecycle.updated

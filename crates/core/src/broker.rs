@@ -3,6 +3,7 @@
 
 use async_trait::async_trait;
 
+use crate::decide::sources::Sources;
 use crate::message::{Message, Tag};
 use crate::publisher::{BrokerError, OutgoingMessage};
 
@@ -11,6 +12,11 @@ use crate::publisher::{BrokerError, OutgoingMessage};
 pub trait Broker: Send + Sync {
     /// The number of ordered queues.
     fn queues(&self) -> usize;
+
+    /// The foreign exchanges that are bound to the queues.
+    fn sources(&self) -> &Sources {
+        Sources::none()
+    }
 
     /// Subscribes to a queue. The subscription holds at most `prefetch` unacknowledged messages.
     async fn subscribe(&self, queue: usize, prefetch: u16) -> Result<Box<dyn Subscription>, BrokerError>;

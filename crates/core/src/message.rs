@@ -10,7 +10,10 @@ use serde::Deserialize;
 pub use self::properties::{FieldValue, Properties};
 use crate::decide::event::{self, Event, Header, PublishedMessage, RejectReason, Rejection};
 use crate::decide::event_types::EventTypes;
+use crate::decide::ids::EventId;
+use crate::decide::sources::Sources;
 use crate::decide::text::one_line;
+use crate::rejects::USER_HEADER;
 
 /// The header that contains the workspace's id.
 pub const WORKSPACE_HEADER: &str = "workspace_id";
@@ -18,6 +21,8 @@ pub const WORKSPACE_HEADER: &str = "workspace_id";
 pub const CONTACT_HEADER: &str = "contact_id";
 /// The header with the W3C trace context.
 pub const TRACEPARENT_HEADER: &str = "traceparent";
+/// The header with the exchange that a message was published to, unless that is Recadero's own.
+pub const SOURCE_HEADER: &str = "recadero-source";
 
 /// The header that says why the properties could not be read.
 pub const UNREADABLE_HEADER: &str = "recadero-unreadable";
@@ -59,13 +64,60 @@ pub struct Message {
 impl Message {
     /// Validates the message and converts it to an event. `max_bytes` is `RECADERO_MAX_EVENT_BYTES`.
     pub fn decode(&self, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
+        self.decode_with(Sources::none(), types, max_bytes)
+    }
+
+    /// Like [`Message::decode`]. A message of one of these sources is mapped.
+    pub fn decode_with(&self, sources: &Sources, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
         if let Header::Text(cause) = self.header(UNREADABLE_HEADER) {
             return Err(RejectReason::InvalidProperties.with_detail(cause));
         }
         if self.is_excerpt() {
             return Err(event::reject_too_large(self.body_bytes(), max_bytes));
         }
-        event::decode(&self.as_published(), types, max_bytes)
+        match sources.of(self) {
+            None => event::decode(&self.as_published(), types, max_bytes).map_err(|it| self.note_exchange(it)),
+            Some(source) => source
+                .decode(self, types, max_bytes, || EventId::trusted(format!("evt_{:032x}", rand::random::<u128>()))),
+        }
+    }
+
+    /// A foreign message that no source maps usually lacks the workspace. Its binding may be left over.
+    fn note_exchange(&self, rejection: Rejection) -> Rejection {
+        match (rejection.reason, self.source()) {
+            (reason @ RejectReason::MissingWorkspaceId, Some(exchange)) => {
+                let exchange = one_line(exchange, ID_CHARS_MAX);
+                reason.with_detail(format!("{}, and no source has the exchange {exchange}", rejection.detail))
+            }
+            _ => rejection,
+        }
+    }
+
+    /// The exchange that the message was published to, unless that is Recadero's own.
+    pub fn source(&self) -> Option<&str> {
+        self.properties.headers.get(SOURCE_HEADER)?.as_text()
+    }
+
+    /// Notes the foreign exchange that the message was published to. Its publisher cannot pose as another source or user.
+    pub fn set_source(&mut self, exchange: &[u8]) {
+        self.properties.headers.remove(USER_HEADER);
+        self.properties.headers.insert(SOURCE_HEADER.to_owned(), FieldValue::Text(exchange.to_vec()));
+    }
+
+    /// The property `user_id`. A replayed message of a source has it in a header, because a mapping may need it.
+    pub fn user(&self) -> Option<&str> {
+        let replayed = || self.source().and(self.properties.headers.get(USER_HEADER))?.as_text();
+        self.properties.user_id.as_deref().or_else(replayed)
+    }
+
+    /// The workspace and the event's id, each in one line. They may be invalid. For messages that are rejected.
+    pub fn identify(&self, sources: &Sources) -> [Option<String>; 2] {
+        match sources.of(self) {
+            None => [self.workspace(), self.event_id()],
+            Some(source) => {
+                source.mapping.identify(self, IDENTIFIED_BYTES_MAX).map(|id| Some(one_line(&id?, ID_CHARS_MAX)))
+            }
+        }
     }
 
     /// Whether `body` is only the beginning of the body. Such a message must not be published again.

@@ -12,7 +12,8 @@ use async_trait::async_trait;
 
 use crate::decide::event::{Header, RejectReason, Rejection};
 use crate::decide::event_types::EventTypes;
-use crate::message::{FieldValue, ID_HEADER, Message, READER_HEADERS, WORKSPACE_HEADER};
+use crate::decide::sources::Sources;
+use crate::message::{FieldValue, ID_HEADER, Message, READER_HEADERS, SOURCE_HEADER, WORKSPACE_HEADER};
 use crate::publisher::{BrokerError, OutgoingMessage};
 use crate::sha256;
 
@@ -65,6 +66,11 @@ const ID_DIGITS: usize = 32;
 /// Access to the rejected messages.
 #[async_trait]
 pub trait RejectedMessages: Send + Sync {
+    /// The sources that messages can have come from.
+    fn sources(&self) -> &Sources {
+        Sources::none()
+    }
+
     /// Returns at most `limit` messages after the first `skip`, all within the first [`LIST_MAX`]. They stay in the
     /// queue.
     async fn list(&self, skip: usize, limit: usize) -> Result<Vec<Message>, BrokerError>;
@@ -123,6 +129,20 @@ impl Summary {
             body_bytes: message.body_bytes(),
             body_excerpt: excerpt(&message.body),
         }
+    }
+
+    /// Summarizes a message by the rules of an installation. They tell the reason of a message that has no header for it,
+    /// and the workspace of a message of a source.
+    pub fn by_rules(message: &Message, sources: &Sources, types: &EventTypes, event_bytes_max: usize) -> Self {
+        let mut received = message.clone();
+        if let Some(exchange) = death_exchange(message).filter(|it| sources.has_exchange(it)) {
+            received.set_source(exchange.as_bytes());
+        }
+        let mut summary = Self::of(message, infer_with(&received, sources, types, event_bytes_max));
+        if sources.of(&received).is_some() {
+            [summary.workspace, _] = received.identify(sources);
+        }
+        summary
     }
 }
 
@@ -222,7 +242,11 @@ fn recorded_detail(message: &Message) -> &str {
 
 /// Determines the reason for a message that RabbitMQ dead-lettered on behalf of a router, which has no header for it.
 pub fn infer_rejection(message: &Message, types: &EventTypes, event_bytes_max: usize) -> Option<Rejection> {
-    is_dead_lettered(message).then(|| match message.decode(types, event_bytes_max) {
+    infer_with(message, Sources::none(), types, event_bytes_max)
+}
+
+fn infer_with(message: &Message, sources: &Sources, types: &EventTypes, event_bytes_max: usize) -> Option<Rejection> {
+    is_dead_lettered(message).then(|| match message.decode_with(sources, types, event_bytes_max) {
         Err(rejection) => rejection,
         Ok(_) => RejectReason::StoreError.with_detail("the store refused the event; the log has the error".to_owned()),
     })
@@ -240,12 +264,18 @@ fn death_reason(message: &Message) -> Option<&str> {
     if headers.contains_key(REASON_HEADER) {
         return None;
     }
-    let latest = || {
-        let FieldValue::Array(deaths) = headers.get(DEATHS_HEADER)? else { return None };
-        let FieldValue::Table(death) = deaths.first()? else { return None };
-        death.get("reason")
-    };
-    latest().or_else(|| headers.get(DEATH_REASON_HEADER))?.as_text()
+    latest_death(message, "reason").or_else(|| headers.get(DEATH_REASON_HEADER))?.as_text()
+}
+
+/// The exchange that a message was published to, if RabbitMQ moved it to [`REJECTED`] and so left out its source.
+fn death_exchange(message: &Message) -> Option<&str> {
+    death_reason(message).and(latest_death(message, "exchange"))?.as_text()
+}
+
+fn latest_death<'a>(message: &'a Message, field: &str) -> Option<&'a FieldValue> {
+    let FieldValue::Array(deaths) = message.properties.headers.get(DEATHS_HEADER)? else { return None };
+    let FieldValue::Table(death) = deaths.first()? else { return None };
+    death.get(field)
 }
 
 fn workspace(message: &Message) -> Option<String> {
@@ -269,10 +299,11 @@ impl Message {
         for name in READER_HEADERS.into_iter().chain([USER_HEADER, EXPIRATION_HEADER]) {
             properties.headers.remove(name);
         }
+        properties.user_id = None;
         let added = [
             (REASON_HEADER, Some(rejection.reason.as_str())),
             (DETAIL_HEADER, Some(rejection.detail.as_str())),
-            (USER_HEADER, properties.user_id.take().as_deref()),
+            (USER_HEADER, self.user()),
             (EXPIRATION_HEADER, properties.expiration.take().as_deref()),
         ]
         .map(|(name, value)| Some((name.to_owned(), FieldValue::from(value?))));
@@ -287,11 +318,20 @@ impl Message {
     }
 }
 
-/// Rebuilds the message as it was published originally.
+/// Rebuilds the message as it was published originally, for Recadero's own exchange. A message of a source keeps the
+/// headers that its mapping needs there.
 pub fn restore(message: &Message, exchange: &str) -> OutgoingMessage {
+    let user_header = |user: &str| (USER_HEADER.to_owned(), FieldValue::from(user));
     let mut properties = message.properties.clone();
     properties.headers.retain(|name, _| !ADDED_PREFIXES.iter().any(|prefix| name.starts_with(prefix)));
     properties.user_id = None;
+    if let Some(source) = death_exchange(message).filter(|it| !it.is_empty() && *it != exchange) {
+        properties.headers.insert(SOURCE_HEADER.to_owned(), source.into());
+        properties.headers.extend(message.properties.user_id.as_deref().map(user_header));
+    } else if let Some(source) = message.source() {
+        properties.headers.insert(SOURCE_HEADER.to_owned(), source.into());
+        properties.headers.extend(message.user().map(user_header));
+    }
     // Anyone can set this header, and a value that RabbitMQ refuses would end every replay at this message.
     properties.expiration = match message.header(EXPIRATION_HEADER) {
         Header::Text(text) => text.parse().ok().filter(|ms| *ms <= EXPIRATION_MS_MAX).map(|ms: u64| ms.to_string()),

@@ -44,7 +44,13 @@ pub fn with_lengths(texts: &[&str]) -> Vec<u8> {
 
 /// A digest in lower-case hexadecimal digits.
 pub fn hex(digest: Digest) -> String {
-    digest.iter().map(|byte| format!("{byte:02x}")).collect()
+    hex_of(&digest)
+}
+
+/// Any bytes in lower-case hexadecimal digits.
+pub(crate) fn hex_of(bytes: &[u8]) -> String {
+    let digits = bytes.iter().flat_map(|byte| [byte >> 4, byte & 0xf]);
+    digits.filter_map(|digit| char::from_digit(digit.into(), 16)).collect()
 }
 
 /// A key for HMAC-SHA256.

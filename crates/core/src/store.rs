@@ -82,6 +82,7 @@ pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;
 pub mod format;
+pub mod hand_over;
 pub mod history;
 pub mod lease;
 pub mod maintenance;

@@ -129,6 +129,14 @@ pub enum Bug {
     RestoresBehindHead,
     /// Restored events keep their age.
     RestoredExpire,
+    /// A handover also removes events behind the named one.
+    HandsOverTooMany,
+    /// A handover leaves the named event.
+    HandoverLeavesNamed,
+    /// A handover enables the endpoint after its first step.
+    HandsOverOneStep,
+    /// Dropped events that the other sender has delivered can still be resent.
+    HandoverKeepsDropped,
     /// An endpoint stays enabled although it holds an event.
     HeldWithoutDisabling,
     /// An event is dropped although its endpoint holds such events.

@@ -143,7 +143,8 @@ async fn attempt(
     let signed_at = clock.unix();
     slot.begin(now);
     let attempted = context.endpoints.send(lease, signed_at, begin_by).await?;
-    let outcome = attempted.result.outcome(context.policy.success);
+    let success = lease.config.success_under(&context.policy);
+    let outcome = attempted.result.outcome(success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
     let on_exhausted = lease.config.on_exhausted.unwrap_or(context.policy.on_exhausted);
     Ok(HandledEvent {

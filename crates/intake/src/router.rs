@@ -106,8 +106,8 @@ impl Router {
             ready_notifier,
             telemetry,
             plans: PlansByType::new(&options.types, options.plans.clone()),
+            routing_cache: RoutingCache::new(Arc::clone(&options.types)),
             options,
-            routing_cache: RoutingCache::default(),
             appender,
             quarantine,
             pause: Pause::default(),
@@ -177,6 +177,7 @@ impl Router {
                     prefetch: self.options.prefetch,
                     broker: Arc::clone(&self.broker),
                     rejecter,
+                    unknown_types: self.options.types.unknown(),
                     intake_health: Arc::clone(&self.intake_health),
                     telemetry: self.telemetry.clone(),
                 };
@@ -382,10 +383,12 @@ impl Router {
 
     fn decoder(&self) -> Decoder<'_> {
         Decoder {
+            sources: self.broker.sources(),
             types: &self.options.types,
             event_bytes_max: self.options.event_bytes_max,
             partitions: self.options.partitions,
             traces: self.telemetry.traces(),
+            format: self.store.append_format(),
         }
     }
 }

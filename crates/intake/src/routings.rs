@@ -7,32 +7,34 @@ use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 use lru::LruCache;
+use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::route::{Routing, RoutingTable};
 
 /// Maximum number of workspaces. A new one then replaces the one that was used least recently.
 const WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("it is not 0");
 
-pub(super) struct RoutingCache(Mutex<LruCache<WorkspaceId, Arc<RoutingTable>>>);
-
-impl Default for RoutingCache {
-    fn default() -> Self {
-        Self(Mutex::new(LruCache::sparse(WORKSPACES_MAX)))
-    }
+pub(super) struct RoutingCache {
+    tables: Mutex<LruCache<WorkspaceId, Arc<RoutingTable>>>,
+    types: Arc<EventTypes>,
 }
 
 impl RoutingCache {
+    pub(super) fn new(types: Arc<EventTypes>) -> Self {
+        Self { tables: Mutex::new(LruCache::sparse(WORKSPACES_MAX)), types }
+    }
+
     /// Returns the cached routing, or one with version 0, which never matches the current version in the store.
     pub(super) fn get(&self, workspace: &WorkspaceId) -> Arc<RoutingTable> {
         self.lock().get(workspace).cloned().unwrap_or_default()
     }
 
     pub(super) fn put(&self, workspace: WorkspaceId, routing: Routing) {
-        self.lock().put(workspace, Arc::new(routing.into()));
+        self.lock().put(workspace, Arc::new(RoutingTable::new(routing, &self.types)));
     }
 
     fn lock(&self) -> MutexGuard<'_, LruCache<WorkspaceId, Arc<RoutingTable>>> {
-        self.0.lock().expect("nothing panics while it holds this lock")
+        self.tables.lock().expect("nothing panics while it holds this lock")
     }
 }
 
@@ -42,7 +44,7 @@ mod tests {
 
     #[test]
     fn the_cache_is_bounded_and_keeps_entries_in_use() {
-        let cache = RoutingCache::default();
+        let cache = RoutingCache::new(Arc::new(EventTypes::new([])));
         let named = |n: usize| WorkspaceId::trusted(format!("w{n}"));
         let busy = WorkspaceId::trusted("busy");
         cache.put(busy.clone(), Routing { version: 9, ..Routing::default() });

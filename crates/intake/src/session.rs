@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::{Broker, Subscription};
+use recadero_core::decide::event_types::UnknownEventTypes;
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};
@@ -35,6 +36,7 @@ pub(super) struct Context<'a> {
     pub(super) prefetch: u16,
     pub(super) broker: Arc<dyn Broker>,
     pub(super) rejecter: &'a mut Rejecter,
+    pub(super) unknown_types: UnknownEventTypes,
     pub(super) intake_health: Arc<IntakeHealth>,
     pub(super) telemetry: Telemetry,
 }
@@ -44,6 +46,8 @@ pub(super) struct Session<'a> {
     unacked: Unacked,
     /// Rejected messages that are published. They are acknowledged together with the next events.
     published: Vec<Rejected>,
+    /// Why each ignored message is ignored. They are acknowledged together with the next events, too.
+    ignored: Vec<String>,
     /// When [`ACK_INTERVAL`] has passed since the last acknowledgement.
     next_ack_at: Instant,
     /// Whether stored events wait for that time.
@@ -69,6 +73,7 @@ impl<'a> Session<'a> {
             subscription,
             unacked: Unacked::default(),
             published: Vec::new(),
+            ignored: Vec::new(),
             next_ack_at: Instant::now(),
             is_ack_delayed: false,
             unreported: Vec::new(),
@@ -139,12 +144,20 @@ impl<'a> Session<'a> {
         self.context.intake_health.positions.leave(self.context.queue, acked);
         let published = std::mem::take(&mut self.published);
         self.record_rejected(&published);
+        for detail in self.ignored.drain(..) {
+            self.context.telemetry.emit(&TelemetryEvent::Ignored { detail: &detail });
+        }
         self.report_events();
         Ok(())
     }
 
-    /// Starts to publish messages that can never be delivered.
-    pub(super) fn reject(&mut self, rejected: Vec<Rejected>) {
+    /// Starts to publish messages that can never be delivered. Those of ignored types are only acknowledged.
+    pub(super) fn reject(&mut self, mut rejected: Vec<Rejected>) {
+        for ignored in rejected.extract_if(.., |it| self.context.unknown_types.discards(&it.rejection)) {
+            self.unacked.settle([ignored.message.tag]);
+            self.ignored.push(ignored.rejection.detail);
+            self.is_ack_delayed = true;
+        }
         self.context.rejecter.extend(rejected);
     }
 
@@ -195,7 +208,7 @@ impl<'a> Session<'a> {
     /// Called when messages have left the queue, so a redelivered message counts once.
     fn record_rejected(&self, rejected: &[Rejected]) {
         for Rejected { message, rejection } in rejected {
-            let (workspace, event_id) = (message.workspace(), message.event_id());
+            let [workspace, event_id] = message.identify(self.context.broker.sources());
             self.context.telemetry.emit(&TelemetryEvent::Rejected {
                 workspace: workspace.as_deref(),
                 event_id: event_id.as_deref(),

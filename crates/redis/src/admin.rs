@@ -8,9 +8,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::decide::notice::DisableReason;
 use recadero_core::decide::pace::{Pace, Rate};
 use recadero_core::decide::route::{Route, Routing, next_routing_version};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::format::FORMAT_IMPORTS;
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::records::{
     AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, TEST_REPEAT_ROWS,
     Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
@@ -23,7 +26,7 @@ use crate::append::read_routing;
 use crate::connection::ScriptCall;
 use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
 use crate::reply::{array_of, bytes, number, string};
-use crate::routing_text::RoutingText;
+use crate::routing_text::{RoutingText, added_route, with_added_routes};
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, scripts, stored_config};
@@ -109,6 +112,17 @@ impl AdminStore for RedisStore {
         }
     }
 
+    async fn hand_over(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: HandoverRequest,
+    ) -> Result<HandoverStep> {
+        let step =
+            |store: Self| async move { retry_on_change(|| store.try_hand_over(workspace, endpoint, request)).await };
+        self.change(StoreOperation::HandOver, self.partition(workspace), step).await
+    }
+
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
         let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
         let exists = self.run_change(StoreOperation::Disable, self.partition(workspace), &call).await?;
@@ -159,6 +173,16 @@ struct StoredWorkspace {
     regains_webhooks: bool,
 }
 
+/// What a change has read of a workspace's routing.
+struct StoredRouting {
+    /// Empty if the routing was never set, or was not read.
+    json: String,
+    /// The version, if a route can be added without reading the others.
+    version_to_add_to: Option<u64>,
+    /// The time of the store.
+    now_ms: u64,
+}
+
 /// The routing of a workspace, as it is stored, and the version that a change gives it.
 struct RoutingToChange {
     routing: Routing,
@@ -207,8 +231,11 @@ impl RedisStore {
         endpoint: &EndpointId,
         config: &Config,
     ) -> Result<Option<PutResult>> {
-        let (stored, now_ms) = self.stored_routing(workspace).await?;
-        let routing = RoutingText::parse(&stored)?;
+        // The limit on conditions needs all routes.
+        let only_adds =
+            config.version == 1 && config.conditions.is_empty() && self.registration.format() >= FORMAT_IMPORTS;
+        let StoredRouting { json, version_to_add_to, now_ms } = self.stored_routing(workspace, only_adds).await?;
+        let routing = RoutingText::parse(&json)?;
         let generations = self.generations(workspace, endpoint).await?;
         let generation = generation_for(&generations, config.lanes);
         let route = Route {
@@ -224,21 +251,32 @@ impl RedisStore {
             return Ok(Some(PutResult::ConditionsLimit));
         }
         let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
-        let next_version = next_routing_version(routing.version(), now_ms);
-        call.arg(routing.version().to_string()).arg(next_version.to_string()).arg(routing.with(&route, next_version));
+        let read_version = version_to_add_to.unwrap_or(routing.version());
+        let next_version = next_routing_version(read_version, now_ms);
+        call.arg(read_version.to_string()).arg(next_version.to_string()).arg(match version_to_add_to {
+            Some(_) => added_route(&route, next_version),
+            None => routing.with(&route, next_version),
+        });
         let previous = if config.version > 1 { self.stored_config(workspace, endpoint).await? } else { None };
         let previous = previous.unwrap_or_default();
         call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config, &previous));
         call.arg(config.version.to_string());
         call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
         call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
-        call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(flag(config.unverified));
+        call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(
+            match (config.unverified, config.starts_disabled) {
+                (true, _) => DisableReason::Unverified.as_str(),
+                (false, true) => DisableReason::Manual.as_str(),
+                (false, false) => "",
+            },
+        );
         let certificate = config.client_certificate.as_ref();
         let certificate =
             certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
         call.arg(certificate.map(|it| it.text()).unwrap_or_default());
         let previous = stored_config::decode(&self.encryption, workspace, endpoint, &previous);
         call.arg(flag(previous.is_ok_and(|previous| previous.url != config.url)));
+        call.arg(config.external_id.clone().unwrap_or_default()).arg(flag(version_to_add_to.is_some()));
         Ok(Some(match string(self.connections.run(&call).await?)?.as_str() {
             "changed" => return Ok(None),
             "done" => PutResult::Done,
@@ -246,6 +284,7 @@ impl RedisStore {
             "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
             "limit" => PutResult::LimitReached,
             "missing" => PutResult::Missing,
+            "taken" => PutResult::ExternalIdTaken,
             "draining" => PutResult::Draining,
             _ => PutResult::Conflict,
         }))
@@ -269,6 +308,24 @@ impl RedisStore {
             _ => RestoreProgress::Done { gone: number(detail)? },
         };
         Ok(Some(RestoreStep { restored: number(restored)?, progress }))
+    }
+
+    async fn try_hand_over(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: HandoverRequest,
+    ) -> Result<Option<HandoverStep>> {
+        let generations = self.generations(workspace, endpoint).await?;
+        let mut call = self.all_lanes_call(&scripts::HAND_OVER, workspace, endpoint, &generations);
+        call.arg(generations.version).arg(request.last_seq.to_string()).arg(request.limit.to_string());
+        let [result, removed] = array_of(self.connections.run(&call).await?)?;
+        Ok(match string(result)?.as_str() {
+            "changed" => None,
+            "leased" => Some(HandoverStep::Leased),
+            "more" => Some(HandoverStep::More(number(removed)?)),
+            _ => Some(HandoverStep::Done(number(removed)?)),
+        })
     }
 
     async fn try_resend(
@@ -299,16 +356,20 @@ impl RedisStore {
         Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
     }
 
-    /// The JSON of a routing, and the time of the store.
-    async fn stored_routing(&self, workspace: &WorkspaceId) -> Result<(String, u64)> {
+    async fn stored_routing(&self, workspace: &WorkspaceId, only_adds: bool) -> Result<StoredRouting> {
         let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
-        let call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
-        let [routing, now_ms] = array_of(self.connections.run(&call).await?)?;
-        Ok((string(routing)?, number(now_ms)?))
+        let mut call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
+        call.arg(flag(only_adds));
+        let [stored, now_ms, version] = array_of(self.connections.run(&call).await?)?;
+        Ok(StoredRouting {
+            json: with_added_routes(&string(stored)?)?.into_owned(),
+            version_to_add_to: Some(number(version)?).filter(|version| *version > 0),
+            now_ms: number(now_ms)?,
+        })
     }
 
     async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<RoutingToChange> {
-        let (stored, now_ms) = self.stored_routing(workspace).await?;
+        let StoredRouting { json: stored, now_ms, .. } = self.stored_routing(workspace, false).await?;
         let routing = read_routing(&stored)?;
         let next_version = next_routing_version(routing.version, now_ms);
         Ok(RoutingToChange { routing, stored, next_version })

@@ -46,6 +46,10 @@ type IdDigest = [u8; 16];
 
 #[async_trait]
 impl AppendStore for RedisStore {
+    fn append_format(&self) -> u64 {
+        self.registration.format()
+    }
+
     async fn open_appender(&self) -> Result<Box<dyn Appender>> {
         let connection = self.connections.connector().connect().await?;
         Ok(Box::new(RedisAppender::open(self.clone(), connection).await?))
@@ -323,8 +327,8 @@ impl Appender for RedisAppender {
 }
 
 /// Reads the routing of a workspace. An empty text stands for one that was never set.
-pub(super) fn read_routing(json: &str) -> Result<Routing> {
-    match json {
+pub(super) fn read_routing(stored: &str) -> Result<Routing> {
+    match &*crate::routing_text::with_added_routes(stored)? {
         "" => Ok(Routing { version: constants::FIRST_ROUTING_VERSION, ..Routing::default() }),
         json => serde_json::from_str(json).map_err(|_| corrupt("a routing")),
     }

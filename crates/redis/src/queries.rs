@@ -29,6 +29,7 @@ use crate::query_replies::{
     read_attempts, read_dropped_event, read_endpoint, read_past_events, read_queue_place, read_retrying_lane, sum_hours,
 };
 use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::schema::constants::EXTERNAL_ID_PREFIX;
 use crate::schema::texts::FailureText;
 use crate::{RedisStore, scripts};
 
@@ -82,25 +83,34 @@ impl QueryStore for RedisStore {
         let endpoints = async {
             let routing = self.read_routing(workspace).await?;
             let ids: Vec<EndpointId> = routing.routes.iter().map(|route| route.endpoint.clone()).collect();
-            self.read_endpoints(workspace, &ids, &routing).await
+            self.read_endpoints(workspace, &ids, routing.plan.as_deref()).await
         };
         self.timed(StoreOperation::Endpoints, endpoints).await
     }
 
     async fn endpoints_among(&self, workspace: &WorkspaceId, endpoints: &[EndpointId]) -> Result<Vec<Endpoint>> {
         let endpoints = async {
-            let routing = self.read_routing(workspace).await?;
-            self.read_endpoints(workspace, endpoints, &routing).await
+            let plan = self.workspace_field(workspace, "plan").await?;
+            self.read_endpoints(workspace, endpoints, plan.as_deref()).await
         };
         self.timed(StoreOperation::EndpointsAmong, endpoints).await
     }
 
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>> {
         let endpoint = async {
-            let routing = self.read_routing(workspace).await?;
-            Ok(self.read_endpoints(workspace, std::slice::from_ref(endpoint), &routing).await?.pop())
+            let plan = self.workspace_field(workspace, "plan").await?;
+            Ok(self.read_endpoints(workspace, std::slice::from_ref(endpoint), plan.as_deref()).await?.pop())
         };
         self.timed(StoreOperation::Endpoint, endpoint).await
+    }
+
+    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        let fields: Vec<_> = ids.iter().map(|id| format!("{EXTERNAL_ID_PREFIX}{id}")).collect();
+        let holders = self.timed(StoreOperation::EndpointsAmong, self.workspace_fields(workspace, &fields)).await?;
+        Ok(holders.into_iter().map(|holder| holder.map(EndpointId::trusted)).collect())
     }
 
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse> {
@@ -255,6 +265,28 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
+        Ok(self.locate(workspace, endpoint, event).await?.map(|(_, located)| located))
+    }
+
+    async fn waiting_seq(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<u64>> {
+        let located = self.locate(workspace, endpoint, event).await?;
+        Ok(located.and_then(|(seq, located)| located.place.map(|_| seq)))
+    }
+}
+
+impl RedisStore {
+    /// Finds an event, with its number.
+    async fn locate(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<(u64, LocatedEvent)>> {
         let locate = async {
             // Each call continues at a higher number, so the search ends.
             let mut continue_at = 0;
@@ -268,8 +300,8 @@ impl QueryStore for RedisStore {
                     "found" => {
                         let (metadata, body, shared_body) = (bytes(next())?, bytes(next())?, bytes(next())?);
                         let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-                        let event = self.published_event(workspace, stored)?;
-                        return Ok(Some(LocatedEvent { event, place: read_queue_place(next())? }));
+                        let (seq, event) = (stored.seq, self.published_event(workspace, stored)?);
+                        return Ok(Some((seq, LocatedEvent { event, place: read_queue_place(next())? })));
                     }
                     "more" => continue_at = number(next())?,
                     _ => return Ok(None),
@@ -278,9 +310,7 @@ impl QueryStore for RedisStore {
         };
         self.timed(StoreOperation::LocateEvent, locate).await
     }
-}
 
-impl RedisStore {
     pub(super) async fn workspace_field(&self, workspace: &WorkspaceId, field: &str) -> Result<Option<String>> {
         let mut command = redis::cmd("HGET");
         command.arg(self.keys.workspace(self.partition(workspace), workspace)).arg(field);
@@ -292,16 +322,30 @@ impl RedisStore {
     }
 
     async fn read_routing(&self, workspace: &WorkspaceId) -> Result<Routing> {
-        read_routing(&self.workspace_field(workspace, "routing").await?.unwrap_or_default())
+        let fields = self.workspace_fields(workspace, &["routing", "added_routes"]).await?;
+        read_routing(&fields.into_iter().flatten().collect::<String>())
+    }
+
+    async fn workspace_fields(
+        &self,
+        workspace: &WorkspaceId,
+        fields: &[impl AsRef<str> + Sync],
+    ) -> Result<Vec<Option<String>>> {
+        let mut command = redis::cmd("HMGET");
+        command.arg(self.keys.workspace(self.partition(workspace), workspace));
+        for field in fields {
+            command.arg(field.as_ref());
+        }
+        array(self.connections.send(&command).await?)?.into_iter().map(optional_string).collect()
     }
 
     async fn read_endpoints(
         &self,
         workspace: &WorkspaceId,
         ids: &[EndpointId],
-        routing: &Routing,
+        plan: Option<&str>,
     ) -> Result<Vec<Endpoint>> {
-        let is_paused = !self.policy.plans.includes_webhooks(routing.plan.as_deref());
+        let is_paused = !self.policy.plans.includes_webhooks(plan);
         let generations = self.generations_of(workspace, ids).await?;
         let lanes: Vec<u64> = generations.iter().map(|generations| generations.lane_count() as u64).collect();
         let (mut endpoints, mut start) = (Vec::with_capacity(ids.len()), 0);

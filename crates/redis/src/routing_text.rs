@@ -1,7 +1,12 @@
 //! Changes one route in the stored routing of a workspace.
 //!
 //! The other routes are moved as text. Parsing a thousand of them would take longer than the rest of the change.
+//!
+//! Even moving them for each new endpoint would make a large import take quadratic time. Such routes are stored behind the
+//! JSON, until the next change of another kind or until there are many. Each is [`SEPARATOR`], the version that it gives the
+//! routing, a space and its JSON.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use recadero_core::decide::route::Route;
@@ -12,6 +17,27 @@ use crate::json::to_json;
 use crate::reply::corrupt;
 use crate::schema::constants::FIRST_ROUTING_VERSION;
 use crate::unknown_fields::to_json_over;
+
+/// Precedes an added route. JSON never contains it.
+const SEPARATOR: char = '\0';
+
+/// A route as it is stored behind a routing.
+pub(super) fn added_route(route: &Route, version: u64) -> Vec<u8> {
+    [format!("{SEPARATOR}{version} ").into_bytes(), to_json(route)].concat()
+}
+
+/// The JSON of a stored routing, with the routes that were added behind it.
+pub(super) fn with_added_routes(stored: &str) -> Result<Cow<'_, str>> {
+    let Some((json, added)) = stored.split_once(SEPARATOR) else { return Ok(Cow::Borrowed(stored)) };
+    let mut routing = RoutingText::parse(json)?;
+    for route in added.split(SEPARATOR) {
+        let parts = |(version, json): (&str, _)| Some((version.parse().ok()?, serde_json::from_str(json).ok()?));
+        let (version, json) = route.split_once(' ').and_then(parts).ok_or_else(|| corrupt("a routing"))?;
+        routing.known.version = version;
+        routing.known.routes.push(json);
+    }
+    String::from_utf8(routing.into_json()).map(Cow::Owned).map_err(|_| corrupt("a routing"))
+}
 
 /// A stored [`Routing`](recadero_core::decide::route::Routing).
 #[derive(serde::Serialize, serde::Deserialize)]
@@ -61,13 +87,6 @@ impl<'a> RoutingText<'a> {
 
     /// The JSON of the next version, in which a route is added or replaced.
     pub fn with(self, route: &Route, version: u64) -> Vec<u8> {
-        #[derive(serde::Serialize)]
-        struct Whole<'a> {
-            #[serde(flatten)]
-            known: Known<'a>,
-            #[serde(flatten)]
-            others: BTreeMap<&'a str, &'a RawValue>,
-        }
         let Known { plan, mut routes, .. } = self.known;
         // The id can also be part of another endpoint's condition.
         let is_previous = |json: &&RawValue| {
@@ -80,7 +99,18 @@ impl<'a> RoutingText<'a> {
             Some(position) => routes[position] = json,
             None => routes.push(json),
         }
-        to_json(&Whole { known: Known { version, plan, routes }, others: self.others })
+        RoutingText { known: Known { version, plan, routes }, others: self.others }.into_json()
+    }
+
+    fn into_json(self) -> Vec<u8> {
+        #[derive(serde::Serialize)]
+        struct Whole<'a> {
+            #[serde(flatten)]
+            known: Known<'a>,
+            #[serde(flatten)]
+            others: BTreeMap<&'a str, &'a RawValue>,
+        }
+        to_json(&Whole { known: self.known, others: self.others })
     }
 }
 

@@ -41,8 +41,8 @@ pub(super) use self::calls::{
 use crate::record::{Narrow, Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
-/// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, and the reasons
-/// `exhausted`, `dropped` and `expiring`.
+/// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
+/// `exhausted`, `dropped` and `expiring`, external ids, and added routes (see `lua/include/routing.lua`).
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
@@ -80,7 +80,8 @@ pub(super) const WORKSPACE_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "record, plan, rate, notice URLs, routing and its version, token generation, endpoint counts, partial events",
+        "record, plan, rate, notice URLs, routing and its version, token generation, endpoint counts, partial events, \
+         external ids",
     ),
     ("configs", "hash", "the configurations of its endpoints, as JSON"),
     ("failures", "sorted set", "the window of the error quota; see lua/include/endpoint_state.lua"),

@@ -78,8 +78,17 @@ impl Client {
             .http2_keep_alive_timeout(timeout);
         let pooled = builder.build(connector.clone());
         let new = builder.pool_max_idle_per_host(0).build(connector);
-        let lower_case: Vec<_> = LOWER_CASE.into_iter().chain([WEBHOOK_CHALLENGE]).collect();
-        Self { pooled, new, header_case: HeaderCase::new(&lower_case) }
+        Self { pooled, new, header_case: header_case(&[]) }
+    }
+
+    /// Also sends these header names as they are written.
+    pub fn with_spellings(self, spellings: &[&str]) -> Self {
+        Self { header_case: header_case(spellings), ..self }
+    }
+
+    /// Writes header names as another client does.
+    pub fn with_spellings_of(self, other: &Self) -> Self {
+        Self { header_case: other.header_case.clone(), ..self }
     }
 
     /// Sends a POST request and returns the head of the response.
@@ -95,6 +104,13 @@ impl Client {
         };
         Ok(client.request(post).await?)
     }
+}
+
+/// hyper uses the first spelling of a name.
+fn header_case(spellings: &[&str]) -> HeaderCase {
+    let lower_case: Vec<_> = LOWER_CASE.into_iter().chain([WEBHOOK_CHALLENGE]).collect();
+    let names: Vec<_> = spellings.iter().copied().chain(lower_case.iter().map(|name| name.as_str())).collect();
+    HeaderCase::new(&names)
 }
 
 /// Builds a POST request.

@@ -2,7 +2,7 @@
 //!
 //! Header names are case-insensitive, but some receivers look them up in one case only. hyper capitalises each word
 //! (`X-Webhook-Signature`). That is right for all names except those whose specifications use lower case
-//! (`webhook-id`).
+//! (`webhook-id`), and those of a custom signature (`X-GitHub-Event`).
 //!
 //! hyper preserves the case of names only for a message that it has parsed itself, and records it in an extension whose
 //! type is private. [`HeaderCase`] therefore has hyper parse one request at startup and copies its extensions to each
@@ -11,14 +11,14 @@
 //! Rejected: changing the names in the bytes of the connection. See `docs/design.md#http-client`.
 
 use std::convert::Infallible;
-use std::fmt::Write as _;
+use std::fmt::{Display, Write as _};
 use std::io;
 use std::pin::Pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::task::{Context, Poll};
 
 use futures_util::FutureExt as _;
-use http::{Extensions, HeaderName, Request, Response};
+use http::{Extensions, Request, Response};
 use http_body_util::Empty;
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -26,14 +26,15 @@ use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-/// The header names that are sent in lower case, in hyper's own form.
+/// The header names that are sent as they are written, in hyper's own form.
+#[derive(Clone)]
 pub struct HeaderCase(Extensions);
 
 impl HeaderCase {
-    /// Prepares these names to be sent in lower case.
-    pub fn new(lower_case: &[HeaderName]) -> Self {
+    /// Prepares these valid names to be sent as they are written.
+    pub fn new(names: &[impl Display]) -> Self {
         let mut head = "GET / HTTP/1.1\r\n".to_owned();
-        for name in lower_case {
+        for name in names {
             write!(head, "{name}: \r\n").expect("writing to a string does not fail");
         }
         head.push_str("\r\n");

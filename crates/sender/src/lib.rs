@@ -32,6 +32,7 @@ use recadero_core::backoff::Backoff;
 use recadero_core::clock::Clock;
 use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage, Transport};
 use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::retry_after;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
@@ -153,6 +154,14 @@ impl HttpSender {
         let client = Client::new(route.clone(), &tls, options.timeout);
         let closing = ClosingHosts::new(clock.clone());
         Ok(Self { client, route, tls, closing, guard, lookups, clock, timeout: options.timeout })
+    }
+
+    /// Sends the headers of a custom signature in the letter case of its description.
+    #[must_use]
+    pub fn with_names_of(self, signature: Option<&CustomSignature>) -> Self {
+        let names = signature.into_iter().flat_map(CustomSignature::names);
+        let spellings: Vec<_> = names.map(|name| name.spelling.as_str()).collect();
+        Self { client: self.client.with_spellings(&spellings), ..self }
     }
 
     async fn attempt(&self, request: Request, mut limit: AttemptTimeLimit<'_>) -> Result<FinishedAttempt, Postponed> {
@@ -351,7 +360,7 @@ impl Sender for HttpSender {
     ) -> Result<Arc<dyn Sender>, CertificateProblem> {
         let tls = tls::with_certificate(&self.tls, certificate)?;
         Ok(Arc::new(Self {
-            client: Client::new(self.route.clone(), &tls, self.timeout),
+            client: Client::new(self.route.clone(), &tls, self.timeout).with_spellings_of(&self.client),
             route: self.route.clone(),
             tls,
             closing: ClosingHosts::new(self.clock.clone()),

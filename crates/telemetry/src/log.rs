@@ -128,6 +128,9 @@ impl Sink for LogSink {
             TelemetryEvent::Unmatched { workspace, event_id, traceparent } => {
                 trace!(%workspace, %event_id, trace_id = trace_id(*traceparent), "event without subscribed endpoints");
             }
+            TelemetryEvent::Ignored { detail } => {
+                debug!(detail, "event of an unknown type ignored");
+            }
             TelemetryEvent::Filtered { event_type, endpoints } => {
                 trace!(%event_type, endpoints, "event does not fulfil the conditions of endpoints");
             }
@@ -176,6 +179,9 @@ impl Sink for LogSink {
             }
             TelemetryEvent::Restored { workspace, endpoint, count, left, gone } => {
                 info!(%workspace, %endpoint, count, left, gone, "events restored");
+            }
+            TelemetryEvent::HandedOver { workspace, endpoint, count } => {
+                info!(%workspace, %endpoint, count, "events removed: another sender has delivered them");
             }
             TelemetryEvent::Resent { workspace, endpoint, count, event_id } => {
                 let event_id = event_id.map(|id| id.as_str());

@@ -57,6 +57,7 @@ pub struct Metrics {
     rejected: IntCounterVec,
     duplicate: IntCounter,
     unmatched: IntCounter,
+    ignored: IntCounter,
     filtered: ByEventType,
     delivered: Attempts,
     failed: Vec<(FailureReason, IntCounter)>,
@@ -68,6 +69,7 @@ pub struct Metrics {
     inflight: IntGaugeVec,
     inflight_max: IntGaugeVec,
     dropped: Vec<(DropReason, IntCounter)>,
+    handed_over: IntCounter,
     skipped: Vec<(SkipReason, IntCounter)>,
     disabled: IntCounterVec,
     notices: IntCounterVec,
@@ -147,6 +149,7 @@ impl Metrics {
             ),
             duplicate: make.counter("events_duplicate_total", "Events ignored because their id is already known"),
             unmatched: make.counter("events_unmatched_total", "Events that no endpoint wants"),
+            ignored: make.counter("events_ignored_total", "Events discarded because their type is unknown"),
             filtered: by_event_type(
                 "events_filtered_total",
                 "Events that did not fulfil the condition of an endpoint, counted for each endpoint",
@@ -168,6 +171,7 @@ impl Metrics {
             inflight: make.gauges("deliveries_inflight", "Attempts in progress: permits in use", "pool"),
             inflight_max: make.gauges("deliveries_inflight_max", "Permits for attempts", "pool"),
             skipped: SkipReason::ALL.map(|reason| (reason, skipped.with_label_values(&[reason.as_str()]))).to_vec(),
+            handed_over: dropped.with_label_values(&["handed_over"]),
             dropped: DropReason::ALL.map(|reason| (reason, dropped.with_label_values(&[reason.as_str()]))).to_vec(),
             disabled: make.counters("endpoints_disabled_total", "Endpoints disabled", &["reason"]),
             notices: make.counters("notices_total", "Attempts to send a notice", &["channel", "outcome"]),
@@ -287,6 +291,7 @@ impl Sink for Metrics {
             TelemetryEvent::SchemaUnchecked { event } => self.schema_unchecked.increment(&event.event_type),
             TelemetryEvent::Duplicate { .. } => self.duplicate.inc(),
             TelemetryEvent::Unmatched { .. } => self.unmatched.inc(),
+            TelemetryEvent::Ignored { .. } => self.ignored.inc(),
             TelemetryEvent::Filtered { event_type, endpoints } => self.filtered.add(event_type, *endpoints as u64),
             TelemetryEvent::Rejected { reason, .. } => self.rejected.with_label_values(&[*reason]).inc(),
             TelemetryEvent::Attempted {
@@ -309,6 +314,7 @@ impl Sink for Metrics {
             TelemetryEvent::Postponed { shortage, .. } => add(&self.postponed, shortage, 1),
             TelemetryEvent::Skipped { reason, .. } => add(&self.skipped, reason, 1),
             TelemetryEvent::Dropped { reason, count, .. } => add(&self.dropped, reason, *count),
+            TelemetryEvent::HandedOver { count, .. } => self.handed_over.inc_by(*count),
             TelemetryEvent::Disabled { reason, .. } => self.disabled.with_label_values(&[reason.as_str()]).inc(),
             TelemetryEvent::Notice { channel, outcome, .. } => {
                 self.notices.with_label_values(&[channel.as_str(), outcome.as_str()]).inc();

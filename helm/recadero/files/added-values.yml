@@ -5,11 +5,12 @@ image: {registry: '', digest: ''}
 commonLabels: {}
 config: {amqp-url: '', amqp-ca-file: '', amqp-client-cert-file: '', amqp-client-key-file: '', redis-url: '', redis-ca-file: '',
   redis-client-cert-file: '', redis-client-key-file: '', redis-sentinel-tls: '', encrypt-payloads: false, retry-after-max: 15m,
-  on-exhausted: drop,
+  sources-file: '',
   gone: disable, recovery: '', gentle-enable: true, verify-urls: false, event-types-file: '', trusted-proxies: '', console-embed-origins: '',
   console-name: Recadero, console-logo-url: '', console-accent: '', console-theme: auto, console-spanish: es-ES, console-back-url: '',
   log-events: 5000, name-servers: '', egress-proxy: '', smtp-url: '', redis-max-memory: ''}
 eventTypes: []
+sources: []
 existingSecrets:
   amqp: {name: '', key: '', usernameKey: '', passwordKey: ''}
   redis: {name: '', key: '', usernameKey: '', passwordKey: ''}

@@ -27,11 +27,14 @@
 {{/* The content of the ConfigMap as JSON. */}}
 {{- define "recadero.config" -}}
 {{- $data := dict -}}
+{{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
+{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" -}}
 {{- range $option, $value := .Values.config -}}
 {{- $text := include "recadero.value" $value -}}
-{{- if $text }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
+{{- if and $text (ne $text (get $laterDefaults $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
 {{- end -}}
 {{- if .Values.eventTypes }}{{ $_ := set $data "RECADERO_EVENT_TYPES_FILE" "/etc/recadero/event-types/event-types.json" }}{{ end -}}
+{{- if .Values.sources }}{{ $_ := set $data "RECADERO_SOURCES_FILE" "/etc/recadero/sources/sources.json" }}{{ end -}}
 {{- with include "recadero.publicUrl" . }}{{ $_ := set $data "RECADERO_PUBLIC_URL" . }}{{ end -}}
 {{- range $server, $of := .Values.tls -}}
 {{- if $of.existingSecret -}}
@@ -47,7 +50,14 @@
 
 {{/* The file with the event types. */}}
 {{- define "recadero.eventTypes" -}}
-{{- with .Values.eventTypes }}{{ dict "event_types" . | toJson }}{{ end -}}
+{{- $file := dict "event_types" .Values.eventTypes -}}
+{{- if .Values.replaceBuiltInEventTypes }}{{ $_ := set $file "built_in" false }}{{ end -}}
+{{- if .Values.eventTypes }}{{ toJson $file }}{{ end -}}
+{{- end -}}
+
+{{/* The file with the sources. It has many lines, so that the line in an error says something. */}}
+{{- define "recadero.sources" -}}
+{{- with .Values.sources }}{{ dict "sources" . | toPrettyJson }}{{ end -}}
 {{- end -}}
 
 {{/* The content of the release's Secret as JSON. */}}

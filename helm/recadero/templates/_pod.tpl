@@ -65,6 +65,11 @@ imagePullSecrets:
 {{- $name := print (include "recadero.fullname" .root) "-event-types" }}
 {{- $volumes = append $volumes (dict "name" "event-types" "configMap" (dict "name" $name)) }}
 {{- end }}
+{{- /* The hook that binds the sources has its own copy. The migration reads none, and can run before they exist. */}}
+{{- if .root.Values.sources }}
+{{- $name := print (include "recadero.fullname" .root) (ternary "-topology" "-sources" (eq .component "topology")) }}
+{{- $volumes = append $volumes (dict "name" "sources" "configMap" (dict "name" $name "optional" true)) }}
+{{- end }}
 {{- with concat $volumes .values.extraVolumes }}
 volumes:
   {{- toYaml . | nindent 2 }}
@@ -88,6 +93,9 @@ securityContext:
 {{- end }}
 {{- if and .root.Values.eventTypes (ne .component "topology") }}
 {{- $mounts = append $mounts (dict "name" "event-types" "mountPath" "/etc/recadero/event-types" "readOnly" true) }}
+{{- end }}
+{{- if .root.Values.sources }}
+{{- $mounts = append $mounts (dict "name" "sources" "mountPath" "/etc/recadero/sources" "readOnly" true) }}
 {{- end }}
 {{- with concat $mounts .values.extraVolumeMounts }}
 volumeMounts:

@@ -74,8 +74,14 @@
 {{- fail "secrets.smtp-url requires config.mail-from, the sender of e-mails" -}}
 {{- end -}}
 
+{{- if and $v.replaceBuiltInEventTypes (not $v.eventTypes) -}}
+{{- fail "replaceBuiltInEventTypes is set and eventTypes is empty: list your event types there" -}}
+{{- end -}}
 {{- if and $v.eventTypes (index $v.config "event-types-file") -}}
 {{- fail "eventTypes and config.event-types-file are both set: remove either" -}}
+{{- end -}}
+{{- if and $v.sources (index $v.config "sources-file") -}}
+{{- fail "sources and config.sources-file are both set: remove either" -}}
 {{- end -}}
 
 {{- /* Roles and scaling */ -}}

@@ -19,3 +19,14 @@ metadata:
 data:
   event-types.json: {{ toJson . }}
 {{- end }}
+{{- with include "recadero.sources" . }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ include "recadero.fullname" $ }}-sources
+  labels:
+    {{- include "recadero.labels" $ | nindent 4 }}
+data:
+  sources.json: {{ toJson . }}
+{{- end }}

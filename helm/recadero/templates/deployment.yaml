@@ -4,6 +4,7 @@
   "checksum/config" (include "recadero.config" . | sha256sum)
   "checksum/secrets" (include "recadero.secrets" . | sha256sum) }}
 {{- with include "recadero.eventTypes" . }}{{ $_ := set $checksums "checksum/event-types" (sha256sum .) }}{{ end }}
+{{- with include "recadero.sources" . }}{{ $_ := set $checksums "checksum/sources" (sha256sum .) }}{{ end }}
 {{- range $component, $of := include "recadero.workloads" . | fromJson }}
 {{- $values := $of.values }}
 {{- $context := dict "root" $ "values" $values "component" $component "annotations" (deepCopy $checksums) }}

@@ -8,7 +8,7 @@
 {{- /* A hook runs before the release's own ConfigMap and Secret exist. */}}
 {{- $variables := dict }}
 {{- range $variable, $text := include "recadero.config" . | fromJson }}
-{{- if hasPrefix "RECADERO_AMQP_" $variable }}{{ $_ := set $variables $variable $text }}{{ end }}
+{{- if regexMatch "^RECADERO_(AMQP_|SOURCES_FILE$)" $variable }}{{ $_ := set $variables $variable $text }}{{ end }}
 {{- end }}
 {{- $secrets := dict }}
 {{- if .Values.topology.existingSecret }}
@@ -42,6 +42,21 @@ metadata:
 type: Opaque
 stringData:
   {{- toYaml . | nindent 2 }}
+---
+{{- end }}
+{{- with include "recadero.sources" . }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}
+  labels:
+    {{- include "recadero.labels" $ | nindent 4 }}
+  annotations:
+    helm.sh/hook: {{ $when }}
+    helm.sh/hook-weight: "-5"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  sources.json: {{ toJson . }}
 ---
 {{- end }}
 apiVersion: batch/v1

@@ -1,4 +1,4 @@
-//! Compares the service with the bare forwarder.
+//! Compares the service with the bare forwarder, or a mapping with the service without one.
 //!
 //! The two run alternately, because a machine's speed varies. The ratio of two adjacent runs varies less.
 
@@ -15,7 +15,10 @@ type Figure = fn(&Report) -> Option<f64>;
 /// The reports of both programs, and the ratio of their rates.
 #[derive(Default, Debug, Serialize)]
 pub struct Comparison {
+    #[serde(skip_serializing_if = "Vec::is_empty")]
     forwarder: Vec<Report>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    mapped: Vec<Report>,
     service: Vec<Report>,
     ratio: Spread,
 }
@@ -46,14 +49,24 @@ impl Comparison {
         match subject {
             Subject::Forwarder => self.forwarder.push(report),
             Subject::Service => self.service.push(report),
+            Subject::Mapped => self.mapped.push(report),
         }
-        let pairs = self.service.iter().zip(&self.forwarder);
-        self.ratio = Spread::of(pairs.map(|(service, forwarder)| service.rate() / forwarder.rate()).collect());
+        let [(_, measured), (_, base)] = self.sides();
+        self.ratio =
+            Spread::of(measured.iter().zip(base).map(|(measured, base)| measured.rate() / base.rate()).collect());
+    }
+
+    /// What is measured, and what it is compared with.
+    fn sides(&self) -> [(Subject, &[Report]); 2] {
+        match self.mapped.is_empty() {
+            true => [(Subject::Service, &self.service), (Subject::Forwarder, &self.forwarder)],
+            false => [(Subject::Mapped, &self.mapped), (Subject::Service, &self.service)],
+        }
     }
 
     /// Describes the first loss or wrong order, if any.
     pub fn violation(&self) -> Option<String> {
-        self.forwarder.iter().chain(&self.service).find_map(Report::violation)
+        self.forwarder.iter().chain(&self.mapped).chain(&self.service).find_map(Report::violation)
     }
 }
 
@@ -62,7 +75,8 @@ impl fmt::Display for Comparison {
         if let Some(report) = self.service.first() {
             writeln!(f, "{}", report.load())?;
         }
-        writeln!(f, "{:<24}{:>32}{:>32}", "median (range)", "recadero serve", "bare forwarder")?;
+        let [(subject, measured), (other, base)] = self.sides();
+        writeln!(f, "{:<24}{:>32}{:>32}", "median (range)", subject.to_string(), other.to_string())?;
         let figures: [(&str, Figure); 6] = [
             ("deliveries per second", |report| Some(report.rate())),
             ("latency p50, ms", Report::latency_p50),
@@ -76,7 +90,7 @@ impl fmt::Display for Comparison {
                 let figures: Vec<_> = reports.iter().filter_map(figure).collect();
                 if figures.is_empty() { "–".to_owned() } else { Spread::of(figures).to_string() }
             };
-            writeln!(f, "{name:<24}{:>32}{:>32}", spread(&self.service), spread(&self.forwarder))?;
+            writeln!(f, "{name:<24}{:>32}{:>32}", spread(measured), spread(base))?;
         }
         let Spread { median, least, most } = self.ratio;
         write!(f, "ratio of the rates      {median:.2} ({least:.2} to {most:.2}) in {} runs", self.service.len())

@@ -12,6 +12,7 @@ use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 
 use super::plan::Plan;
+use super::source::{self, Source};
 use super::tally::Schedule;
 use recadero::clock::Clock;
 use recadero::consume::amqp::{self, AmqpUrl, to_amqp};
@@ -24,6 +25,8 @@ const UNCONFIRMED_MAX: usize = 2_048;
 pub struct Publisher {
     plan: Plan,
     exchange: String,
+    /// Whether the exchange is that of a source.
+    wraps: bool,
     channel: Channel,
     _connection: Connection,
     unconfirmed: mpsc::Sender<PublisherConfirm>,
@@ -38,7 +41,20 @@ impl Publisher {
         channel.confirm_select(ConfirmSelectOptions::default()).await?;
         let (unconfirmed, confirms) = mpsc::channel(UNCONFIRMED_MAX);
         let confirmed = tokio::spawn(confirm(confirms));
-        Ok(Self { plan, exchange: exchange.to_owned(), channel, _connection: connection, unconfirmed, confirmed })
+        Ok(Self {
+            plan,
+            exchange: exchange.to_owned(),
+            wraps: false,
+            channel,
+            _connection: connection,
+            unconfirmed,
+            confirmed,
+        })
+    }
+
+    /// Publishes to a source instead.
+    pub fn through(self, source: &Source) -> Self {
+        Self { exchange: source.exchange.clone(), wraps: true, ..self }
     }
 
     /// Publishes events as fast as possible.
@@ -70,8 +86,10 @@ impl Publisher {
 
     async fn publish(&self, number: u64) -> anyhow::Result<()> {
         let event = self.plan.event(number);
-        let OutgoingMessage { exchange, routing_key, properties, body, mandatory } =
+        let message =
             OutgoingMessage::event(&self.exchange, &event.workspace, &event.event_type, Some(&event.id), event.body);
+        let OutgoingMessage { exchange, routing_key, properties, body, mandatory } =
+            if self.wraps { source::wrap(message, &event.workspace) } else { message };
         let options = BasicPublishOptions { mandatory, immediate: false };
         let confirm = self
             .channel

@@ -7,6 +7,7 @@
 //! - `plan`, `content`: the events and the endpoints that receive them
 //! - `load`, `receiver`, `tally`: publish events, receive them, and verify them
 //! - `run`: a single run, either of the `service` or of the `forwarder` that it is compared with
+//! - `source`: a foreign exchange and its mapping
 //! - `added_process`: a service process that starts during the run
 //! - `console_users`: users of the console during the run
 //! - `backlog`: a backlog in other lanes during the run
@@ -28,6 +29,7 @@ mod receiver;
 mod report;
 mod run;
 mod service;
+mod source;
 mod subject;
 mod tally;
 mod usage;
@@ -55,7 +57,8 @@ const EXAMPLES: &str = "\
 Examples:
   recadero bench               Measure the throughput
   recadero bench --rate 1000   Measure the latency at 1,000 events per second
-  recadero bench --limit       Compare with a minimal program that guarantees nothing";
+  recadero bench --limit       Compare with a minimal program that guarantees nothing
+  recadero bench --mapping     Compare with the same events from a source";
 
 /// Measure this installation of Recadero end to end
 ///
@@ -90,13 +93,16 @@ struct Options {
     json: bool,
     /// Compare with a bare forwarder, which sends events from RabbitMQ to HTTP without order, store, retries or log.
     /// The two run alternately
-    #[arg(long, help_heading = "Load")]
+    #[arg(long, group = "comparison", help_heading = "Load")]
     limit: bool,
+    /// Compare with the same events in envelopes on a foreign exchange, which a source maps. The two run alternately
+    #[arg(long, group = "comparison", help_heading = "Load")]
+    mapping: bool,
     /// Concurrent requests of the forwarder; 1 is the comparison for a single lane
     #[arg(long, default_value_t = forwarder::CONCURRENCY, requires = "limit", value_parser = clap::value_parser!(u16).range(1..=256), help_heading = "Load")]
     limit_at_once: u16,
-    /// Runs of each program with --limit
-    #[arg(long, default_value_t = 3, requires = "limit", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Load")]
+    /// Runs of each program with --limit or --mapping
+    #[arg(long, default_value_t = 3, requires = "comparison", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Load")]
     turns: u32,
     /// Process id of RabbitMQ on this machine, to measure its CPU time
     #[arg(long, value_name = "PID", help_heading = "Load")]
@@ -260,14 +266,14 @@ async fn bench(options: Options) -> anyhow::Result<()> {
         rabbitmq_pid: options.rabbitmq_pid,
         forwarder_concurrency: options.limit_at_once,
     };
-    if !options.limit {
+    if !options.limit && !options.mapping {
         let report = run.run(Subject::Service, &stop).await?;
         print(&report, options.json)?;
         return report.violation().map_or(Ok(()), |violation| bail!(violation));
     }
     let mut comparison = Comparison::default();
     for turn in 1..=options.turns {
-        for subject in [Subject::Forwarder, Subject::Service] {
+        for subject in [if options.mapping { Subject::Mapped } else { Subject::Forwarder }, Subject::Service] {
             let report = run.run(subject, &stop).await?;
             eprintln!("run {turn} of {}: {subject}, {}", options.turns, report.summary());
             comparison.add(subject, report);

@@ -15,6 +15,7 @@ use super::plan::Plan;
 use super::receiver;
 use super::report::{Report, Snapshot};
 use super::service::{self, Environment, Processes};
+use super::source::Source;
 use super::subject::Subject;
 use super::tally::{Schedule, Tally};
 use super::usage::{Memory, Process, Redis};
@@ -51,6 +52,10 @@ impl Run {
         if let Some(console) = &console {
             options = service::with_console(options, console);
         }
+        let source = (subject == Subject::Mapped).then(|| Source::new(&name)).transpose()?;
+        if let Some(source) = &source {
+            options = options.with([("sources-file", &*source.file.to_string_lossy())]);
+        }
         let settings = options.check()?;
         let [redis_url] = settings.store.urls.as_slice() else {
             bail!(ConfigError::new("redis-url", "must name a single server; a Cluster is not supported"));
@@ -63,6 +68,7 @@ impl Run {
             subject,
             options,
             name,
+            source,
             clock: Clock::system(),
             rabbitmq: self.rabbitmq_pid.map(Process),
             ops: service::ANY_PORT,
@@ -90,6 +96,7 @@ struct Measurement<'a> {
     options: ServeOptions,
     /// The name of the exchange and the prefix of the keys.
     name: String,
+    source: Option<Source>,
     clock: Clock,
     rabbitmq: Option<Process>,
     /// The address for metrics of the first process.
@@ -114,7 +121,11 @@ impl Measurement<'_> {
             receiver::start(self.run.plan, Arc::clone(&tally)).await.context("cannot start the receivers")?;
         let mut redis = Redis::connect(redis_url).await?;
         let mut memory = self.prepare(environment, receivers, &mut redis).await?;
-        let publisher = Publisher::connect(amqp_url, &self.name, self.run.plan).await?;
+        let mut publisher = Publisher::connect(amqp_url, &self.name, self.run.plan).await?;
+        if let Some(source) = &self.source {
+            source.declare(&environment.settings).await?;
+            publisher = publisher.through(source);
+        }
 
         let mut joined = None;
         let from = if self.run.load.rate == 0 {
@@ -186,7 +197,7 @@ impl Measurement<'_> {
     ) -> anyhow::Result<Processes> {
         let load = &self.run.load;
         match self.subject {
-            Subject::Service => {
+            Subject::Service | Subject::Mapped => {
                 if load.joins_after.is_some() {
                     self.ops = added_process::free_address()?;
                 }

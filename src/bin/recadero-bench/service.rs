@@ -36,6 +36,7 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
         ("roles", "router,deliverer,notifier"),
         ("amqp-exchange", name),
         ("amqp-queues", "1"),
+        ("sources-file", ""),
         ("declare", "true"),
         ("redis-prefix", name),
         ("extra-event-types", event_types.as_str()),
@@ -67,7 +68,7 @@ pub fn with_console(options: ServeOptions, console: &Console) -> ServeOptions {
 
 /// The run's own exchange, queue and Redis keys.
 pub struct Environment {
-    settings: Settings,
+    pub settings: Settings,
     url: AmqpUrl,
     topology: Topology,
     store: RedisStore,

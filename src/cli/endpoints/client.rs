@@ -23,6 +23,8 @@ const PAGE_SIZE: usize = 200;
 /// The number of workspaces that are read at the same time.
 pub const WORKSPACES_AT_ONCE: usize = 8;
 
+const OTHER_RELEASE: &str = "unexpected response; the API may be of another release";
+
 /// A client of the HTTP API.
 pub struct Client {
     http: reqwest::Client,
@@ -51,7 +53,9 @@ impl Client {
         path: &str,
         body: Option<&Value>,
     ) -> anyhow::Result<Option<Value>> {
-        let url = format!("{}{path}", self.base.as_str().trim_end_matches('/'));
+        // A workspace's id can have these, which some proxies refuse or change.
+        let encoded = path.replace('|', "%7C").replace('+', "%2B");
+        let url = format!("{}{encoded}", self.base.as_str().trim_end_matches('/'));
         let mut request = self.http.request(method.clone(), url).bearer_auth(self.token.as_str());
         if let Some(body) = body {
             request = request.header("content-type", "application/json").body(body.to_string());
@@ -75,24 +79,41 @@ impl Client {
     pub async fn workspace(&self, id: &str) -> anyhow::Result<Option<Workspace>> {
         let path = format!("/v1/workspaces/{id}");
         let Some(response) = self.request_optional(Method::GET, &path, None).await? else { return Ok(None) };
-        self.with_endpoints(response).await.map(Some)
+        self.with_endpoints(response, false).await.map(Some)
     }
 
     /// Fetches all workspaces with their endpoints.
-    pub async fn workspaces(&self) -> anyhow::Result<Vec<Workspace>> {
+    pub async fn workspaces(&self, with_secrets: bool) -> anyhow::Result<Vec<Workspace>> {
         let workspaces = self.list("/v1/workspaces").await?;
         let mut progress = Progress::new("read", workspaces.len());
-        let complete = stream::iter(workspaces).map(|workspace| self.with_endpoints(workspace));
+        let complete = stream::iter(workspaces).map(|workspace| self.with_endpoints(workspace, with_secrets));
         complete.buffered(WORKSPACES_AT_ONCE).inspect(|_| progress.add()).try_collect().await
     }
 
-    async fn with_endpoints(&self, workspace: Value) -> anyhow::Result<Workspace> {
-        const OTHER_RELEASE: &str = "unexpected response; the API may be of another release";
+    async fn with_endpoints(&self, workspace: Value, with_secrets: bool) -> anyhow::Result<Workspace> {
         let mut workspace = response::workspace(workspace).context(OTHER_RELEASE)?;
-        let endpoints = self.list(&format!("/v1/workspaces/{}/endpoints", workspace.id)).await?;
+        let path = format!("/v1/workspaces/{}/endpoints", workspace.id);
+        let mut endpoints = self.list(&path).await?;
+        if with_secrets {
+            endpoints = self.reveal_secrets(&path, &endpoints).await?;
+        }
         let endpoints: Result<Vec<Endpoint>, _> = endpoints.into_iter().map(response::endpoint).collect();
         workspace.endpoints = Some(endpoints.context(OTHER_RELEASE)?);
         Ok(workspace)
+    }
+
+    /// Fetches the endpoints of a list again, with their secrets. Those that were deleted in between are left out.
+    async fn reveal_secrets(&self, path: &str, endpoints: &[Value]) -> anyhow::Result<Vec<Value>> {
+        let mut revealed = Vec::with_capacity(endpoints.len());
+        for endpoint in endpoints {
+            let path = format!("{path}/{}/reveal-secret?export=true", endpoint["id"].as_str().context(OTHER_RELEASE)?);
+            let Some(endpoint) = self.request_optional(Method::POST, &path, None).await? else { continue };
+            if !endpoint["export"].is_object() {
+                bail!("the service is of an earlier release, which cannot export secrets; upgrade it first");
+            }
+            revealed.push(endpoint);
+        }
+        Ok(revealed)
     }
 
     /// Fetches all pages of a list.

@@ -8,12 +8,13 @@ use std::fmt;
 
 use recadero_core::decide::conditions::PatternJson;
 use recadero_core::decide::ids::{WORKSPACE_RULE, WorkspaceId};
-use recadero_core::decide::input::typed::clean;
+use recadero_core::decide::input::typed::{clean, trim};
 use recadero_core::decide::policy::OnExhausted;
+use recadero_core::decide::success::SuccessRule;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::input::yaml;
 
@@ -52,6 +53,8 @@ impl File {
             for id in workspace.endpoints.iter_mut().flatten().filter_map(|endpoint| endpoint.id.as_mut()) {
                 *id = clean(id).into_owned();
             }
+            let repeated = workspace.check_external_ids();
+            faults.extend(repeated.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
             let field = format!("workspaces[{index}].id");
             if WorkspaceId::parse(&workspace.id).is_none() {
                 faults.push(Fault::new(field, WORKSPACE_RULE));
@@ -95,6 +98,23 @@ pub struct Workspace {
     entitled: ReadOnly,
 }
 
+impl Workspace {
+    /// Trims the external ids as the API does, and finds those that are repeated.
+    fn check_external_ids(&mut self) -> Vec<Fault> {
+        let (mut faults, mut first) = (Vec::new(), BTreeMap::new());
+        for (index, endpoint) in self.endpoints.iter_mut().flatten().enumerate() {
+            let Some(id) = &mut endpoint.external_id else { continue };
+            *id = trim(id).to_owned();
+            let first = *first.entry(id.clone()).or_insert(index);
+            if first != index {
+                let sentence = format!("endpoints[{first}] also has the external id {id}; give each its own");
+                faults.push(Fault::new(format!("endpoints[{index}].external_id"), sentence));
+            }
+        }
+        faults
+    }
+}
+
 /// The desired state of an endpoint.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -102,6 +122,9 @@ pub struct Endpoint {
     /// The id. An endpoint without an id, or with an unknown one, is matched by its URL.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<String>,
+    /// The platform's own id, by which an endpoint is matched first. Without it, the current one stays.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
     /// The URL that events are sent to.
     pub url: String,
     /// The subscribed event types.
@@ -135,8 +158,29 @@ pub struct Endpoint {
     /// What follows an event's last attempt. Without it, the operator's default applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_exhausted: Option<OnExhausted>,
-    #[serde(default, skip_serializing)]
-    status: ReadOnly,
+    /// The statuses that count as delivered. Without it, the operator's default applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub success: Option<SuccessRule>,
+    /// The signing secret. Without it, the current one stays, and a new endpoint gets a random one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub secret: Option<String>,
+    /// A secret that also signs, until `previous_secret_until`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    previous_secret: Option<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    previous_secret_until: Option<String>,
+    /// Further secrets that also sign.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    older_secrets: Option<Vec<OlderSecret>>,
+    /// The private key of the Ed25519 signatures.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    ed25519_key: Option<String>,
+    /// The status of a new endpoint. That of an existing one does not change.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub status: Option<String>,
+    /// Whether a new endpoint is created whatever the workspace's plan.
+    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
+    pub ignore_plan: bool,
     #[serde(default, skip_serializing)]
     disabled: ReadOnly,
     #[serde(default, skip_serializing)]
@@ -157,6 +201,14 @@ pub struct Endpoint {
     created_at: ReadOnly,
     #[serde(default, skip_serializing)]
     updated_at: ReadOnly,
+}
+
+/// A secret before the previous one.
+#[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct OlderSecret {
+    secret: String,
+    until: String,
 }
 
 /// The credentials for a receiver, with the fields of all types.
@@ -226,6 +278,18 @@ pub enum Headers {
 struct ReadOnly(#[allow(dead_code)] Option<IgnoredAny>);
 
 impl Endpoint {
+    /// The fields with signing keys that are set. The API does not show them, so only it knows whether they differ.
+    pub fn keys(&self) -> impl Iterator<Item = (String, Value)> {
+        let fields = [
+            ("secret", json!(self.secret)),
+            ("previous_secret", json!(self.previous_secret)),
+            ("previous_secret_until", json!(self.previous_secret_until)),
+            ("older_secrets", json!(self.older_secrets)),
+            ("ed25519_key", json!(self.ed25519_key)),
+        ];
+        fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(name, value)| (name.to_owned(), value))
+    }
+
     /// Moves the operator's default out of `on_exhausted`, where the API shows it.
     pub fn set_default_aside(&mut self) {
         self.default_on_exhausted = self.on_exhausted.take_if(|_| self.on_exhausted_is_default);

@@ -86,20 +86,33 @@ pub fn plan(desired: &Workspace, current: Option<&Workspace>) -> (Vec<PlannedSte
 
 /// The position of each desired endpoint among the stored ones.
 fn match_endpoints(desired: &[Endpoint], stored: &[Endpoint]) -> Vec<Option<usize>> {
-    let mut by_id: HashMap<_, _> = stored.iter().zip(0..).filter_map(|(it, at)| Some((it.id.as_ref()?, at))).collect();
-    // Match all ids before the first URL. Otherwise an endpoint without an id could match one that another entry names.
-    let matches: Vec<_> = desired.iter().map(|endpoint| by_id.remove(endpoint.id.as_ref()?)).collect();
-    let taken: HashSet<_> = matches.iter().flatten().copied().collect();
-    let mut by_url: HashMap<_, VecDeque<_>> = HashMap::new();
-    for (at, endpoint) in stored.iter().enumerate().filter(|(at, _)| !taken.contains(at)) {
-        by_url.entry(normalized(&endpoint.url)).or_default().push_back(at);
-    }
-    let mut take = |url: &str| by_url.get_mut(url)?.pop_front();
+    let (mut matches, mut taken) = (vec![None; desired.len()], HashSet::new());
+    // Each way is tried for all entries before the next. Otherwise an entry could match an endpoint that another one names.
+    let mut match_by = |key_of_stored: Key, key_of_desired: Key| {
+        let mut free: HashMap<_, VecDeque<_>> = HashMap::new();
+        for (at, endpoint) in stored.iter().enumerate().filter(|(at, _)| !taken.contains(at)) {
+            free.entry(key_of_stored(endpoint)).or_default().push_back(at);
+        }
+        for (endpoint, at) in desired.iter().zip(&mut matches).filter(|(_, at)| at.is_none()) {
+            *at = key_of_desired(endpoint).and_then(|key| free.get_mut(&Some(key))?.pop_front());
+            taken.extend(*at);
+        }
+    };
+    match_by(|it| it.external_id.clone(), |it| it.external_id.clone());
+    match_by(|it| it.id.clone(), |it| it.id.clone());
+    // Two different external ids are two endpoints, even at one URL.
+    match_by(|it| it.external_id.is_none().then(|| normalized(&it.url)), |it| Some(normalized(&it.url)));
+    match_by(|it| Some(normalized(&it.url)), |it| it.external_id.is_none().then(|| normalized(&it.url)));
     // Earlier releases stored an invisible character of a URL in percent-encoding.
-    let mut with_url =
-        |Endpoint { url, .. }: &Endpoint| take(&normalized(url)).or_else(|| take(Url::parse(url).ok()?.as_str()));
-    desired.iter().zip(matches).map(|(endpoint, at)| at.or_else(|| with_url(endpoint))).collect()
+    match_by(
+        |it| it.external_id.is_none().then(|| normalized(&it.url)),
+        |it| Url::parse(&it.url).ok().map(String::from),
+    );
+    matches
 }
+
+/// What an endpoint is matched by, if it can be matched in this way.
+type Key = fn(&Endpoint) -> Option<String>;
 
 fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<PlannedStep> {
     let body = |workspace: &Workspace| {
@@ -139,6 +152,8 @@ fn change_endpoint(
             "rate": rate,
             "recover": recover,
             "on_exhausted": endpoint.own_on_exhausted(current),
+            "success": endpoint.success,
+            "external_id": endpoint.external_id.as_ref().or(current.external_id.as_ref()),
         })
     };
     let (desired_fields, current_fields) = (fields(desired), fields(current));
@@ -157,6 +172,14 @@ fn change_endpoint(
         conditions.extend(removed.map(|event_type| (event_type.clone(), Value::Null)));
     }
 
+    // With it, a new URL is an import.
+    if let Some(id) = &desired.external_id {
+        body.insert("external_id".to_owned(), json!(id));
+    }
+    for (name, value) in desired.keys() {
+        changes.push(format!("{name}: set"));
+        body.insert(name, value);
+    }
     if desired.auth != current.auth {
         changes.push(format!("auth: {}", if desired.auth.is_some() { "set" } else { "removed" }));
         let (mut auth, current) = (json!(desired.auth), json!(current.auth));
@@ -238,6 +261,19 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
     if let Some(rule) = desired.on_exhausted {
         body["on_exhausted"] = json!(rule);
     }
+    // A file can be a response of the API, in which the plan pauses an endpoint.
+    let status = desired.status.as_ref().map(|status| clean(status).to_ascii_lowercase());
+    let status = status.filter(|status| !["enabled", "paused"].contains(&status.as_str()));
+    let optional = [
+        ("success", json!(desired.success)),
+        ("external_id", json!(desired.external_id)),
+        ("status", json!(status)),
+        ("ignore_plan", json!(desired.ignore_plan.then_some(true))),
+    ];
+    let optional = optional.into_iter().filter(|(_, value)| !value.is_null());
+    for (name, value) in optional.map(|(name, value)| (name.to_owned(), value)).chain(desired.keys()) {
+        body[name] = value;
+    }
     Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body, url: clean(url).into_owned() })
 }
 
@@ -307,6 +343,29 @@ workspaces:
         let pasted = percent_encoding::percent_decode_str(stored).decode_utf8_lossy();
         let [desired, current] = [&*pasted, stored].map(|url| workspace(&file(url)).endpoints.expect("endpoints"));
         assert_eq!(match_endpoints(&desired, &current), [Some(0)]);
+    }
+
+    #[test]
+    fn an_external_id_matches_first_and_never_an_endpoint_with_another_one() {
+        let endpoints = |list: &[&str]| {
+            let list: Vec<_> = list.iter().map(|fields| format!("{{{fields}, events: ['*']}}")).collect();
+            workspace(&format!("workspaces: [{{id: acme, plan: p, endpoints: [{}]}}]", list.join(", ")))
+                .endpoints
+                .unwrap()
+        };
+        let stored = endpoints(&[
+            "id: ep_1, external_id: 1, url: 'https://a.example/'",
+            "id: ep_2, external_id: 2, url: 'https://b.example/'",
+            "id: ep_3, url: 'https://c.example/'",
+            "id: ep_4, external_id: 4, url: 'https://d.example/'",
+        ]);
+        let desired = endpoints(&[
+            "external_id: 5, url: 'https://b.example/'",
+            "id: ep_2, external_id: 1, url: 'https://moved.example/'",
+            "external_id: 3, url: 'https://c.example/'",
+            "url: 'https://d.example/'",
+        ]);
+        assert_eq!(match_endpoints(&desired, &stored), [None, Some(0), Some(2), Some(3)]);
     }
 
     #[test]

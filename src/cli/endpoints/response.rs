@@ -36,8 +36,14 @@ pub fn workspace(response: Value) -> Result<Workspace, Error> {
     Workspace::deserialize(KnownFields(response))
 }
 
-/// Reads an endpoint.
-pub fn endpoint(response: Value) -> Result<Endpoint, Error> {
+/// Reads an endpoint. Only an export of its secrets keeps its status, which is not part of its settings.
+pub fn endpoint(mut response: Value) -> Result<Endpoint, Error> {
+    if let Value::Object(fields) = &mut response {
+        fields.remove("status");
+        if let Some(Value::Object(export)) = fields.remove("export") {
+            fields.extend(export.into_iter().filter(|(name, value)| name != "status" || value != "enabled"));
+        }
+    }
     let mut endpoint = Endpoint::deserialize(KnownFields(response))?;
     endpoint.set_default_aside();
     Ok(endpoint)
@@ -72,9 +78,18 @@ impl<'de> Deserializer<'de> for KnownFields {
         visitor.visit_map(MapDeserializer::new(known.map(|(name, value)| (name, Self(value)))))
     }
 
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        name: &'static str,
+        variants: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        self.0.deserialize_enum(name, variants, visitor)
+    }
+
     forward_to_deserialize_any! {
         bool i8 i16 i32 i64 u8 u16 u32 u64 f32 f64 char str string bytes byte_buf unit unit_struct seq tuple
-        tuple_struct map enum identifier ignored_any
+        tuple_struct map identifier ignored_any
     }
 }
 

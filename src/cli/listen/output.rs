@@ -6,9 +6,10 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use recadero_api::verify::SignatureCheck;
 use recadero_core::clock::{millis, rfc3339};
+use recadero_core::decide::custom_signature::{Content, CustomSignature};
 use recadero_core::decide::json::compact;
 use recadero_core::decide::text::escape_invisible;
-use recadero_core::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT};
+use recadero_core::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID};
 use recadero_core::webhook::sign::{Diagnosis, Verdict};
 use serde::Serialize;
 use serde_json::value::RawValue;
@@ -31,6 +32,8 @@ pub struct Received<'a> {
     pub body: &'a [u8],
     /// `None` if signatures are not verified.
     pub diagnosis: Option<&'a Diagnosis>,
+    /// The custom signature, whose headers can name the event.
+    pub signature: Option<&'a CustomSignature>,
     /// The number of known secrets.
     pub secrets: usize,
     /// The status of the response, if it depends on the request.
@@ -65,25 +68,38 @@ impl Received<'_> {
         self.headers.get(name)?.to_str().ok()
     }
 
+    fn custom_header(&self, content: Content) -> Option<&str> {
+        self.header(self.signature?.header_with(content)?.clone())
+    }
+
+    fn event_id(&self) -> Option<&str> {
+        self.header(X_WEBHOOK_EVENT_ID).or(self.header(WEBHOOK_ID)).or(self.custom_header(Content::Id))
+    }
+
+    fn event_type(&self) -> Option<&str> {
+        self.custom_header(Content::Type).or(self.header(X_WEBHOOK_EVENT))
+    }
+
     fn text(&self, style: Style) -> String {
         let [id, event_type, attempt] =
-            [WEBHOOK_ID, X_WEBHOOK_EVENT, X_WEBHOOK_ATTEMPT].map(|name| self.header(name).unwrap_or("-"));
+            [self.event_id(), self.event_type(), self.header(X_WEBHOOK_ATTEMPT)].map(|value| value.unwrap_or("-"));
         let (time, id) = (style.time_of_day(&rfc3339(self.at_ms())), style.paint(Colour::Bold, id));
         let mut text = format!("{time}{id}  {event_type}  attempt {attempt}  ");
         let mut mistakes = String::new();
         match self.diagnosis {
             None => text += "not verified",
-            Some(Diagnosis { standard, body }) => {
-                let schemes = [("X-Webhook-Signature", body), ("webhook-signature", standard)];
-                let results = schemes.map(|(name, verdict)| {
+            Some(diagnosis) => {
+                let mut schemes: Vec<_> = diagnosis.verdicts().collect();
+                schemes.reverse();
+                let results = schemes.iter().map(|(name, verdict)| {
                     let (colour, result) = match verdict {
                         Ok(positions) => (Colour::Green, self.valid(positions)),
                         Err(_) => (Colour::Red, "WRONG".to_owned()),
                     };
                     format!("{name} {}", style.paint(colour, &result))
                 });
-                text += &results.join(", ");
-                mistakes = describe_mistakes(schemes);
+                text += &results.collect::<Vec<_>>().join(", ");
+                mistakes = describe_mistakes(&schemes);
             }
         }
         if let Some(status) = self.answer {
@@ -113,8 +129,8 @@ impl Received<'_> {
         };
         let line = Line {
             received_at: rfc3339(self.at_ms()),
-            event_id: self.header(WEBHOOK_ID),
-            event_type: self.header(X_WEBHOOK_EVENT),
+            event_id: self.event_id(),
+            event_type: self.event_type(),
             attempt: self.header(X_WEBHOOK_ATTEMPT).and_then(|attempt| attempt.parse().ok()),
             signatures: self.diagnosis.map(SignatureCheck::from),
             answer: self.answer.map(|status| status.as_u16()),
@@ -129,14 +145,14 @@ impl Received<'_> {
     }
 }
 
-/// A line for each signature that does not verify, or one for both if they have the same mistake.
-fn describe_mistakes(schemes: [(&str, &Verdict); 2]) -> String {
+/// A line for each signature that does not verify, or one for all if they have the same mistake.
+fn describe_mistakes(schemes: &[(&str, &Verdict)]) -> String {
     let mut lines = String::new();
-    let [(_, first), (_, second)] = schemes;
-    let schemes = if first == second { &schemes[..1] } else { &schemes[..] };
-    for (name, verdict) in schemes {
+    let are_equal = schemes.iter().all(|(_, verdict)| *verdict == schemes[0].1);
+    let all = if schemes.len() == 2 { "both" } else { "all" };
+    for (name, verdict) in if are_equal { &schemes[..1] } else { schemes } {
         if let Err(mistake) = verdict {
-            let name = if first == second { "both" } else { *name };
+            let name = if are_equal { all } else { *name };
             writeln!(lines, "  {name}: {mistake}").expect("writing to a string does not fail");
         }
     }
@@ -160,7 +176,8 @@ mod tests {
         let headers = [(WEBHOOK_ID, "e1"), (X_WEBHOOK_EVENT, "message.sent"), (X_WEBHOOK_ATTEMPT, "2")];
         let headers = headers.map(|(name, value)| (name, HeaderValue::from_static(value))).into_iter().collect();
         let (at, answer) = (Duration::from_secs(1_769_850_000), Some(StatusCode::OK));
-        Received { at, headers: &headers, body, diagnosis, secrets: 1, answer, problem: None }.write(format)
+        Received { at, headers: &headers, body, diagnosis, signature: None, secrets: 1, answer, problem: None }
+            .write(format)
     }
 
     #[test]
@@ -173,7 +190,7 @@ mod tests {
 
     #[test]
     fn only_a_terminal_gets_times_and_colours() {
-        let diagnosis = Diagnosis { standard: Err(Mistake::Hexadecimal), body: Ok(vec![0]) };
+        let diagnosis = Diagnosis { standard: Err(Mistake::Hexadecimal), body: Ok(vec![0]), custom: None };
         let text = write(Format::Text(Style::Plain), b"{}", Some(&diagnosis));
         let first = "e1  message.sent  attempt 2  X-Webhook-Signature ok, webhook-signature WRONG  answered 200";
         assert_eq!(text.lines().next(), Some(first));

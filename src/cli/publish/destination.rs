@@ -74,7 +74,8 @@ impl Destination {
                 confirmed(count);
             }
             Self::Api { http, url, token } => {
-                let path = format!("{}/v1/workspaces/{workspace}/events", url.as_str().trim_end_matches('/'));
+                let path =
+                    format!("{}/v1/workspaces/{}/events", url.as_str().trim_end_matches('/'), workspace.path_segment());
                 for event in events {
                     post(http, &path, token, &event).await.map_err(|error| match error {
                         PostError::Unreachable(error) => anyhow!("{}", unreachable(url, &error)),

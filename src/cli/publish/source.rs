@@ -1,5 +1,7 @@
 //! The events to publish: samples, or those of a file.
 
+use std::path::Path;
+
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use recadero_core::decide::event::reject_non_object;
@@ -47,12 +49,10 @@ impl Source {
             let remaining = options.count.unwrap_or(types.len() as u64);
             return Ok(Self { kind: SourceKind::Samples { types, next: 0 }, remaining });
         };
-        let reader: Box<dyn AsyncRead + Unpin> = if file.as_os_str() == "-" {
-            Box::new(tokio::io::stdin())
-        } else {
-            Box::new(tokio::fs::File::open(file).await.with_context(|| format!("--file {}", file.display()))?)
-        };
-        Ok(Self { kind: SourceKind::File(Box::new(File::new(reader))), remaining: options.count.unwrap_or(u64::MAX) })
+        Ok(Self {
+            kind: SourceKind::File(Box::new(File::open(file).await?)),
+            remaining: options.count.unwrap_or(u64::MAX),
+        })
     }
 
     /// Waits for one event and adds those that are available at once, up to `max_events`. It does not wait for more,
@@ -107,7 +107,7 @@ impl Source {
 }
 
 /// The events of a file.
-struct File {
+pub struct File {
     reader: Box<dyn AsyncRead + Unpin>,
     decoder: Decoder,
     splitter: Splitter,
@@ -118,19 +118,35 @@ struct File {
 }
 
 impl File {
+    /// Opens a file, or stdin for `-`.
+    pub async fn open(file: &Path) -> anyhow::Result<Self> {
+        let reader: Box<dyn AsyncRead + Unpin> = if file.as_os_str() == "-" {
+            Box::new(tokio::io::stdin())
+        } else {
+            Box::new(tokio::fs::File::open(file).await.with_context(|| format!("--file {}", file.display()))?)
+        };
+        Ok(Self::new(reader))
+    }
+
     fn new(reader: Box<dyn AsyncRead + Unpin>) -> Self {
         Self { reader, decoder: Decoder::default(), splitter: Splitter::default(), end: None, line: 0 }
     }
 
     async fn next(&mut self) -> anyhow::Result<Option<Event>> {
+        let Some(Value { line, json }) = self.next_value().await? else { return Ok(None) };
+        self.line = line;
+        event(json).map(Some).with_context(|| format!("line {line}"))
+    }
+
+    /// The next value, which may be invalid. `None` at the end of the file.
+    pub async fn next_value(&mut self) -> anyhow::Result<Option<Value>> {
         while self.splitter.values.is_empty() && self.end.is_none() {
             self.end = self.read().await.map(|is_last| is_last.then_some(())).transpose();
         }
-        let Some(Value { line, json }) = self.splitter.values.pop_front() else {
-            return self.end.replace(Ok(())).unwrap_or(Ok(())).map(|()| None);
-        };
-        self.line = line;
-        event(json).map(Some).with_context(|| format!("line {line}"))
+        match self.splitter.values.pop_front() {
+            None => self.end.replace(Ok(())).unwrap_or(Ok(())).map(|()| None),
+            value => Ok(value),
+        }
     }
 
     /// Reads a piece. Returns whether it was the last.
@@ -159,7 +175,7 @@ fn event(json: Vec<u8>) -> anyhow::Result<Event> {
     let id = match document.event_id() {
         Field::Absent | Field::Null => fresh_id(),
         Field::Text(id) => EventId::parse(&id)
-            .with_context(|| format!("event_id {id:?} must be 1 to 128 visible ASCII characters other than '.'"))?,
+            .with_context(|| format!("event_id {id:?} must be 1 to 128 visible ASCII characters, and not . or .."))?,
         Field::LoneSurrogate(_) | Field::Number(_) | Field::Other => {
             bail!("event_id must be a string of visible ASCII")
         }

@@ -77,6 +77,10 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
         max_event_bytes = settings.event_bytes_max,
         "limits"
     );
+    for source in settings.sources.as_slice().iter().filter(|source| source.mapping.generates_ids()) {
+        let (exchange, keys) = (&source.exchange, source.keys.join(", "));
+        tracing::info!(exchange, keys, "source without event_id; a redelivered message becomes a second event");
+    }
     if let Some(shortage) = limit.shortage(settings) {
         tracing::warn!("{shortage}");
     }

@@ -23,6 +23,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("amqp-queues", &["1", "256"], &["0", "257", "-1", "two"]),
     ("declare", &["true", "false"], &["yes", "1"]),
     ("amqp-prefetch", &["1", "65535"], &["0", "65536"]),
+    ("sources-file", &["docs/examples/sources.yaml"], &["/nonexistent/sources.yaml", "Cargo.toml"]),
     (
         "redis-url",
         &["redis://h", "rediss://u:p@h:6380/1", "redis://a:1,redis://b:2", "redis-sentinel://h1:26379;h2:26379/main/0"],
@@ -70,6 +71,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("console-theme", &["auto", "light", "dark"], &["pink"]),
     ("console-spanish", &["es-ES", "es-419"], &["es"]),
     ("console-back-url", &["https://app.example.com/"], &["app"]),
+    ("console-sign-in-url", &["https://app.example.com/sign-in"], &["app"]),
     (
         "timeout",
         &["1ms", "5s", "5m", "5 s", "1m 30s", "5S", "250MS"],
@@ -81,7 +83,8 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
         &["30", "30s;60s", "0s", "25h", ",", "1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s,1s"],
     ),
     ("retry-after-max", &["0s", "15m", "24h"], &["900", "25h"]),
-    ("success", &["200", "2xx", "2XX"], &["201"]),
+    ("success", &["200", "2xx", "2XX", "200,204, 302", "[204]"], &["201", "200,600"]),
+    ("endpoint-success", &["true", "false"], &["some"]),
     ("gone", &["disable", "fail"], &["delete"]),
     ("on-exhausted", &["drop", "hold"], &["keep"]),
     ("quota-limit", &["0", "30"], &["-1", "many"]),
@@ -90,9 +93,15 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("recovery", &["5m", "5m,15m,60m,6h"], &["5", "5m;15m", "0s", "73h"]),
     ("gentle-enable", &["true", "false"], &["slowly"]),
     ("verify-urls", &["true", "false"], &["always"]),
-    ("entitled-plans", &["advanced", "a,b"], &["a b", ","]),
+    (
+        "signature",
+        &["github", "Svix", "{header: X-Signature, hash: sha1}"],
+        &["slack", "{header: a b}", "{hash: sha1}"],
+    ),
+    ("entitled-plans", &["advanced", "a,b", "*"], &["a b", ",", "a*"]),
     ("default-plan", &["none", "advanced"], &["a b", "a,b"]),
     ("extra-event-types", &["order.placed", "a,b"], &["*", "order placed"]),
+    ("unknown-event-types", &["reject", "accept", "ignore"], &["drop"]),
     (
         "event-types-file",
         &["crates/core/events/contact.lifecycle.updated.yaml"],

@@ -189,6 +189,20 @@ impl<'de> Deserializer<'de> for Value<'_> {
         Err(Error { place: Some(unknown.place), ..error })
     }
 
+    /// Reads one of several words.
+    fn deserialize_enum<V: Visitor<'de>>(
+        self,
+        _name: &'static str,
+        words: &'static [&'static str],
+        visitor: V,
+    ) -> Result<V::Value, Error> {
+        let word = self.text().and_then(|text| words.iter().find(|word| word.eq_ignore_ascii_case(text.trim())));
+        self.placed(match word {
+            Some(word) => visitor.visit_enum(de::value::StrDeserializer::new(word)),
+            None => Err(de::Error::custom(format!("must be one of {}", words.join(", ")))),
+        })
+    }
+
     fn deserialize_ignored_any<V: Visitor<'de>>(self, visitor: V) -> Result<V::Value, Error> {
         visitor.visit_unit()
     }
@@ -196,7 +210,7 @@ impl<'de> Deserializer<'de> for Value<'_> {
     forward!(deserialize_string => deserialize_str);
     forward!(deserialize_u8 deserialize_u16 deserialize_u32 deserialize_u64 => deserialize_number);
     forward_to_deserialize_any! {
-        i8 i16 i32 i64 f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct map enum identifier
+        i8 i16 i32 i64 f32 f64 char bytes byte_buf unit unit_struct tuple tuple_struct map identifier
     }
 }
 

@@ -1,6 +1,7 @@
 //! The commands `recadero endpoints` and `recadero health`.
 
 mod checked;
+mod imports;
 
 use std::fs;
 

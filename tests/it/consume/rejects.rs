@@ -41,7 +41,7 @@ async fn every_invalid_message_is_rejected_with_its_properties_and_body_unchange
         ("missing_workspace_id", event_type, no_workspace(), b"{}"),
         ("invalid_workspace_id", event_type, bad_workspace, b"{}"),
         ("missing_event_id", event_type, no_id, b"{}"),
-        ("invalid_event_id", event_type, event("acme", "a.b"), b"{}"),
+        ("invalid_event_id", event_type, event("acme", "a b"), b"{}"),
         ("event_type_mismatch", event_type, event("acme", "1"), b"{\"event_type\":\"message.received\"}"),
         ("unknown_event_type", "no.such", event("acme", "1"), b"{}"),
         ("store_error", event_type, event("acme", "refused"), b"{}"),

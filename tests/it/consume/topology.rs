@@ -18,7 +18,7 @@ use crate::service::metric;
 
 #[derive(Parser)]
 enum Cli {
-    Publish(publish::Options),
+    Publish(Box<publish::Options>),
     Topology(topology::Options),
 }
 
@@ -27,7 +27,7 @@ async fn run(rabbit: &Rabbit, arguments: &[&str]) -> Result<(), String> {
     let all = ["recadero", arguments[0], "--amqp-url", rabbit.url()].into_iter().chain(arguments[1..].iter().copied());
     let cli = Cli::try_parse_from(all).unwrap();
     let running = tokio::task::spawn_blocking(|| match cli {
-        Cli::Publish(options) => publish::run(options),
+        Cli::Publish(options) => publish::run(*options),
         Cli::Topology(options) => topology::run(options),
     });
     running.await.unwrap().map_err(|error| format!("{error:#}"))

@@ -49,7 +49,8 @@ async fn the_snippets_of_the_guides_publish_an_event_and_verify_it() {
     let given = json!([endpoint.secret, request.text(), headers]);
 
     let public_key = service.call_endpoint(&endpoint, "GET", "/public-key", Value::Null).await["public_key"].take();
-    let [symmetric, asymmetric, challenge] = blocks(RECEIVING, "python")[..] else { panic!("a snippet is not tested") };
+    let snippets = blocks(RECEIVING, "python");
+    let [symmetric, asymmetric, test_events, challenge] = snippets[..] else { panic!("a snippet is not tested") };
     let asymmetric = asymmetric.replace("ep_…", &endpoint.id).replace("whpk_…", public_key.as_str().unwrap());
     for code in [symmetric, &asymmetric] {
         assert_eq!(
@@ -68,6 +69,16 @@ async fn the_snippets_of_the_guides_publish_an_event_and_verify_it() {
         format!("const [secret, body, headers] = {given};\n{}console.log(event.event_id)", blocks(RECEIVING, "js")[0]);
     in_node.args(["-e", &code]).env("NODE_PATH", node::packages());
     assert_eq!(output(in_node).await, "evt-1");
+
+    service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": "message.sent"})).await;
+    let test = receiver.wait_for(2, TIMEOUT).await.remove(1);
+    let handler = format!("def handle():\n    {}return 'stored'\n", test_events.replace('\n', "\n    "));
+    for (request, expected) in [(&request, "stored"), (&test, "200")] {
+        let headers: Map<_, _> = request.headers.iter().map(|(name, value)| (name.to_string(), json!(value))).collect();
+        let given = json!([endpoint.secret, request.text(), headers]);
+        let code = format!("secret, body, headers = {given}\n{symmetric}{handler}print(handle())");
+        assert_eq!(run_python(&code).await, expected);
+    }
 
     let (line, body) = blocks(PUBLISHING, "")[1].split_once('\n').unwrap();
     let path = line.strip_prefix("POST ").unwrap().replace("{workspace}", "acme");

@@ -26,11 +26,14 @@ use super::backends::{Open, open_memory, open_redis};
 const OPS: u64 = 10_000;
 
 /// The seed, unless `RECADERO_DIFF_SEED` is set.
-const SEED: u64 = 15;
+const SEED: u64 = 61;
+
+/// A seed in which endpoints are taken over from another sender.
+const HANDOVER_SEED: u64 = 2;
 
 /// At least one of these seeds must detect a wrong store. They are odd, because odd seeds use the quota scope
 /// `workspace`.
-const MUTATION_SEEDS: [u64; 7] = [SEED, 1, 7, 17, 9, 23, 35];
+const MUTATION_SEEDS: [u64; 8] = [SEED, 15, 1, 7, 17, 9, 23, 35];
 
 /// All contents of the stores are compared each time after this many operations.
 const COMPARE_EVERY: u64 = 50;
@@ -108,7 +111,8 @@ async fn compare(
 }
 
 fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
-    let unseen: Vec<_> = EXPECTED_RESULTS.iter().filter(|word| !seen.contains(**word)).collect();
+    let unseen: Vec<_> =
+        EXPECTED_RESULTS.iter().chain(HANDOVER_RESULTS).filter(|word| !seen.contains(**word)).collect();
     seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
 }
 
@@ -178,6 +182,9 @@ const EXPECTED_RESULTS: &[&str] = &[
     "gone: 1",
 ];
 
+/// The same for a run with [`HANDOVER_SEED`].
+const HANDOVER_RESULTS: &[&str] = &["handover Ok(More(", "handover Ok(Done(2", "handover Ok(Leased"];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -191,6 +198,15 @@ async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
     let missing: Vec<_> = EXPECTED_RESULTS.iter().filter(|word| !seen.contains(**word)).collect();
     println!("results that never occurred: {missing:?}");
     assert!((ops, seed) != (OPS, SEED) || missing.is_empty(), "the operations do not cover every result");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_handovers() {
+    let (memory, redis) =
+        ((&open_memory as &Open, policy(HANDOVER_SEED)), (&open_redis as &Open, policy(HANDOVER_SEED)));
+    let seen = compare(OPS / 2, HANDOVER_SEED, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(HANDOVER_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

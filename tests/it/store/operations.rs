@@ -16,6 +16,7 @@ use recadero::observe::operation::StoreOperation;
 use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::store::append::ReservedPermits;
 use recadero::store::ephemeral::EphemeralKey;
+use recadero::store::hand_over::HandoverRequest;
 use recadero::store::lease::{Commit, Pool};
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{ResendFrom, Unblock};
@@ -78,6 +79,7 @@ async fn every_store_operation_is_reported() {
     store.count_conditions(&[]).await.expect("count_conditions");
     store.condition_hours(&workspace, &endpoint).await.expect("condition_hours");
     restore(&**store, &workspace, &endpoint, fixture.policy.timeout).await.expect("restore");
+    store.hand_over(&workspace, &endpoint, HandoverRequest { last_seq: 0, limit: 1 }).await.expect("hand_over");
     store.find_event(&ev("6")).await.expect("find_event");
     fixture.endpoint("ep_a").await;
     store.endpoints(&workspace).await.expect("endpoints");

@@ -148,7 +148,11 @@ impl Model {
             TraceEvent::EndpointEnabled { endpoint } => self.enable(endpoint, "manual"),
             TraceEvent::EventDiscarded { endpoint, event } => self.apply_discard(endpoint, event),
             TraceEvent::EventRestored { endpoint, event } => self.apply_restore(endpoint, event),
-            TraceEvent::RestorationContinues { endpoint } => self.endpoint(endpoint).health.probe = None,
+            TraceEvent::RestorationContinues { endpoint } | TraceEvent::HandoverContinues { endpoint } => {
+                self.endpoint(endpoint).health.probe = None;
+            }
+            TraceEvent::EventHandedOver { endpoint, event, after } => self.apply_handover(endpoint, event, after),
+            TraceEvent::HandoverEnded { endpoint, after } => self.check_handover(endpoint, after),
             TraceEvent::RestorationEnded { endpoint } => self.check_restoration(endpoint),
             TraceEvent::EventErased { endpoint, event } => {
                 let endpoint = self.endpoint(endpoint);

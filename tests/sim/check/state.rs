@@ -83,6 +83,8 @@ pub enum DeliveryState {
     /// Dropped when its endpoint was enabled.
     Discarded,
     DroppedByLimit,
+    /// Removed because another sender has delivered it.
+    HandedOver,
     Skipped,
 }
 

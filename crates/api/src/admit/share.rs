@@ -99,5 +99,5 @@ impl Client {
 /// The workspace in a path, if there is one.
 fn workspace(path: &str) -> Option<WorkspaceId> {
     let rest = ["/v1/workspaces/", "/console/workspaces/"].iter().find_map(|prefix| path.strip_prefix(prefix))?;
-    WorkspaceId::parse(rest.split('/').next()?)
+    WorkspaceId::from_path_segment(rest.split('/').next()?)
 }

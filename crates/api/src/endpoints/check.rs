@@ -3,16 +3,21 @@
 //! Rejected: a parameter `dry_run` on the routes that make the changes. An earlier release would ignore it and make them,
 //! and one change could not depend on another, such as a new endpoint on a new plan.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::input::typed;
 use recadero_core::store::records::{Config, PutResult, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
+use super::create::Create;
+use super::import::external_id_taken;
+use super::update::Patch;
 use crate::body::{self, Body, integer, null_as_default};
 use crate::path::WorkspacePath;
 use crate::problem::FieldError;
@@ -134,11 +139,16 @@ pub async fn check(
         let sentence = format!("has more than {CHECKED_ENDPOINTS_MAX} entries; send several requests, with `totals`");
         return Err(Problem::with_field(Code::InvalidBody, "endpoints", sentence));
     }
-    api.check_changes(&workspace, changes).await.map(Json)
+    api.check_changes(&caller, &workspace, changes).await.map(Json)
 }
 
 impl Api {
-    async fn check_changes(&self, workspace: &WorkspaceId, changes: Changes) -> Result<CheckedChanges, Problem> {
+    async fn check_changes(
+        &self,
+        caller: &Caller,
+        workspace: &WorkspaceId,
+        changes: Changes,
+    ) -> Result<CheckedChanges, Problem> {
         let (before, routing) = tokio::try_join!(self.store.workspace(workspace), self.store.routing(workspace))?;
         let mut plan = before.as_ref().map_or(&self.policy.plans.default, |record| &record.plan).clone();
         let settings = changes.workspace.map(|Fields(json)| {
@@ -147,19 +157,38 @@ impl Api {
             plan.clone_from(&after.plan);
             Ok(CheckedChange { changed: before != Some(after), errors: Vec::new(), warnings })
         });
-        let is_updated = |id: &&EndpointId| changes.endpoints.iter().any(|it| it.id.as_deref() == Some(id.as_str()));
+        let updated: BTreeSet<_> = changes.endpoints.iter().filter_map(|it| it.id.as_deref()).collect();
+        let is_updated = |id: &&EndpointId| updated.contains(id.as_str());
         let ids: Vec<_> = routing.routes.iter().map(|route| &route.endpoint).filter(is_updated).cloned().collect();
         let stored = self.store.endpoints_among(workspace, &ids).await?;
         let current =
             Totals { endpoints: routing.routes.len() as u64, conditions_bytes: routing.conditions_size() as u64 };
         let mut totals = changes.totals.unwrap_or(current);
+        let mut taken = self.taken_external_ids(workspace, &changes.endpoints).await?;
         let check = |PlannedEndpoint { id, body }: PlannedEndpoint| {
             let find = |id| stored.iter().find(|it| it.id.as_str() == id).ok_or_else(Problem::no_endpoint);
             let before = id.as_deref().map(find).transpose()?.map(|endpoint| &endpoint.config);
-            self.check_endpoint(&plan, before, &body, &mut totals)
+            self.check_endpoint(caller, &plan, before, &body, &mut totals, &mut taken)
         };
         let endpoints = changes.endpoints.into_iter().map(check).map(CheckedChange::from).collect();
         Ok(CheckedChanges { workspace: settings.map(CheckedChange::from), endpoints, totals })
+    }
+
+    /// Those of the planned external ids that an endpoint has.
+    async fn taken_external_ids(
+        &self,
+        workspace: &WorkspaceId,
+        planned: &[PlannedEndpoint],
+    ) -> Result<BTreeSet<String>, Problem> {
+        #[derive(Deserialize)]
+        struct WithId {
+            external_id: String,
+        }
+        let with_ids: Vec<WithId> =
+            planned.iter().filter_map(|it| serde_json::from_str(it.body.0.get()).ok()).collect();
+        let ids: Vec<_> = with_ids.iter().map(|it| typed::trim(&it.external_id)).collect();
+        let holders = self.store.resolve_external_ids(workspace, &ids).await?;
+        Ok(ids.into_iter().zip(holders).filter_map(|(id, holder)| holder.map(|_| id.to_owned())).collect())
     }
 
     fn pause_warning(&self, plan: &str, after: &Workspace, endpoints: usize) -> Option<String> {
@@ -171,16 +200,29 @@ impl Api {
     /// Makes the checks of a request that creates or updates an endpoint, and those of the store.
     fn check_endpoint(
         &self,
+        caller: &Caller,
         plan: &str,
         before: Option<&Config>,
         Fields(json): &Fields,
         totals: &mut Totals,
+        taken_external_ids: &mut BTreeSet<String>,
     ) -> Result<CheckedChange, Problem> {
         let json = json.get().as_bytes();
+        let mut ignores_plan = false;
         let after = match before.cloned() {
-            None => self.new_config(body::parse(json)?).and_then(|config| self.check_plan(plan).map(|()| config))?,
+            None => {
+                let create: Create = body::parse(json)?;
+                create.import().authorize(caller)?;
+                ignores_plan = create.ignore_plan;
+                let config = self.new_config(create)?;
+                if !ignores_plan {
+                    self.check_plan(plan)?;
+                }
+                config
+            }
             Some(mut config) => {
-                let patch = body::parse(json)?;
+                let patch: Patch = body::parse(json)?;
+                patch.import().authorize(caller)?;
                 self.apply_patch(&mut config, &patch, &self.parse_patch(&patch)?, self.now_ms())?;
                 config
             }
@@ -189,7 +231,9 @@ impl Api {
             return Ok(CheckedChange::default());
         }
         self.require_format_of(&after)?;
-        self.check_event_types(plan, before.map_or(&[], |config| &config.events), &after.events)?;
+        if !ignores_plan {
+            self.check_event_types(plan, before.map_or(&[], |config| &config.events), &after.events)?;
+        }
         let size = |config: &Config| config.conditions.size() as u64;
         let endpoints = totals.endpoints.saturating_add(before.is_none().into());
         let conditions_bytes =
@@ -199,6 +243,15 @@ impl Api {
         }
         if !after.conditions.is_empty() && conditions_bytes > WORKSPACE_CONDITIONS_BYTES_MAX as u64 {
             self.check_put(PutResult::ConditionsLimit)?;
+        }
+        let previous_id = before.and_then(|config| config.external_id.as_ref());
+        if after.external_id.as_ref() != previous_id {
+            if after.external_id.clone().is_some_and(|id| !taken_external_ids.insert(id)) {
+                return Err(external_id_taken());
+            }
+            if let Some(id) = previous_id {
+                taken_external_ids.remove(id);
+            }
         }
         *totals = Totals { endpoints, conditions_bytes };
         let warnings = after.conditions.unknown_paths(&self.event_types).map(|unknown| unknown.to_string()).collect();

@@ -3,6 +3,7 @@
 use recadero_core::store::records::{LANE_GENERATIONS_MAX, PutResult, WORKSPACE_CONDITIONS_BYTES_MAX};
 
 use super::concurrent_change;
+use super::import::external_id_taken;
 use crate::{Api, Code, Problem, ProblemReason};
 
 impl Api {
@@ -12,6 +13,7 @@ impl Api {
             PutResult::Done => Ok(()),
             PutResult::Missing => Err(Problem::no_endpoint()),
             PutResult::Conflict => Err(concurrent_change()),
+            PutResult::ExternalIdTaken => Err(external_id_taken()),
             PutResult::LimitReached => {
                 let limit = self.policy.limits.endpoints;
                 let detail = format!("the workspace has reached its limit of {limit} endpoints; delete one first");

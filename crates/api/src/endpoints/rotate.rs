@@ -2,6 +2,7 @@
 
 use std::sync::{Arc, OnceLock};
 
+use axum::Extension;
 use axum::extract::State;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::decide::signing::{OVERLAP_HOURS, SECRETS_MAX, TooManySecrets};
@@ -13,8 +14,9 @@ use super::create::new_secret;
 use super::{EndpointView, concurrent_change};
 use crate::body::{Body, integer_or_null};
 use crate::conditional::{IfMatch, Tagged};
+use crate::page::Params;
 use crate::path::EndpointPath;
-use crate::{Api, Code, Problem, ProblemReason, fields, problem};
+use crate::{Api, Caller, Code, Problem, ProblemReason, fields, problem};
 
 /// Options for rotating a secret. Other fields are ignored.
 // The first release does not read this body, so its clients may send any fields.
@@ -34,12 +36,29 @@ pub struct Rotate {
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/reveal-secret",
     operation_id = "reveal_secret",
     tag = "Endpoints",
-    params(EndpointPath),
+    params(
+        EndpointPath,
+        ("export" = Option<String>, Query, nullable = false, pattern = "^(true|false)?$",
+            description = "With `true`, the response also has `export`, with all secrets. Requires an admin token."),
+    ),
     responses((status = 200, body = EndpointView, headers(("ETag" = String)))),
 )]
-pub async fn reveal_secret(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
+pub async fn reveal_secret(
+    State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
+    at: EndpointPath,
+    params: Params,
+) -> Result<Tagged<EndpointView>, Problem> {
+    let exports = params.one_of("export", [true, false], |it| if it { "true" } else { "false" })? == Some(true);
+    if exports && !matches!(caller, Caller::Admin) {
+        return Err(Problem::with_field(Code::Forbidden, "export", "requires an admin token")
+            .with_reason(ProblemReason::AdminRequired));
+    }
     let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::with_secret(endpoint, &api))
+    let export = if exports { Some(api.export(&at.workspace, &endpoint).await?) } else { None };
+    let mut revealed = EndpointView::with_secret(endpoint, &api);
+    revealed.body.export = export;
+    Ok(revealed)
 }
 
 /// Rotate a secret

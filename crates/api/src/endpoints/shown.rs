@@ -7,11 +7,13 @@ use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::decide::notice::DisableReason;
 use recadero_core::decide::policy::OnExhausted;
+use recadero_core::decide::success::SuccessRule;
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::Enabled;
+use super::export::Export;
 use super::health::{Health, HealthView};
 use crate::Api;
 use crate::attempts::AttemptView;
@@ -28,6 +30,10 @@ pub struct EndpointView {
     /// The id of the endpoint, `ep_…`.
     #[schema(value_type = String)]
     id: EndpointId,
+    /// Your own id of the endpoint. Left out if it has none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    external_id: Option<String>,
     /// The URL that events are delivered to.
     url: String,
     /// The event types that are delivered. `*` stands for all of them.
@@ -59,6 +65,10 @@ pub struct EndpointView {
     on_exhausted: OnExhausted,
     /// Whether `on_exhausted` is the operator's default, because the endpoint has no rule of its own.
     on_exhausted_is_default: bool,
+    /// The statuses that count as delivered. Left out if the endpoint has no rule of its own.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = schemas::success, required = false)]
+    success: Option<SuccessRule>,
     /// `enabled`, `disabled`, or `paused` if the workspace's plan does not include webhooks.
     #[schema(value_type = String)]
     status: EndpointStatus,
@@ -81,11 +91,15 @@ pub struct EndpointView {
     /// Until when older secrets stay active after a rotation. Null if only the newest secret is active.
     #[schema(format = DateTime)]
     secret_overlap_until: Option<String>,
-    /// The signing secret, `whsec_…`. It is only returned when the endpoint is created, and when the secret is
-    /// rotated or revealed.
+    /// The signing secret: `whsec_…`, or the text that was imported. It is only returned when the endpoint is created, and
+    /// when the secret is rotated or revealed.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     secret: Option<String>,
+    /// What another installation needs as well. It is only returned when the secret is revealed with `export`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) export: Option<Export>,
     /// Why the URL could not be verified. It is only returned when the endpoint is created.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
@@ -100,6 +114,10 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     restored: Option<u64>,
+    /// How many events were removed because another sender has delivered them. Only in the response to `enable` with `after`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    removed: Option<u64>,
     /// How many dropped events were not restored, and can be resent: they are older than a delivered event, were discarded,
     /// or do not fit the backlog.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -156,7 +174,10 @@ impl EndpointView {
         let now_ms = api.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
+        let policy = endpoint.config.policy_under(&api.policy);
         let Config {
+            external_id,
+            success,
             url,
             events,
             conditions,
@@ -175,6 +196,8 @@ impl EndpointView {
         } = endpoint.config;
         Self {
             id: endpoint.id,
+            external_id,
+            success,
             url,
             events,
             conditions,
@@ -199,14 +222,16 @@ impl EndpointView {
                 oldest_at: endpoint.dropped.oldest_ms.map(rfc3339),
                 expires_at: endpoint.dropped.expires_ms.map(rfc3339),
             },
-            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &api.policy)),
+            last_attempt: endpoint.last_attempt.map(|attempt| AttemptView::new(attempt, &policy)),
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),
             secret: None,
+            export: None,
             verification_error: None,
             warnings: Vec::new(),
             restored: None,
+            removed: None,
             left: None,
             gone: None,
         }
@@ -215,6 +240,11 @@ impl EndpointView {
     /// Adds what became of the dropped events when the endpoint was enabled.
     pub(super) fn add_restoration(&mut self, enabled: Enabled) {
         (self.restored, self.left, self.gone) = (Some(enabled.restored), Some(enabled.left), Some(enabled.gone));
+    }
+
+    /// Adds how many events a handover has removed.
+    pub(super) fn add_handover(&mut self, removed: u64) {
+        self.removed = Some(removed);
     }
 
     /// Adds the warnings for whoever has saved the endpoint.

@@ -4,11 +4,12 @@ use std::sync::LazyLock;
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::hand_over::hand_over;
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 
 use super::Backlog;
@@ -79,6 +80,44 @@ impl Api {
         }
         self.report_dropped(workspace, endpoint, DropReason::Discarded, discarded);
         Ok(Enabled { discarded, restored: restored.events, left, gone: restored.gone })
+    }
+
+    /// Takes a disabled endpoint over from another sender, which has delivered everything up to the waiting event `after`.
+    /// Returns how many events were removed.
+    pub async fn enable_endpoint_after(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: &EventId,
+    ) -> Result<u64, Problem> {
+        let before = self.endpoint(workspace, endpoint).await?;
+        self.require_plan(workspace).await?;
+        if before.disabled.is_none() {
+            let detail = "the endpoint is enabled already, so nothing was removed; after is for a disabled endpoint";
+            return Err(Problem::new(Code::Conflict, detail));
+        }
+        // This comes first because it also limits the searches, which read the backlog.
+        Self::limit_change_rate(workspace)?;
+        let Some(last_seq) = self.store.waiting_seq(workspace, endpoint, after).await? else {
+            let detail = format!(
+                "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still in \
+                 RabbitMQ, or enable the endpoint without after if it is older than all waiting events"
+            );
+            return Err(Problem::new(Code::Conflict, detail));
+        };
+        if before.config.unverified {
+            self.verify_endpoint(workspace, &before).await?;
+        }
+        audit::describe(|details| details.event = Some(after.clone()));
+        let mut removed = 0;
+        // Each step is counted at once, because the request may end before the next one.
+        let count = |count| {
+            removed += count;
+            self.telemetry.emit(&TelemetryEvent::HandedOver { workspace, endpoint, count });
+        };
+        hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.timeout, count).await?;
+        self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+        Ok(removed)
     }
 
     /// Returns how many dropped events [`Backlog::All`] would restore.

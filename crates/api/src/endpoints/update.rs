@@ -3,22 +3,25 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use axum::Extension;
 use axum::extract::State;
 use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::decide::policy::OnExhausted;
+use recadero_core::decide::success::SuccessRule;
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
 use utoipa::ToSchema;
 
-use super::{EndpointView, public_key};
+use super::import::{Import, OlderSecret};
+use super::{EndpointView, NewUrl, public_key};
 use crate::body::{Body, integer_not_null, not_null, patch_or_default};
 use crate::client_certificate::CertificateChange;
 use crate::conditional::{IfMatch, Tagged};
 use crate::path::EndpointPath;
 use crate::rate::RateChange;
 use crate::receiver_auth::AuthChange;
-use crate::{Api, Errors, Problem, client_certificate, fields, problem, receiver_auth, schemas};
+use crate::{Api, Caller, Code, Errors, Problem, client_certificate, fields, problem, receiver_auth, schemas};
 
 /// Changes to an endpoint, by the rules of JSON Merge Patch (RFC 7396). Fields that are left out keep their values.
 #[derive(Default, Deserialize, ToSchema)]
@@ -74,6 +77,48 @@ pub struct Patch {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(schema_with = schemas::on_exhausted)]
     pub on_exhausted: Option<Option<OnExhausted>>,
+    /// The statuses that count as delivered. Null removes it, and the operator's default applies.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(schema_with = schemas::success)]
+    pub success: Option<Option<SuccessRule>>,
+    /// The platform's own id of the endpoint. Null removes it.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(schema_with = schemas::import::external_id)]
+    pub external_id: Option<Option<String>>,
+    /// The signing secret that the receiver already has.
+    #[serde(default)]
+    #[schema(schema_with = schemas::import::secret)]
+    pub secret: Option<String>,
+    /// A secret that also signs for some time.
+    #[serde(default)]
+    #[schema(schema_with = schemas::import::previous_secret)]
+    pub previous_secret: Option<String>,
+    /// When that secret ends.
+    #[serde(default)]
+    #[schema(schema_with = schemas::import::previous_secret_until)]
+    pub previous_secret_until: Option<String>,
+    /// Further secrets that also sign.
+    #[serde(default)]
+    #[schema(schema_with = schemas::import::older_secrets)]
+    pub older_secrets: Option<Vec<OlderSecret>>,
+    /// The private key of the Ed25519 signatures.
+    #[serde(default)]
+    #[schema(schema_with = schemas::import::ed25519_key)]
+    pub ed25519_key: Option<String>,
+}
+
+impl Patch {
+    pub(super) fn import(&self) -> Import<'_> {
+        Import {
+            external_id: self.external_id.as_ref().map(Option::as_deref),
+            secret: self.secret.as_deref(),
+            previous_secret: self.previous_secret.as_deref(),
+            previous_secret_until: self.previous_secret_until.as_deref(),
+            older_secrets: self.older_secrets.as_deref().unwrap_or_default(),
+            ed25519_key: self.ed25519_key.as_deref(),
+            ..Import::default()
+        }
+    }
 }
 
 /// Update an endpoint
@@ -81,6 +126,9 @@ pub struct Patch {
 /// Changes the fields that are set in the request; the others keep their values. To avoid overwriting the change of
 /// another client, send the `ETag` of the endpoint in `If-Match`. If the operator requires verified URLs, the receiver at a
 /// new URL gets the event `endpoint.verification` first, and must return its `challenge`.
+///
+/// With an admin token, `external_id` and the secrets can be set as in an import, and there is no challenge then. A different
+/// `secret` replaces the active ones at once.
 #[utoipa::path(
     patch,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}",
@@ -94,7 +142,7 @@ pub struct Patch {
     responses(
         (status = 200, body = EndpointView, headers(("ETag" = String))),
         (status = 409, description = "`conflict`: other requests changed the endpoint at the same time, or `lanes` was \
-            changed too often while events are waiting; `limit_reached`: too many custom headers",
+            changed too often while events are waiting, or another endpoint has the `external_id`; `limit_reached`: too many custom headers",
             body = problem::Body, content_type = "application/problem+json"),
         (status = 412, description = "`conflict`: the endpoint has changed since the version in `If-Match`",
             body = problem::Body, content_type = "application/problem+json"),
@@ -102,10 +150,12 @@ pub struct Patch {
 )]
 pub async fn patch(
     State(api): State<Arc<Api>>,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     known: IfMatch,
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
+    patch.import().authorize(&caller)?;
     let endpoint = api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
     let mut changed = EndpointView::tagged(endpoint, &api);
     changed.body.add_warnings(&api.event_types);
@@ -145,6 +195,7 @@ impl Api {
         if let Some(Some(change)) = &patch.headers {
             errors.check(fields::header_change(change));
         }
+        errors.check(patch.import().check(self.now_ms()));
         errors.finish().map(|()| parsed)
     }
 
@@ -158,8 +209,9 @@ impl Api {
     ) -> Result<Endpoint, Problem> {
         let parsed = self.parse_patch(&patch)?;
         self.require_event_types(workspace, Some(id), parsed.events.as_deref().unwrap_or_default()).await?;
-        self.update_config(workspace, id, known, |config, now_ms| self.apply_patch(config, &patch, &parsed, now_ms))
-            .await?;
+        let new_url = if patch.import().fields().is_empty() { NewUrl::Challenged } else { NewUrl::Trusted };
+        let edit = |config: &mut Config, now_ms| self.apply_patch(config, &patch, &parsed, now_ms);
+        self.update_config_with(workspace, id, known, new_url, edit).await?;
         // Read again, because the change can affect the endpoint's health.
         self.endpoint(workspace, id).await
     }
@@ -193,7 +245,7 @@ impl Api {
         }
         receiver_auth::check_headers(config)?;
         client_certificate::change(config, patch.client_certificate.clone(), now_ms)?;
-        if let Some(is_on) = patch.ed25519 {
+        if let Some(is_on) = patch.ed25519.filter(|_| patch.ed25519_key.is_none()) {
             public_key::set_ed25519(config, is_on, current.version + 1);
         }
         if let Some(rate) = patch.rate {
@@ -201,6 +253,23 @@ impl Api {
         }
         config.recover = patch.recover.unwrap_or(current.recover);
         config.on_exhausted = patch.on_exhausted.unwrap_or(current.on_exhausted);
-        Ok(())
+        config.success = self.check_success(patch.success.unwrap_or(current.success), current.success)?;
+        patch.import().apply(config, current.version + 1, now_ms)
+    }
+
+    /// Refuses a new success rule if the operator forbids those of endpoints. One from before does not block other changes.
+    pub(super) fn check_success(
+        &self,
+        rule: Option<SuccessRule>,
+        current: Option<SuccessRule>,
+    ) -> Result<Option<SuccessRule>, Problem> {
+        if self.policy.endpoint_success || rule.is_none() || rule == current {
+            return Ok(rule);
+        }
+        let statuses = self.policy.success.in_words("2xx", "or");
+        let sentence = format!(
+            "is not allowed by the operator (RECADERO_ENDPOINT_SUCCESS); leave it out, and make the receiver answer {statuses}"
+        );
+        Err(Problem::with_field(Code::InvalidBody, "success", sentence))
     }
 }

@@ -41,9 +41,10 @@ impl Api {
         let timeout = self.policy.timeout;
         let _permit = test_permit(workspace, timeout)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: endpoint.id.clone(), generation: 0, index: 0 };
-        let (sender, begin_by) = (self.sender.clone(), self.clock.monotonic() + BEGIN_WITHIN);
+        let success = endpoint.config.success_under(&self.policy);
+        let (endpoints, begin_by) = (self.unprepared_endpoints(), self.clock.monotonic() + BEGIN_WITHIN);
         let confirmed =
-            challenge::send(sender, self.policy.success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
+            challenge::send_with(endpoints, success, lane, endpoint.clone(), self.clock.unix(), begin_by).await;
         confirmed.map_err(|postponed| not_sent(postponed, timeout))?.map_err(|unconfirmed| {
             let Unconfirmed { failure, status, detail } = unconfirmed;
             let sentence = format!("the receiver did not return the challenge: {detail}");

@@ -93,7 +93,7 @@ impl PublishLimiter {
 async fn read_endpoint_count(api: &Api, workspace: &WorkspaceId, event_type: &EventType) -> Option<u32> {
     let routing = tokio::time::timeout(STORE_WAIT_MAX, api.store.routing(workspace)).await.ok()?.ok()?;
     let plans = PlansByType::new(&api.event_types, api.policy.plans.clone());
-    let count = RoutingTable::from(routing).subscriber_count(event_type, plans.of(event_type));
+    let count = RoutingTable::new(routing, &api.event_types).subscriber_count(event_type, plans.of(event_type));
     Some(u32::try_from(count).unwrap_or(u32::MAX - 1))
 }
 

@@ -91,7 +91,7 @@ impl AttemptSummary {
 }
 
 /// The characters of an event's id that are encoded in a path. The usual ids stay readable.
-const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_');
+const ENCODED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
 /// An event's id as a segment of a path.
 pub fn path_segment(event: &EventId) -> String {

@@ -17,6 +17,7 @@ use recadero_api::{Api, Errors, Problem, ProblemReason};
 use recadero_core::decide::conditions::Conditions;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::success::SuccessRule;
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
 
@@ -50,6 +51,8 @@ struct Form {
     texts: &'static Texts,
     title: Text,
     /// The time limit of an attempt.
+    /// The statuses that count as delivered.
+    statuses: String,
     timeout: String,
     /// Where the form is posted.
     action: String,
@@ -60,6 +63,7 @@ struct Form {
     key: FormKey,
     fields: Fields,
     has_all_events: bool,
+    other_events: Option<String>,
     subjects: Vec<Subject>,
     /// The workspace's plan, which may lack some event types.
     plan: String,
@@ -248,10 +252,15 @@ async fn show_form(
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
         title,
+        statuses: match fields.success.filter(|_| api.policy.endpoint_success).unwrap_or(api.policy.success) {
+            SuccessRule::Exactly200 => "200 OK".to_owned(),
+            rule => (texts.settings.statuses)(rule),
+        },
         timeout: duration(api.policy.timeout),
         check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),
+        other_events: fields.other_events(&api.event_types),
         subjects: event_names::by_subject(texts, &api.event_types, &fields.events),
         plan,
         lanes_max: LANES_MAX,

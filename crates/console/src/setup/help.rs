@@ -10,7 +10,6 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use recadero_api::Api;
-use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::policy::OnExhausted;
 
 use super::secret::Snippets;
@@ -37,21 +36,18 @@ pub fn routes() -> Router<Arc<Api>> {
 
 async fn help(page: Page, State(api): State<Arc<Api>>) -> Response {
     let (texts, policy) = (page.texts, &api.policy);
-    let statuses = match policy.success {
-        SuccessRule::Exactly200 => "200",
-        SuccessRule::Any2xx => "200–299",
-    };
+    let statuses = (texts.settings.statuses)(policy.success);
     let waits: Vec<_> = policy.retry_delays.iter().copied().map(duration).collect();
     show(&Help {
         texts,
-        response: (texts.help.response)(statuses, &duration(policy.timeout)),
+        response: (texts.help.response)(&statuses, &duration(policy.timeout)),
         retries: (!waits.is_empty()).then(|| (texts.help.retries)(&waits.join(", "))),
         after_last_attempt: match api.default_on_exhausted() {
             OnExhausted::Drop => texts.help.then_dropped,
             OnExhausted::Hold => texts.help.then_held,
         },
         quota: (texts.help.quota)(policy.quota.limit, &duration(policy.quota.window)),
-        snippets: Snippets::new(texts),
+        snippets: Snippets::new(texts, api.policy.signature.as_deref()),
         page,
     })
 }

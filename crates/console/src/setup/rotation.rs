@@ -2,6 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::Api;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
@@ -20,6 +21,8 @@ pub struct Overlap {
     version: u64,
     /// The number of secrets that sign.
     secrets: usize,
+    /// The headers with signatures, and whether each has a signature of each secret.
+    headers: Vec<(String, bool)>,
     /// Until when `X-Webhook-Signature` is made with the oldest secret.
     oldest_until: Timestamp,
     /// Until when `webhook-signature` has a signature of each secret.
@@ -31,8 +34,13 @@ impl HtmlSafe for Overlap {}
 
 impl Overlap {
     /// Returns `None` unless a rotation is in progress.
-    pub fn of(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint, now_ms: u64) -> Option<Self> {
-        let secrets = &endpoint.config.secrets;
+    pub fn of(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> Option<Self> {
+        let (secrets, now_ms) = (&endpoint.config.secrets, api.now_ms());
+        let mut headers = vec![("X-Webhook-Signature".to_owned(), false), ("webhook-signature".to_owned(), true)];
+        if let Some(custom) = &api.policy.signature {
+            headers.retain(|(name, _)| !custom.header().spelling.eq_ignore_ascii_case(name));
+            headers.push((custom.header().spelling.clone(), custom.signs_with_each_secret()));
+        }
         Some(Self {
             texts: page.texts,
             endpoint_path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
@@ -40,6 +48,7 @@ impl Overlap {
             may_write: page.may_write(),
             version: endpoint.config.version,
             secrets: secrets.signing(now_ms).len(),
+            headers,
             oldest_until: Timestamp(secrets.body_signature_until_ms(now_ms)?),
             all_until: Timestamp(secrets.overlap_until_ms(now_ms)?),
         })

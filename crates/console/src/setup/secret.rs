@@ -5,8 +5,10 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::response::Response;
 use recadero_api::Api;
+use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
+use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 
 use super::condition_warnings::condition_warnings;
 use super::rotation::Overlap;
@@ -50,7 +52,9 @@ const SNIPPETS: [Snippet; 4] =
 #[template(path = "console/snippets.html")]
 pub struct Snippets {
     texts: &'static Texts,
-    schemes: [Scheme; 2],
+    schemes: Vec<Scheme>,
+    /// A sentence about the custom signature.
+    custom: Option<String>,
 }
 
 /// The template escapes its values.
@@ -65,7 +69,7 @@ struct Scheme {
 }
 
 impl Snippets {
-    pub fn new(texts: &'static Texts) -> Self {
+    pub fn new(texts: &'static Texts, signature: Option<&CustomSignature>) -> Self {
         let standard = Scheme {
             id: "standard",
             label: (texts.secret.recommended)("webhook-signature"),
@@ -78,7 +82,11 @@ impl Snippets {
             intro: texts.secret.body_intro,
             snippets: SNIPPETS.map(|snippet| (snippet.language, snippet.body)),
         };
-        Self { texts, schemes: [standard, body] }
+        // The code for a header that the custom signature replaces would refuse every request.
+        let is_sent = |name| signature.is_none_or(|signature| !signature.replaces(&name));
+        let schemes = [is_sent(WEBHOOK_SIGNATURE).then_some(standard), is_sent(X_WEBHOOK_SIGNATURE).then_some(body)];
+        let custom = signature.map(|signature| (texts.setup.custom_signature)(&signature.header().spelling));
+        Self { texts, schemes: schemes.into_iter().flatten().collect(), custom }
     }
 }
 
@@ -121,11 +129,11 @@ pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint,
         } else {
             Vec::new()
         },
-        overlap: Overlap::of(&page, workspace, endpoint, api.now_ms()),
+        overlap: Overlap::of(api, &page, workspace, endpoint),
         offers_test: occasion == Occasion::EndpointAdded && !endpoint.config.unverified,
         is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
-        snippets: Snippets::new(texts),
+        snippets: Snippets::new(texts, api.policy.signature.as_deref()),
         page,
     };
     show(&secret)

@@ -12,7 +12,7 @@ use recadero_api::{Api, Problem};
 use recadero_core::decide::conditions::Pattern;
 use recadero_core::decide::ids::EventType;
 use recadero_core::decide::receiver_auth::ReceiverAuth;
-use recadero_core::decide::subscription::is_subscribed;
+use recadero_core::decide::subscription::{ALL_EVENTS, is_subscribed};
 use recadero_core::store::records::{Config, Endpoint};
 
 use super::after_last_attempt::Rule;
@@ -38,6 +38,8 @@ struct SettingsPage {
     event_types: Vec<ListedType>,
     warnings: Vec<String>,
     exclusions: Option<Exclusions>,
+    /// The statuses that count as delivered.
+    statuses: String,
     after_last_attempt: Rule,
     signing: Signing,
     header_names: String,
@@ -78,6 +80,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         event_types: listed_types(&api, texts, &endpoint.config),
         warnings: condition_warnings(&api, texts, &endpoint),
         exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
+        statuses: (texts.settings.statuses)(endpoint.config.success_under(&api.policy)),
         after_last_attempt: Rule::new(texts, &api.policy, endpoint.on_exhausted),
         signing: Signing::new(&api, &page, &at, &endpoint),
         header_names: header_names.join(", "),
@@ -90,7 +93,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
 }
 
 fn listed_types(api: &Api, texts: &Texts, config: &Config) -> Vec<ListedType> {
-    let named = if includes_all(&config.events) { &[] } else { &config.events[..] };
+    let named: Vec<_> = config.events.iter().filter(|it| it.as_str() != ALL_EVENTS).collect();
     let others = config.conditions.iter().map(|(event_type, _)| event_type).filter(|it| !named.contains(it));
     let listed = |event_type: &EventType| {
         let pattern = config.conditions.get(event_type).map(Pattern::as_str);
@@ -102,5 +105,5 @@ fn listed_types(api: &Api, texts: &Texts, config: &Config) -> Vec<ListedType> {
             pattern: condition.pattern,
         }
     };
-    named.iter().chain(others).map(listed).collect()
+    named.iter().copied().chain(others).map(listed).collect()
 }

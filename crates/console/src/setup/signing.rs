@@ -11,7 +11,7 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::endpoints::public_key::public_key;
 use recadero_api::path::EndpointPath;
-use recadero_api::verify::signature_headers;
+use recadero_api::verify::signature_headers_with;
 use recadero_api::{Api, Problem};
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::sign::{Mistake, Verdict};
@@ -65,7 +65,7 @@ struct Check {
 
 /// The result for one signature, or for a request without any.
 struct CheckResult {
-    header: Option<&'static str>,
+    header: Option<String>,
     is_valid: bool,
     text: String,
 }
@@ -76,9 +76,9 @@ impl Signing {
             page: page.clone(),
             texts: page.texts,
             path: format!("{}{}", page.base(), endpoint_path(at)),
-            overlap: Overlap::of(page, &at.workspace, endpoint, api.now_ms()),
+            overlap: Overlap::of(api, page, &at.workspace, endpoint),
             public_key: public_key(endpoint),
-            snippets: Snippets::new(page.texts),
+            snippets: Snippets::new(page.texts, api.policy.signature.as_deref()),
             is_open: false,
             check: Check::default(),
         }
@@ -86,7 +86,7 @@ impl Signing {
 }
 
 impl CheckResult {
-    fn of(texts: &Texts, header: &'static str, verdict: &Verdict) -> Self {
+    fn of(texts: &Texts, header: &str, verdict: &Verdict) -> Self {
         let text = match verdict {
             Ok(secrets) if secrets.contains(&0) => texts.check.valid.to_owned(),
             Ok(_) => texts.check.valid_with_earlier.to_owned(),
@@ -94,7 +94,7 @@ impl CheckResult {
             Err(Mistake::MissingHeader(name)) => (texts.setup.missing_header)(name.as_str()),
             Err(mistake) => (texts.mistake)(mistake),
         };
-        Self { header: Some(header), is_valid: verdict.is_ok(), text }
+        Self { header: Some(header.to_owned()), is_valid: verdict.is_ok(), text }
     }
 }
 
@@ -110,16 +110,15 @@ async fn check(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: 
     // Not trimmed, because whitespace matters. Browsers send line breaks as CR LF.
     let text = |name| form.get_all(name).next().unwrap_or_default().replace("\r\n", "\n");
     let (headers, body) = (text("headers"), text("body"));
-    let known = signature_headers(pasted_headers(&headers).iter().map(|(name, value)| (&**name, &**value)));
+    let pasted = pasted_headers(&headers);
+    let known =
+        signature_headers_with(api.policy.signature.as_deref(), pasted.iter().map(|(name, value)| (&**name, &**value)));
     let results = if known.is_empty() {
         vec![CheckResult { header: None, is_valid: false, text: page.texts.setup.no_headers.to_owned() }]
     } else {
         let sent = body.clone().into();
         let diagnosis = api.diagnose_signatures(&at.workspace, &at.endpoint, known, sent, api.now_ms()).await?;
-        vec![
-            CheckResult::of(page.texts, "webhook-signature", &diagnosis.standard),
-            CheckResult::of(page.texts, "X-Webhook-Signature", &diagnosis.body),
-        ]
+        diagnosis.verdicts().map(|(header, verdict)| CheckResult::of(page.texts, header, verdict)).collect()
     };
     show_page(&api, page, &at, Check { headers, body, results }).await
 }

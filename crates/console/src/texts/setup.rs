@@ -10,6 +10,11 @@ pub struct Setup {
     /// Opens the receivers that verify signatures.
     pub show_code: Text,
     pub delivery_hint: Text,
+    /// The field for wildcards and unknown event types.
+    pub other_events: Text,
+    pub other_events_hint: Text,
+    /// With the header of the custom signature.
+    pub custom_signature: fn(&str) -> String,
     /// Followed by values of a field.
     pub such_as: Text,
     /// The fields for what a receiver requires of requests.

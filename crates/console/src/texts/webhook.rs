@@ -1,5 +1,7 @@
 //! The texts about a webhook: its state, its settings, and what is asked before it changes.
 
+use recadero_core::decide::success::SuccessRule;
+
 use super::Text;
 
 /// States of a webhook, and their causes.
@@ -56,6 +58,9 @@ pub struct Test {
 pub struct Settings {
     pub title: Text,
     pub id: Text,
+    pub external_id: Text,
+    pub success: Text,
+    pub statuses: fn(SuccessRule) -> String,
     pub delivery: Text,
     pub changed: Text,
     pub remove: Text,
@@ -90,7 +95,8 @@ pub struct EndpointForm {
     pub edit: Text,
     pub errors: fn(usize) -> String,
     pub url: Text,
-    pub url_hint: fn(&str) -> String,
+    /// The statuses that count as delivered, and the time limit.
+    pub url_hint: fn(&str, &str) -> String,
     pub url_valid: Text,
     pub all_events: Text,
     pub selected_events: Text,

@@ -76,7 +76,7 @@ async fn endpoint(
         has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),
         durations: chart::durations(texts, &hours),
-        snippets: endpoint.config.unverified.then(|| Snippets::new(texts)),
+        snippets: endpoint.config.unverified.then(|| Snippets::new(texts, api.policy.signature.as_deref())),
         page,
     }))
 }

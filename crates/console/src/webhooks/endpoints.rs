@@ -194,9 +194,6 @@ fn event_summary(texts: &Texts, types: &EventTypes, endpoint: &Endpoint) -> Stri
 
 /// The names of all event types that an endpoint is subscribed to.
 pub fn all_event_names(texts: &Texts, types: &EventTypes, endpoint: &Endpoint) -> String {
-    if event_names::includes_all(&endpoint.config.events) {
-        return texts.terms.all_events.to_owned();
-    }
     let names = endpoint.config.events.iter().map(|event| event_names::name(texts, types, event));
     names.collect::<Vec<_>>().join(", ")
 }

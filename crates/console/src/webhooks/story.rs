@@ -199,7 +199,7 @@ impl Failure {
         let (row, has_response) = (&last.row, last.row.status.is_some());
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.detail) };
         Some(Self {
-            explanation: Explanation::of_row(page.context.locale, row, &api.policy)?,
+            explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&api.policy))?,
             label: result::label(page.texts, row, api.policy.timeout),
             has_response,
             text: body::format_text(text.trim()).text,

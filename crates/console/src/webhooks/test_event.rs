@@ -14,6 +14,7 @@ use recadero_api::sample::EditedSample;
 use recadero_api::{Api, Problem, audit};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::EventId;
+use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
 use serde::de::IgnoredAny;
 
@@ -141,7 +142,7 @@ async fn show_event(
 /// The first event type with a sample that the endpoint is subscribed to, or any with a sample.
 fn sample_type<'a>(api: &'a Api, endpoint: &Endpoint) -> &'a str {
     let types = api.event_types.descriptions();
-    let subscribed = types.iter().find(|it| endpoint.config.events.contains(&it.event_type));
+    let subscribed = types.iter().find(|it| is_subscribed(&endpoint.config.events, &it.event_type));
     subscribed.or(types.first()).map_or("", |it| it.event_type.as_str())
 }
 

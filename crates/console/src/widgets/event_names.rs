@@ -31,10 +31,18 @@ impl Choice {
     }
 }
 
-/// The name of an event type. A type without a description has no other name than the type itself.
+/// The name of an event type or a subscription. A wildcard or a type without a description has no other name than itself.
 pub fn name(texts: &Texts, types: &EventTypes, event_type: &EventType) -> String {
+    if event_type.as_str() == ALL_EVENTS {
+        return texts.terms.all_events.to_owned();
+    }
     let description = types.description(event_type.as_str());
     description.map_or(event_type.as_str(), |description| description.names.get(texts.language)).to_owned()
+}
+
+/// Whether a subscription has no checkbox, and is typed instead: a wildcard, or a type that is accepted but unknown.
+pub fn is_typed(types: &EventTypes, name: &str) -> bool {
+    name != ALL_EVENTS && (name.contains('*') || types.accepts_unknown() && !types.contains(name))
 }
 
 /// Whether a subscription includes all event types.

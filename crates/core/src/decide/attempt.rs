@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use super::subscription::SkipReason;
+pub use super::success::SuccessRule;
 
 /// Why an attempt failed. Labels `recadero_delivery_attempts_total` (contract, sections 3 and 6).
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -52,25 +53,6 @@ impl FailureReason {
 impl fmt::Display for FailureReason {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(self.as_str())
-    }
-}
-
-/// Which HTTP statuses count as delivered (`RECADERO_SUCCESS`).
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum SuccessRule {
-    /// Only 200. This is the default.
-    Exactly200,
-    /// 200 to 299.
-    Any2xx,
-}
-
-impl SuccessRule {
-    /// Whether a response with this status counts as delivered.
-    pub fn accepts(self, status: u16) -> bool {
-        match self {
-            Self::Exactly200 => status == 200,
-            Self::Any2xx => (200..300).contains(&status),
-        }
     }
 }
 

@@ -26,8 +26,10 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::decide::event_types::EventTypes;
-use crate::decide::ids::{ContactHash, EventId, EventType, WORKSPACE_RULE, WorkspaceId};
+use crate::decide::event_types::{EventTypes, UnknownEventTypes};
+use crate::decide::ids::{
+    ContactHash, EVENT_ID_RULE, EVENT_TYPE_RULE, EventId, EventType, WORKSPACE_RULE, WorkspaceId,
+};
 use crate::decide::json::{self, Document, ErrorKind, Field, JsonError};
 use crate::decide::trace::Traceparent;
 
@@ -120,11 +122,15 @@ pub enum RejectReason {
     StoreError,
     /// The AMQP properties cannot be read: a header is nested too deeply, or they are too large or malformed.
     InvalidProperties,
+    /// A message of a source has no text where its event type should be.
+    MissingEventType,
+    /// A message of a source has nothing where its payload should be.
+    MissingPayload,
 }
 
 impl RejectReason {
     /// All values, in the order of the contract.
-    pub const ALL: [Self; 12] = [
+    pub const ALL: [Self; 14] = [
         Self::InvalidProperties,
         Self::TooLarge,
         Self::NotJson,
@@ -136,6 +142,8 @@ impl RejectReason {
         Self::InvalidEventId,
         Self::EventTypeMismatch,
         Self::UnknownEventType,
+        Self::MissingEventType,
+        Self::MissingPayload,
         Self::StoreError,
     ];
 
@@ -154,6 +162,8 @@ impl RejectReason {
             Self::UnknownEventType => "unknown_event_type",
             Self::StoreError => "store_error",
             Self::InvalidProperties => "invalid_properties",
+            Self::MissingEventType => "missing_event_type",
+            Self::MissingPayload => "missing_payload",
         }
     }
 
@@ -177,6 +187,7 @@ impl fmt::Display for RejectReason {
 ///
 /// `max_bytes` is the maximum size of the published body (`RECADERO_MAX_EVENT_BYTES`).
 pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: usize) -> Result<Event, Rejection> {
+    check_not_ignored(published.routing_key, types)?;
     let size = published.body.len();
     if size > max_bytes {
         return Err(reject_too_large(size, max_bytes));
@@ -193,6 +204,33 @@ pub fn decode(published: &PublishedMessage<'_>, types: &EventTypes, max_bytes: u
     let traceparent = published.traceparent.and_then(Traceparent::parse).map(|trace| trace.to_string().into());
     let body = Bytes::from(document.complete(event_type.as_str(), id.as_str()));
     Ok(Event { id, event_type, workspace, contact, traceparent, body })
+}
+
+/// Refuses a type that the installation ignores, which the router then discards. This check comes first, because a message
+/// that is meant for others need not follow any rule of Recadero.
+pub fn check_not_ignored(event_type: &str, types: &EventTypes) -> Result<(), Rejection> {
+    if types.ignores(event_type) { Err(reject_unknown_type(event_type, types)) } else { Ok(()) }
+}
+
+/// Refuses the ids that the previous release does not know, for as long as it may share the store.
+pub fn check_ids_of_format_3(event: &Event) -> Result<(), Rejection> {
+    const ADVICE: &str = "needs storage format 4; the operator has to finish the upgrade with `recadero migrate`";
+    if event.workspace.has_punctuation() {
+        return Err(RejectReason::InvalidWorkspaceId.with_detail(format!("a workspace id with : @ | + or = {ADVICE}")));
+    }
+    if event.id.as_str().contains('.') {
+        return Err(RejectReason::InvalidEventId.with_detail(format!("an event id with a dot {ADVICE}")));
+    }
+    Ok(())
+}
+
+/// The rejection for a type that is not accepted.
+pub fn reject_unknown_type(event_type: &str, types: &EventTypes) -> Rejection {
+    let detail = format!("this installation does not accept the event type {}", quoted(event_type));
+    RejectReason::UnknownEventType.with_detail(match types.unknown() {
+        UnknownEventTypes::Accept => format!("{detail}; {EVENT_TYPE_RULE}"),
+        UnknownEventTypes::Reject | UnknownEventTypes::Ignore => detail,
+    })
 }
 
 /// The rejection for a body of `size` bytes that exceeds the limit.
@@ -243,7 +281,7 @@ fn workspace(header: Header<'_>) -> Result<WorkspaceId, Rejection> {
     }
 }
 
-fn event_id(message_id: Option<&str>, in_body: Field<'_>) -> Result<EventId, Rejection> {
+pub(super) fn event_id(message_id: Option<&str>, in_body: Field<'_>) -> Result<EventId, Rejection> {
     let in_body = match &in_body {
         Field::Absent | Field::Null => None,
         Field::Text(text) => Some(text.as_ref()),
@@ -260,12 +298,11 @@ fn event_id(message_id: Option<&str>, in_body: Field<'_>) -> Result<EventId, Rej
         return Err(RejectReason::MissingEventId.with_detail(detail));
     };
     EventId::parse(id).ok_or_else(|| {
-        let rule = "an event id has 1 to 128 visible ASCII characters other than '.'";
-        RejectReason::InvalidEventId.with_detail(format!("the event's id is {}; {rule}", quoted(id)))
+        RejectReason::InvalidEventId.with_detail(format!("the event's id is {}; {EVENT_ID_RULE}", quoted(id)))
     })
 }
 
-fn event_type(routing_key: &str, in_body: Field<'_>, types: &EventTypes) -> Result<EventType, Rejection> {
+pub(super) fn event_type(routing_key: &str, in_body: Field<'_>, types: &EventTypes) -> Result<EventType, Rejection> {
     let other_value = match &in_body {
         Field::Absent => None,
         Field::Text(text) if text == routing_key => None,
@@ -277,10 +314,7 @@ fn event_type(routing_key: &str, in_body: Field<'_>, types: &EventTypes) -> Resu
         let detail = format!("the body's event_type is {value}, the routing key {}", quoted(routing_key));
         return Err(RejectReason::EventTypeMismatch.with_detail(detail));
     }
-    types.get(routing_key).cloned().ok_or_else(|| {
-        let detail = format!("this installation does not accept the event type {}", quoted(routing_key));
-        RejectReason::UnknownEventType.with_detail(detail)
-    })
+    types.accept(routing_key).ok_or_else(|| reject_unknown_type(routing_key, types))
 }
 
 fn contact(header: Header<'_>, document: &Document) -> Option<ContactHash> {
@@ -297,7 +331,7 @@ fn contact(header: Header<'_>, document: &Document) -> Option<ContactHash> {
 }
 
 /// The beginning of a publisher's text, in quotes and with invisible characters escaped.
-fn quoted(text: &str) -> String {
+pub(super) fn quoted(text: &str) -> String {
     match text.char_indices().nth(QUOTED_CHARS_MAX) {
         None => format!("{text:?}"),
         Some((end, _)) => format!("{:?} and {} bytes more", &text[..end], text.len() - end),

@@ -3,8 +3,10 @@
 //! The types are data, not an enum, because all types are handled alike. They come from three places:
 //!
 //! - the platform's types, which are built in
-//! - `RECADERO_EVENT_TYPES_FILE`, which adds types with descriptions and can describe the built-in ones differently
+//! - `RECADERO_EVENT_TYPES_FILE`, which adds types with descriptions, and can change or replace the built-in ones
 //! - `RECADERO_EXTRA_EVENT_TYPES`, which adds types without a description
+//!
+//! These are the known types. [`UnknownEventTypes`] says what becomes of the events of all others.
 //!
 //! The catalogue is built once at the start, and passed to whatever needs it.
 
@@ -12,11 +14,14 @@ mod known;
 mod plans;
 mod schema;
 
+use std::sync::Arc;
+
 use serde_json::Value;
 
 pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
 pub use self::plans::PlansByType;
 pub use self::schema::relocate_references;
+use crate::decide::event::{RejectReason, Rejection};
 use crate::decide::ids::{EventId, EventType};
 use crate::event_texts::{self, ENGLISH, SPANISH};
 
@@ -89,13 +94,33 @@ impl From<&KnownEventType> for Description {
     }
 }
 
-/// The event types that this installation accepts, with their descriptions.
+/// What becomes of an event whose type is not in the catalogue (`RECADERO_UNKNOWN_EVENT_TYPES`).
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum UnknownEventTypes {
+    /// It is moved to `recadero.rejected`.
+    #[default]
+    Reject,
+    /// It goes to the endpoints that name its type or have a wildcard for it. `*` does not include it.
+    Accept,
+    /// It is counted and discarded.
+    Ignore,
+}
+
+impl UnknownEventTypes {
+    /// Whether a message with this rejection is discarded instead of rejected.
+    pub fn discards(self, rejection: &Rejection) -> bool {
+        self == Self::Ignore && rejection.reason == RejectReason::UnknownEventType
+    }
+}
+
+/// The event types that this installation knows, with their descriptions.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct EventTypes {
     /// Sorted by name, without duplicates.
-    accepted: Vec<EventType>,
+    known: Arc<[EventType]>,
     /// The platform's types in their order, then the others by name.
     descriptions: Vec<Description>,
+    unknown: UnknownEventTypes,
 }
 
 impl EventTypes {
@@ -109,39 +134,86 @@ impl EventTypes {
         extra: impl IntoIterator<Item = EventType>,
         described: impl IntoIterator<Item = Description>,
     ) -> Self {
-        let mut descriptions: Vec<_> = KNOWN_EVENT_TYPES.iter().map(Description::from).collect();
+        Self::on_top_of(KNOWN_EVENT_TYPES, extra, described)
+    }
+
+    /// Only these types, in place of the built-in ones.
+    pub fn without_built_in(
+        extra: impl IntoIterator<Item = EventType>,
+        described: impl IntoIterator<Item = Description>,
+    ) -> Self {
+        Self::on_top_of(&[], extra, described)
+    }
+
+    fn on_top_of(
+        built_in: &[KnownEventType],
+        extra: impl IntoIterator<Item = EventType>,
+        described: impl IntoIterator<Item = Description>,
+    ) -> Self {
+        let mut descriptions: Vec<_> = built_in.iter().map(Description::from).collect();
         for description in described {
             match descriptions.iter_mut().find(|present| present.event_type == description.event_type) {
                 Some(present) => *present = description,
                 None => descriptions.push(description),
             }
         }
-        descriptions[KNOWN_EVENT_TYPES.len()..].sort_by(|a, b| a.event_type.cmp(&b.event_type));
-        let mut accepted: Vec<_> = descriptions.iter().map(|it| it.event_type.clone()).chain(extra).collect();
-        accepted.sort_unstable();
-        accepted.dedup();
-        Self { accepted, descriptions }
+        descriptions[built_in.len()..].sort_by(|a, b| a.event_type.cmp(&b.event_type));
+        let mut known: Vec<_> = descriptions.iter().map(|it| it.event_type.clone()).chain(extra).collect();
+        known.sort_unstable();
+        known.dedup();
+        Self { known: known.into(), descriptions, unknown: UnknownEventTypes::default() }
     }
 
-    /// Whether a type is accepted.
+    /// Sets what becomes of events of other types.
+    #[must_use]
+    pub fn with_unknown(self, unknown: UnknownEventTypes) -> Self {
+        Self { unknown, ..self }
+    }
+
+    /// What becomes of events of other types.
+    pub fn unknown(&self) -> UnknownEventTypes {
+        self.unknown
+    }
+
+    /// Whether events of other types are delivered.
+    pub fn accepts_unknown(&self) -> bool {
+        self.unknown == UnknownEventTypes::Accept
+    }
+
+    /// The type with this name, if its events are accepted: a known one, or any valid one if unknown types are accepted.
+    pub fn accept(&self, name: &str) -> Option<EventType> {
+        self.get(name).cloned().or_else(|| self.accepts_unknown().then(|| EventType::parse(name)).flatten())
+    }
+
+    /// Whether events of this type are counted and discarded.
+    pub fn ignores(&self, name: &str) -> bool {
+        self.unknown == UnknownEventTypes::Ignore && !self.contains(name)
+    }
+
+    /// The sorted types that `*` stands for. `None` if no event has another type.
+    pub(super) fn covered_by_all(&self) -> Option<Arc<[EventType]>> {
+        self.accepts_unknown().then(|| self.known.clone())
+    }
+
+    /// Whether a type is known.
     pub fn contains(&self, event_type: &str) -> bool {
         self.get(event_type).is_some()
     }
 
-    /// Looks up an accepted type. All events of a type share the returned string.
+    /// Looks up a known type. All events of a type share the returned string.
     pub fn get(&self, event_type: &str) -> Option<&EventType> {
-        let index = self.accepted.binary_search_by(|accepted| accepted.as_str().cmp(event_type));
-        index.ok().map(|index| &self.accepted[index])
+        let index = self.known.binary_search_by(|known| known.as_str().cmp(event_type));
+        index.ok().map(|index| &self.known[index])
     }
 
-    /// The accepted type that a person means by a name.
+    /// The known type that a person means by a name.
     pub fn typed(&self, name: &str) -> Option<&EventType> {
-        self.get(name).or_else(|| super::input::typed::choice(name, &self.accepted, |it| it.as_str()))
+        self.get(name).or_else(|| super::input::typed::choice(name, self.known.iter(), |it| it.as_str()))
     }
 
-    /// All accepted types, sorted by name.
+    /// All known types, sorted by name.
     pub fn iter(&self) -> impl Iterator<Item = &EventType> {
-        self.accepted.iter()
+        self.known.iter()
     }
 
     /// The types with a description: the platform's in their order, then the others by name.
@@ -177,6 +249,24 @@ mod tests {
         assert!(types.contains("order.placed"));
         for unknown in ["", "order", "contact.deleted", "Contact.Created", "contact.created ", "*"] {
             assert!(!types.contains(unknown), "{unknown:?}");
+        }
+    }
+
+    #[test]
+    fn a_catalogue_can_replace_the_built_in_types() {
+        let types = EventTypes::without_built_in([EventType::trusted("b")], [described("z"), described("a")]);
+        assert_eq!(types.iter().map(EventType::as_str).collect::<Vec<_>>(), ["a", "b", "z"]);
+        assert_eq!(types.descriptions().len(), 2);
+    }
+
+    #[test]
+    fn an_unknown_type_is_rejected_accepted_or_ignored() {
+        use UnknownEventTypes::{Accept, Ignore, Reject};
+        for (rule, expected) in [(Reject, (false, false)), (Accept, (true, false)), (Ignore, (false, true))] {
+            let types = EventTypes::new([]).with_unknown(rule);
+            let fate = |name| (types.accept(name).is_some(), types.ignores(name));
+            assert_eq!((fate("order.paid"), fate("message.sent")), (expected, (true, false)), "{rule:?}");
+            assert_eq!([types.accept("order.*"), types.accept("")], [None, None]);
         }
     }
 

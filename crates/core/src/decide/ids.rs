@@ -3,6 +3,7 @@
 //! Each has its own type, so the compiler finds mix-ups. They are validated where they enter the service
 //! ([`WorkspaceId::parse`], [`EventId::parse`]) and trusted afterwards.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::sync::Arc;
 
@@ -16,13 +17,26 @@ use crate::sha256;
 pub const ID_BYTES_MAX: usize = 128;
 
 /// What [`WorkspaceId::parse`] accepts, as a regular expression for API documents.
-pub const WORKSPACE_PATTERN: &str = "^(?!\\.{1,2}$)[A-Za-z0-9._-]{1,128}$";
+pub const WORKSPACE_PATTERN: &str = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$";
 
 /// What [`WorkspaceId::parse`] accepts, for error messages.
-pub const WORKSPACE_RULE: &str = "a workspace id has 1 to 128 characters of A-Z a-z 0-9 . _ - and is not . or ..";
+pub const WORKSPACE_RULE: &str =
+    "a workspace id has 1 to 128 characters of A-Z a-z 0-9 . _ - : @ | + = and is not . or ..";
 
 /// What [`EventId::parse`] accepts, as a regular expression for API documents.
-pub const EVENT_ID_PATTERN: &str = "^[!-\\-/-~]{1,128}$";
+pub const EVENT_ID_PATTERN: &str = "^(?!\\.{1,2}$)[!-~]{1,128}$";
+
+/// What [`EventId::parse`] accepts, for error messages.
+pub const EVENT_ID_RULE: &str = "an event id has 1 to 128 visible ASCII characters and is not . or ..";
+
+/// What [`EventType::parse`] accepts, for error messages.
+pub const EVENT_TYPE_RULE: &str = "an event type has 1 to 128 characters of A-Z a-z 0-9 . _ -";
+
+/// The characters that a workspace id can have besides those of a name, and how a URL has them.
+const WORKSPACE_PUNCTUATION: [(char, &str); 5] = [(':', "%3A"), ('@', "%40"), ('|', "%7C"), ('+', "%2B"), ('=', "%3D")];
+
+/// How many hexadecimal digits of its hash stand for an event id with a dot.
+const DERIVED_ID_DIGITS: usize = 32;
 
 macro_rules! text_id {
     ($(#[$doc:meta])* $name:ident) => {
@@ -58,7 +72,7 @@ macro_rules! text_id {
 }
 
 text_id! {
-    /// The id of a workspace: 1 to 128 characters of `A-Z a-z 0-9 . _ -`, but not `.` or `..` (contract, section 2).
+    /// The id of a workspace: 1 to 128 characters of `A-Z a-z 0-9 . _ - : @ | + =`, but not `.` or `..` (contract, section 2).
     WorkspaceId
 }
 text_id! {
@@ -66,7 +80,7 @@ text_id! {
     EndpointId
 }
 text_id! {
-    /// The id of an event: 1 to 128 visible ASCII characters other than `.` (contract, section 2).
+    /// The id of an event: 1 to 128 visible ASCII characters, but not `.` or `..` (contract, section 2).
     EventId
 }
 text_id! {
@@ -77,29 +91,65 @@ text_id! {
 impl WorkspaceId {
     /// Validates an id. `.` and `..` are invalid, because clients and proxies remove them from the path of a URL.
     pub fn parse(text: &str) -> Option<Self> {
-        (is_name(text) && !matches!(text, "." | "..")).then(|| Self(text.into()))
+        let is_allowed = |byte| is_in_name(byte) || WORKSPACE_PUNCTUATION.iter().any(|(c, _)| *c == char::from(byte));
+        (is_segment(text) && text.bytes().all(is_allowed)).then(|| Self(text.into()))
+    }
+
+    /// Validates an id in the path of a URL, whether or not its punctuation is percent-encoded.
+    pub fn from_path_segment(segment: &str) -> Option<Self> {
+        if !segment.contains('%') {
+            return Self::parse(segment);
+        }
+        let decode = |text: String, (c, escape): &(char, &str)| {
+            text.replace(escape, &c.to_string()).replace(&escape.to_ascii_lowercase(), &c.to_string())
+        };
+        Self::parse(&WORKSPACE_PUNCTUATION.iter().fold(segment.to_owned(), decode))
+    }
+
+    /// The id for the path of a URL. Some proxies refuse `|` or change `+`, and mail and chat programs end a link there.
+    pub fn path_segment(&self) -> String {
+        WORKSPACE_PUNCTUATION.iter().fold(self.to_string(), |text, (c, escape)| text.replace(*c, escape))
+    }
+
+    /// Whether the id has one of `: @ | + =`.
+    pub fn has_punctuation(&self) -> bool {
+        !self.0.bytes().all(is_in_name)
     }
 }
 
 impl EventType {
     /// Validates a type.
     pub fn parse(text: &str) -> Option<Self> {
-        is_name(text).then(|| Self(text.into()))
+        ((1..=ID_BYTES_MAX).contains(&text.len()) && text.bytes().all(is_in_name)).then(|| Self(text.into()))
     }
 }
 
 impl EventId {
-    /// Validates an id.
+    /// Validates an id. `.` and `..` are invalid, as for a workspace.
     pub fn parse(text: &str) -> Option<Self> {
-        let fits = (1..=ID_BYTES_MAX).contains(&text.len());
-        let is_visible = text.bytes().all(|b| b.is_ascii_graphic() && b != b'.');
-        (fits && is_visible).then(|| Self(text.into()))
+        (is_segment(text) && text.bytes().all(|byte| byte.is_ascii_graphic())).then(|| Self(text.into()))
+    }
+
+    /// The value of `webhook-id`. Dots separate the parts that Standard Webhooks signs, so a hash stands for an id that has
+    /// one. Receivers recognise duplicates by it, so it must never change.
+    ///
+    /// Rejected: replacing the dots. Two ids would then have the same value.
+    pub fn webhook_id(&self) -> Cow<'_, str> {
+        if !self.0.contains('.') {
+            return Cow::Borrowed(&self.0);
+        }
+        let hash = sha256::hex(sha256::digest(&[self.0.as_bytes()]));
+        Cow::Owned(format!("msg_{}", &hash[..DERIVED_ID_DIGITS]))
     }
 }
 
-fn is_name(text: &str) -> bool {
-    let fits = (1..=ID_BYTES_MAX).contains(&text.len());
-    fits && text.bytes().all(|b| b.is_ascii_alphanumeric() || matches!(b, b'.' | b'_' | b'-'))
+fn is_in_name(byte: u8) -> bool {
+    byte.is_ascii_alphanumeric() || matches!(byte, b'.' | b'_' | b'-')
+}
+
+/// Whether a text has the length of an id, and survives as a segment of a path.
+fn is_segment(text: &str) -> bool {
+    (1..=ID_BYTES_MAX).contains(&text.len()) && !matches!(text, "." | "..")
 }
 
 /// One of `RECADERO_PARTITIONS` parts of the stored data. All data of a workspace is in one partition.
@@ -195,4 +245,31 @@ pub fn fnv1a(bytes: &[u8]) -> u64 {
     hash = (hash ^ (hash >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
     hash = (hash ^ (hash >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
     hash ^ (hash >> 31)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_workspace_id_with_punctuation_survives_a_path_and_the_name_of_a_lane() {
+        let workspace = WorkspaceId::parse("auth0|a+b@c.d:e=").expect("valid");
+        assert_eq!(workspace.path_segment(), "auth0%7Ca%2Bb%40c.d%3Ae%3D");
+        for segment in [&*workspace.path_segment(), "auth0%7ca+b@c.d:e%3d", workspace.as_str()] {
+            assert_eq!(WorkspaceId::from_path_segment(segment).as_ref(), Some(&workspace), "{segment}");
+        }
+        for invalid in ["a/b", "a%2Fb", "a%257C", "a b", "{a}", "a,b", "..", ""] {
+            assert_eq!(WorkspaceId::from_path_segment(invalid), None, "{invalid}");
+        }
+        let lane = LaneId { workspace, endpoint: EndpointId::trusted("ep_1"), generation: 1, index: 2 };
+        assert_eq!(LaneId::parse(&lane.to_string()), Some(lane));
+    }
+
+    #[test]
+    fn only_an_event_id_with_a_dot_has_a_derived_webhook_id() {
+        let webhook_id = |id| EventId::parse(id).map(|id| id.webhook_id().into_owned());
+        assert_eq!(webhook_id("order_1").as_deref(), Some("order_1"));
+        assert_eq!(webhook_id("order.1").as_deref(), Some("msg_c830826c4538e5bb0fcb163c4f08afaa"));
+        assert_eq!([webhook_id("."), webhook_id("..")], [None, None]);
+    }
 }

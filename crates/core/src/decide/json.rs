@@ -17,12 +17,15 @@ use std::ops::Range;
 pub use error::{ErrorKind, JsonError};
 pub use lint::{Change, ChangeKind, find_changes};
 use parser::Parser;
+pub(crate) use pointers::{Lookup, PointerId, Pointers};
+pub use pointers::{POINTER_BYTES_MAX, Pointer};
 pub use rewrite::{JsonWriter, is_same_json};
 
 mod error;
 mod lint;
 mod number;
 mod parser;
+mod pointers;
 mod rewrite;
 mod tree;
 

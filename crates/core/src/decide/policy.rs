@@ -1,10 +1,12 @@
 //! The rules that an operator can configure. The defaults are those of the contract, section 1.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use super::attempt::SuccessRule;
+use super::custom_signature::CustomSignature;
 use super::input::typed;
 use super::text::check_name;
 
@@ -18,8 +20,10 @@ pub struct Policy {
     pub retry_delays: Vec<Duration>,
     /// The longest wait that a receiver can ask for with `Retry-After`.
     pub retry_after_max: Duration,
-    /// Which HTTP statuses count as delivered.
+    /// Which HTTP statuses count as delivered, at endpoints without a rule of their own.
     pub success: SuccessRule,
+    /// Whether endpoints may have such a rule.
+    pub endpoint_success: bool,
     /// What a response with the status 410 means.
     pub gone: GoneRule,
     /// What follows an event's last attempt, at endpoints without a rule of their own.
@@ -32,6 +36,8 @@ pub struct Policy {
     pub gentle_enable: bool,
     /// Whether a new URL must answer a challenge before it gets events.
     pub verify_urls: bool,
+    /// The signature that requests have besides Recadero's own.
+    pub signature: Option<Arc<CustomSignature>>,
     /// Which plans include webhooks.
     pub plans: Plans,
     /// Limits on stored data.
@@ -93,10 +99,13 @@ pub enum QuotaScope {
 /// Maximum length of a plan's name, in bytes.
 pub(crate) const PLAN_BYTES_MAX: usize = 64;
 
+/// Stands for every plan, on a platform that has none.
+pub const ALL_PLANS: &str = "*";
+
 /// Which plans include webhooks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Plans {
-    /// The plans that include webhooks.
+    /// The plans that include webhooks, or [`ALL_PLANS`].
     pub entitled: Vec<String>,
     /// The plan of a workspace whose plan was never set.
     pub default: String,
@@ -111,7 +120,7 @@ impl Plans {
     /// Whether a plan includes webhooks, in any letter case. `None` stands for a plan that was never set.
     pub fn includes_webhooks(&self, plan: Option<&str>) -> bool {
         let plan = plan.unwrap_or(&self.default);
-        self.entitled.iter().any(|entitled| entitled.eq_ignore_ascii_case(plan))
+        self.entitled.iter().any(|entitled| entitled.eq_ignore_ascii_case(plan) || entitled == ALL_PLANS)
     }
 
     /// A plan as the operator spells it, which is how earlier releases recognise it.
@@ -154,12 +163,14 @@ impl Default for Policy {
             retry_delays: [30, 60, 90].map(Duration::from_secs).to_vec(),
             retry_after_max: Duration::from_secs(15 * 60),
             success: SuccessRule::Exactly200,
+            endpoint_success: true,
             gone: GoneRule::Disable,
             on_exhausted: OnExhausted::Drop,
             quota: Quota { limit: 30, window: Duration::from_secs(30 * 60), scope: QuotaScope::Workspace },
             recovery: Vec::new(),
             gentle_enable: true,
             verify_urls: false,
+            signature: None,
             plans: Plans { entitled: vec!["advanced".to_owned(), "enterprise".to_owned()], default: "none".to_owned() },
             limits: Limits::default(),
             memory_max: None,

@@ -1,12 +1,15 @@
 //! Routing: which lanes receive an event.
 
+use std::borrow::Cow;
 use std::cell::LazyCell;
 use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
 use super::conditions::{Conditions, Content};
 use super::event::Event;
+use super::event_types::EventTypes;
 use super::ids::{ContactHash, EndpointId, EventType, LaneId, WorkspaceId};
 use super::policy::Plans;
 use super::subscription::{self, ALL_EVENTS};
@@ -34,7 +37,7 @@ pub fn next_routing_version(current: u64, now_ms: u64) -> u64 {
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Route {
     pub endpoint: EndpointId,
-    /// The subscribed event types; `*` stands for all.
+    /// The subscribed event types and wildcards; `*` stands for all known types.
     pub events: Vec<EventType>,
     /// The number of the newest lane generation.
     #[serde(rename = "layout")]
@@ -79,6 +82,10 @@ pub struct RoutingTable {
     by_type: HashMap<EventType, Vec<usize>>,
     /// The indexes of the routes that subscribe to all event types.
     to_all_types: Vec<usize>,
+    /// For the prefix of each wildcard, the indexes of the routes that have it.
+    by_prefix: HashMap<String, Vec<usize>>,
+    /// The sorted types that `*` stands for, if events can have others.
+    covered_by_all: Option<Arc<[EventType]>>,
     /// For each event type, the indexes of the subscribed routes that have a condition for it.
     with_condition: HashMap<EventType, Vec<usize>>,
 }
@@ -88,12 +95,16 @@ impl From<Routing> for RoutingTable {
         let named = routing.routes.iter().flat_map(|route| &route.events);
         let mut by_type: HashMap<EventType, Vec<usize>> = named.map(|name| (name.clone(), Vec::new())).collect();
         let mut to_all_types = Vec::new();
+        let mut by_prefix: HashMap<String, Vec<usize>> = HashMap::new();
         let mut with_condition: HashMap<EventType, Vec<usize>> = HashMap::new();
         for (index, route) in routing.routes.iter().enumerate() {
             for (event_type, _) in route.conditions.iter().filter(|(event_type, _)| route.is_subscribed(event_type)) {
                 with_condition.entry(event_type.clone()).or_default().push(index);
             }
-            if route.is_subscribed(&EventType::trusted(ALL_EVENTS)) {
+            for prefix in route.events.iter().filter_map(|wanted| subscription::wildcard_prefix(wanted.as_str())) {
+                by_prefix.entry(prefix.to_owned()).or_default().push(index);
+            }
+            if route.events.iter().any(|wanted| wanted.as_str() == ALL_EVENTS) {
                 by_type.values_mut().for_each(|routes| routes.push(index));
                 to_all_types.push(index);
                 continue;
@@ -102,11 +113,16 @@ impl From<Routing> for RoutingTable {
                 by_type.entry(event_type.clone()).or_default().push(index);
             }
         }
-        Self { by_type, to_all_types, with_condition, routing }
+        Self { by_type, to_all_types, by_prefix, covered_by_all: None, with_condition, routing }
     }
 }
 
 impl RoutingTable {
+    /// Indexes a routing for an installation that may accept unknown types, which `*` does not include.
+    pub fn new(routing: Routing, types: &EventTypes) -> Self {
+        Self { covered_by_all: types.covered_by_all(), ..routing.into() }
+    }
+
     /// The version of the routing.
     pub fn version(&self) -> u64 {
         self.routing.version
@@ -132,26 +148,59 @@ impl RoutingTable {
     pub fn with_condition(&self, event_type: &EventType, plans: &Plans) -> impl Iterator<Item = &EndpointId> {
         let indexes = self.with_condition.get(event_type);
         let indexes = indexes.filter(|_| plans.includes_webhooks(self.routing.plan.as_deref()));
-        indexes.into_iter().flatten().map(|index| &self.routing.routes[*index].endpoint)
+        let unknown = indexes.filter(|_| self.is_unknown(event_type)).map(|_| self.subscribed(event_type, plans));
+        let is_subscribed = move |index: &&usize| unknown.as_ref().is_none_or(|it| it.binary_search(index).is_ok());
+        indexes.into_iter().flatten().filter(is_subscribed).map(|index| &self.routing.routes[*index].endpoint)
     }
 
     fn receivers<'a>(&'a self, event: &'a Event, plans: &Plans) -> impl Iterator<Item = &'a Route> {
         let content = LazyCell::new(|| Content::new(std::str::from_utf8(&event.body).unwrap_or("{}")));
-        let routes = self.subscribed(&event.event_type, plans).iter().map(|index| &self.routing.routes[*index]);
+        let indexes = self.subscribed(&event.event_type, plans);
+        let routes = (0..indexes.len()).map(move |position| &self.routing.routes[indexes[position]]);
         routes.filter(move |route| route.conditions.is_empty() || route.conditions.accept(&event.event_type, &content))
     }
 
-    fn subscribed(&self, event_type: &EventType, plans: &Plans) -> &[usize] {
+    fn subscribed(&self, event_type: &EventType, plans: &Plans) -> Cow<'_, [usize]> {
         match plans.includes_webhooks(self.routing.plan.as_deref()) {
-            true => self.by_type.get(event_type).unwrap_or(&self.to_all_types),
-            false => &[],
+            true => self.with_wildcards(event_type, self.without_wildcards(event_type)),
+            false => Cow::default(),
         }
+    }
+
+    /// The routes that name a type, or include it with `*`.
+    fn without_wildcards(&self, event_type: &EventType) -> Cow<'_, [usize]> {
+        let indexes = self.by_type.get(event_type);
+        if !self.is_unknown(event_type) {
+            return Cow::Borrowed(indexes.unwrap_or(&self.to_all_types));
+        }
+        let names_it = |index: &usize| self.routing.routes[*index].events.contains(event_type);
+        indexes.into_iter().flatten().copied().filter(names_it).collect()
+    }
+
+    /// Adds the routes with a wildcard for a type. A route that subscribes to it in several ways is there once.
+    fn with_wildcards<'a>(&self, event_type: &EventType, mut indexes: Cow<'a, [usize]>) -> Cow<'a, [usize]> {
+        if self.by_prefix.is_empty() {
+            return indexes;
+        }
+        let name = event_type.as_str();
+        for routes in name.match_indices('.').filter_map(|(dot, _)| self.by_prefix.get(&name[..=dot])) {
+            let indexes = indexes.to_mut();
+            indexes.extend(routes);
+            indexes.sort();
+            indexes.dedup();
+        }
+        indexes
+    }
+
+    fn is_unknown(&self, event_type: &EventType) -> bool {
+        self.covered_by_all.as_ref().is_some_and(|known| known.binary_search(event_type).is_err())
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::decide::event_types::UnknownEventTypes;
     use crate::decide::ids::EventId;
 
     fn event(event_type: &str, body: &'static str) -> Event {
@@ -190,6 +239,21 @@ mod tests {
             assert_eq!((table.lanes(&event, &plans).len(), table.lane_count(&event, &plans)), (expected, expected));
         }
         assert_eq!(table.subscriber_count(&EventType::trusted("a"), &plans), 2);
+    }
+
+    #[test]
+    fn wildcards_include_unknown_types_and_an_asterisk_alone_does_not() {
+        let names = [&["*"][..], &["a.*"], &["a.b.*", "a.*", "a.b.c"], &["*", "a.b.*"], &["a.x"], &["*", "z"]];
+        let routes = names.iter().enumerate().map(|(index, names)| route(index, names)).collect();
+        let types = EventTypes::new([EventType::trusted("a.known")]).with_unknown(UnknownEventTypes::Accept);
+        let table = RoutingTable::new(Routing { version: 1, plan: None, routes }, &types);
+        let plans = Plans { entitled: vec!["*".to_owned()], default: "none".to_owned() };
+        for (event_type, expected) in
+            [("a.known", "01235"), ("a.x", "124"), ("a.b.c", "123"), ("a.b", "12"), ("a", ""), ("ab.c", ""), ("z", "5")]
+        {
+            let lanes = table.lanes(&event(event_type, "{}"), &plans);
+            assert_eq!(lanes.iter().map(|lane| lane.endpoint.as_str()).collect::<String>(), expected, "{event_type}");
+        }
     }
 
     #[test]

@@ -39,7 +39,7 @@ pub struct Secrets(Vec<SigningSecret>);
 /// One secret of an endpoint.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SigningSecret {
-    /// The secret itself: `whsec_…`.
+    /// The secret itself: `whsec_…`, or any text if it was imported.
     pub text: String,
     /// 1 for an endpoint's first secret. Each rotation adds 1.
     pub number: u32,
@@ -132,6 +132,26 @@ impl Secrets {
         self.0.insert(0, SigningSecret { text, number, until_ms: None });
         self.0.truncate(SECRETS_MAX);
         Ok(())
+    }
+
+    /// Makes these secrets the active ones: `newest`, and older ones with their ends, unless these have passed. Nothing
+    /// changes if they are the active ones already. At most [`SECRETS_MAX`] are kept.
+    pub fn import(&mut self, newest: String, mut older: Vec<(String, u64)>, now_ms: u64) {
+        older.retain(|(_, until_ms)| now_ms < *until_ms);
+        older.sort_by_key(|(_, until_ms)| std::cmp::Reverse(*until_ms));
+        let older = older.into_iter().map(|(text, until_ms)| (text, Some(until_ms)));
+        let imported: Vec<_> = [(newest, None)].into_iter().chain(older).collect();
+        let active = self.signing(now_ms).iter().map(|secret| (&secret.text, &secret.until_ms));
+        if active.eq(imported.iter().map(|(text, until_ms)| (text, until_ms))) {
+            return;
+        }
+        // The replaced ones keep their numbers, which rows of the attempts log refer to.
+        self.0.iter_mut().for_each(|replaced| replaced.until_ms = Some(FINISHED_MS));
+        for (text, until_ms) in imported.into_iter().rev() {
+            let number = self.newest().map_or(1, |newest| newest.number.saturating_add(1));
+            self.0.insert(0, SigningSecret { text, number, until_ms });
+        }
+        self.0.truncate(SECRETS_MAX);
     }
 
     /// Ends the overlap, so that only the newest secret signs. Returns whether there was an overlap.

@@ -3,12 +3,15 @@
 //! Subscriptions are checked when an event is routed, and again when it becomes the head of its lane. An event whose
 //! type is no longer subscribed is skipped then.
 //!
+//! A subscription is a type, a wildcard such as `order.*`, or `*`. Only routing leaves unknown types out of `*`. Stores and
+//! deliverers do not know the catalogue, so an event that waits is not skipped when its type leaves it.
+//!
 //! Rejected: removing waiting events when the subscriptions change. See
 //! `docs/design.md#changed-subscriptions`.
 
 use serde::{Deserialize, Serialize};
 
-use super::ids::EventType;
+use super::ids::{EventType, ID_BYTES_MAX};
 
 /// Subscribes to all event types (contract, section 5).
 pub const ALL_EVENTS: &str = "*";
@@ -36,9 +39,25 @@ impl SkipReason {
     }
 }
 
+/// Validates a wildcard such as `order.*`, which stands for all types that begin with `order.`.
+pub fn parse_wildcard(text: &str) -> Option<EventType> {
+    let is_valid = text.len() <= ID_BYTES_MAX && text.strip_suffix(".*").and_then(EventType::parse).is_some();
+    is_valid.then(|| EventType::trusted(text))
+}
+
+/// What the types of a wildcard begin with, including the dot. `None` for a type and for `*`.
+pub fn wildcard_prefix(subscription: &str) -> Option<&str> {
+    subscription.strip_suffix('*').filter(|prefix| !prefix.is_empty())
+}
+
+/// Whether one subscription includes an event type.
+pub fn includes(subscription: &str, event_type: &str) -> bool {
+    subscription.strip_suffix('*').map_or(subscription == event_type, |prefix| event_type.starts_with(prefix))
+}
+
 /// Whether the subscriptions include an event type.
 pub fn is_subscribed(subscriptions: &[EventType], event_type: &EventType) -> bool {
-    subscriptions.iter().any(|wanted| wanted == event_type || wanted.as_str() == ALL_EVENTS)
+    subscriptions.iter().any(|wanted| includes(wanted.as_str(), event_type.as_str()))
 }
 
 /// Why the head of a lane is skipped, if it is. Events that a user has resent or recovered are only skipped if they were
@@ -65,6 +84,14 @@ mod tests {
     }
 
     #[test]
+    fn a_wildcard_is_a_name_followed_by_a_dot_and_an_asterisk() {
+        assert!(parse_wildcard("order.*").is_some() && parse_wildcard("shop.order.*").is_some());
+        for invalid in ["*", ".*", "order*", "*.paid", "order.*.*", "a b.*", &format!("{}.*", "a".repeat(127))] {
+            assert_eq!(parse_wildcard(invalid), None, "{invalid}");
+        }
+    }
+
+    #[test]
     fn erased_events_are_skipped_and_those_of_unsubscribed_types_unless_resent() {
         let event_type = EventType::trusted("message.sent");
         for (subscriptions, resend, skipped) in [
@@ -74,6 +101,8 @@ mod tests {
             (&["comment.created"], false, true),
             (&["comment.created"], true, false),
             (&["message"], false, true),
+            (&["message.*"], false, false),
+            (&["mess.*", "message.sent.*"], false, true),
         ] {
             let expected = skipped.then_some(SkipReason::Unsubscribed);
             assert_eq!(

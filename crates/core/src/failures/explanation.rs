@@ -44,15 +44,15 @@ impl Explanation {
             FailureReason::Blocked => &BLOCKED,
             FailureReason::Auth => &ACCESS_TOKEN,
         };
-        let success = match (policy.success, locale) {
-            (SuccessRule::Exactly200, _) => "200",
-            (SuccessRule::Any2xx, Locale::En) => "a status from 200 to 299",
-            (SuccessRule::Any2xx, Locale::Es) => "un código de 200 a 299",
+        let success = match locale {
+            Locale::En => policy.success.in_words("a status from 200 to 299", "or"),
+            Locale::Es => policy.success.in_words("un código de 200 a 299", "o"),
         };
         let status = cause.status.unwrap_or_default().to_string();
         let timeout = locale.duration(policy.timeout);
-        let fill =
-            |text: &str| text.replace("{status}", &status).replace("{success}", success).replace("{timeout}", &timeout);
+        let fill = |text: &str| {
+            text.replace("{status}", &status).replace("{success}", &success).replace("{timeout}", &timeout)
+        };
         let [what, cause, action] = match locale {
             Locale::En => entry.en,
             Locale::Es => entry.es,
@@ -110,40 +110,40 @@ fn by_tls_detail(detail: &str) -> &'static Entry {
 
 const ACCEPTED: Entry = Entry {
     en: [
-        "Your server answered 202, but only 200 counts as delivered.",
+        "Your server answered 202, but only {success} counts as delivered.",
         "It probably accepted the event to process it later, so it may get the same event several times.",
-        "Make it answer 200 once it has stored the event.",
+        "Make it answer {success} once it has stored the event.",
     ],
     es: [
-        "Tu servidor respondió 202, pero solo 200 cuenta como entregado.",
+        "Tu servidor respondió 202, pero solo {success} cuenta como entregado.",
         "Es probable que aceptara el evento para procesarlo después, así que puede recibirlo varias veces.",
-        "Haz que responda 200 en cuanto haya guardado el evento.",
+        "Haz que responda {success} en cuanto haya guardado el evento.",
     ],
 };
 
 const NO_CONTENT: Entry = Entry {
     en: [
-        "Your server answered 204, but only 200 counts as delivered.",
+        "Your server answered 204, but only {success} counts as delivered.",
         "It probably processed the event: many frameworks answer 204 when the response has no body.",
-        "Make it answer 200. The body can stay empty.",
+        "Make it answer {success}. The body can stay empty.",
     ],
     es: [
-        "Tu servidor respondió 204, pero solo 200 cuenta como entregado.",
+        "Tu servidor respondió 204, pero solo {success} cuenta como entregado.",
         "Es probable que procesara el evento: muchos frameworks responden 204 si la respuesta no tiene cuerpo.",
-        "Haz que responda 200. El cuerpo puede quedar vacío.",
+        "Haz que responda {success}. El cuerpo puede quedar vacío.",
     ],
 };
 
 const OTHER_SUCCESS: Entry = Entry {
     en: [
-        "Your server answered {status}, but only 200 counts as delivered.",
+        "Your server answered {status}, but only {success} counts as delivered.",
         "It probably processed the event, so it may get the same event several times.",
-        "Make it answer 200.",
+        "Make it answer {success}.",
     ],
     es: [
-        "Tu servidor respondió {status}, pero solo 200 cuenta como entregado.",
+        "Tu servidor respondió {status}, pero solo {success} cuenta como entregado.",
         "Es probable que procesara el evento, así que puede recibirlo varias veces.",
-        "Haz que responda 200.",
+        "Haz que responda {success}.",
     ],
 };
 

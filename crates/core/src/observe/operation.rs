@@ -139,6 +139,8 @@ operations! {
     Resendable = "resendable",
     "Put dropped events back into their lanes."
     Restore = "restore",
+    "Remove the events that another sender has delivered, and enable the endpoint."
+    HandOver = "hand_over",
     "Read the lanes of an endpoint that wait for a retry."
     Retrying = "retrying",
     "Revoke a workspace's tokens."

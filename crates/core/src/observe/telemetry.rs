@@ -146,6 +146,11 @@ pub enum TelemetryEvent<'a> {
     Filtered { event_type: &'a EventType, endpoints: usize },
     /// No endpoint wants an event.
     Unmatched { workspace: &'a WorkspaceId, event_id: &'a EventId, traceparent: Option<&'a str> },
+    /// A message was acknowledged and discarded, because its type is unknown and such types are ignored.
+    Ignored {
+        /// Names the type.
+        detail: &'a str,
+    },
     /// A message that can never be delivered was published to `recadero.rejected`.
     Rejected {
         /// The reason, by its name on the wire.
@@ -230,6 +235,8 @@ pub enum TelemetryEvent<'a> {
     Enabled { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, reason: EnableReason },
     /// A user had dropped events put back into their lanes. `left` can still be resent, and `gone` cannot.
     Restored { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64, left: u64, gone: u64 },
+    /// Events were removed because another sender has delivered them.
+    HandedOver { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
     /// A user resent events.
     Resent {
         workspace: &'a WorkspaceId,

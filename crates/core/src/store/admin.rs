@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 
+use super::hand_over::{HandoverRequest, HandoverStep};
 use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
 use super::restore::{RestoreRequest, RestoreStep};
 use super::{Result, StoreError};
@@ -39,6 +40,9 @@ pub trait AdminStore: Send + Sync {
     ///   never used and is not the only one, it is replaced and keeps its number. An older generation ends as soon as
     ///   its lanes are empty.
     /// - **Verification.** An endpoint that is created with `config.unverified` is disabled, without a notice.
+    /// - **Status.** So is one with `config.starts_disabled`, with the reason `manual`.
+    /// - **External ids.** No two endpoints of a workspace have the same. An id is free again when its endpoint gets another
+    ///   one or is deleted.
     /// - **Subscriptions.** A lane becomes ready if it waits to retry an event that the endpoint no longer wants.
     async fn put_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult>;
 
@@ -65,6 +69,16 @@ pub trait AdminStore: Send + Sync {
         _request: RestoreRequest,
     ) -> Result<RestoreStep> {
         Err(StoreError::Refused("this store cannot restore dropped events".to_owned()))
+    }
+
+    /// Makes one step of taking a disabled endpoint over from another sender; see [`HandoverRequest`].
+    async fn hand_over(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _request: HandoverRequest,
+    ) -> Result<HandoverStep> {
+        Err(StoreError::Refused("this store cannot take endpoints over".to_owned()))
     }
 
     /// Disables an enabled endpoint manually. Its enable epoch increases, its failures leave the window of the error

@@ -33,6 +33,11 @@ pub trait AppendStore: Send + Sync {
     /// is a group, because partitions may be on different nodes.
     fn call_group(&self, partition: Partition) -> u16;
 
+    /// The [format](super::MembershipStore::format) in which events are appended.
+    fn append_format(&self) -> u64 {
+        super::format::FORMAT_NEWEST
+    }
+
     /// Returns how much memory the store uses, and its limits.
     async fn memory_usage(&self) -> Result<MemoryUsage>;
 

@@ -15,6 +15,17 @@ pub const FORMAT_TEST_ROWS: u64 = 4;
 /// The first format with endpoints that hold exhausted events, and with warnings of drops.
 pub const FORMAT_HOLDING: u64 = 4;
 
+/// The first format with subscriptions such as `order.*`. A release of format 3 would skip their events.
+pub const FORMAT_WILDCARDS: u64 = 4;
+
+/// The first format with dots in event ids and punctuation in workspace ids. A release of format 3 would send another
+/// `webhook-id`, and reject some of the workspace's events.
+pub const FORMAT_FOREIGN_IDS: u64 = 4;
+
+/// The first format with external ids, success rules of endpoints and secrets of any form. A release of format 3 would lose
+/// the first, ignore the second, and not sign with the third.
+pub const FORMAT_IMPORTS: u64 = 4;
+
 /// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MigrationStep {

@@ -19,6 +19,9 @@ use crate::decide::ids::{LaneId, Partition};
 /// A lease lasts this much longer than the time limit of an attempt.
 pub const LEASE_MARGIN: Duration = Duration::from_secs(10);
 
+/// How often a request that waits for attempts in progress asks whether they have ended.
+pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
+
 /// A commit that hands over the next event renews the lease only after this much of it has passed. Moving a lane in the
 /// set of due lanes is a good part of what a commit costs.
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(2);

@@ -62,6 +62,13 @@ pub trait QueryStore: Send + Sync {
     /// Returns an endpoint.
     async fn endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Endpoint>>;
 
+    /// Returns the endpoints that have these external ids, in the given order. The default reads all endpoints.
+    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
+        let endpoints = self.endpoints(workspace).await?;
+        let with = |id: &str| endpoints.iter().find(|endpoint| endpoint.config.external_id.as_deref() == Some(id));
+        Ok(ids.iter().map(|id| with(id).map(|endpoint| endpoint.id.clone())).collect())
+    }
+
     /// Returns the current use of a workspace's error quota.
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse>;
 
@@ -148,6 +155,16 @@ pub trait QueryStore: Send + Sync {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>>;
+
+    /// Returns the number of the event that [`locate_event`](Self::locate_event) finds, if it waits.
+    async fn waiting_seq(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _event: &EventId,
+    ) -> Result<Option<u64>> {
+        Err(StoreError::Refused("this store cannot find the number of an event".to_owned()))
+    }
 
     /// Finds an event whose payload the endpoint still has, as [`locate_event`](Self::locate_event) does.
     async fn payload(

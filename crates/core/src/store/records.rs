@@ -3,12 +3,13 @@
 #[cfg(any(test, feature = "testing"))]
 mod testing;
 
+use std::borrow::Cow;
 use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
 use crate::clock::millis;
-use crate::decide::attempt::{ConnectTimes, Outcome};
+use crate::decide::attempt::{ConnectTimes, Outcome, SuccessRule};
 use crate::decide::client_certificate::ClientCertificate;
 use crate::decide::conditions::Conditions;
 use crate::decide::endpoint_status::EndpointStatus;
@@ -16,7 +17,7 @@ use crate::decide::health::Health;
 use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
 use crate::decide::notice::{DisableReason, DropReason};
 use crate::decide::pace::Rate;
-use crate::decide::policy::OnExhausted;
+use crate::decide::policy::{OnExhausted, Policy};
 use crate::decide::receiver_auth::ReceiverAuth;
 use crate::decide::signing::{Secrets, SignedBy, SigningKey};
 use crate::store::queued_event::QueuedEvent;
@@ -64,12 +65,15 @@ impl Retention {
     }
 }
 
-/// The configuration of an endpoint. The store itself reads `version`, `lanes`, `events`, `rate`, `recover`
-/// and, in version 1, `unverified`.
+/// The configuration of an endpoint. The store itself reads `version`, `lanes`, `events`, `rate`, `recover`,
+/// `external_id` and, in version 1, `unverified` and `starts_disabled`.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Config {
     /// The version, which starts at 1 and increases by one with each change.
     pub version: u64,
+    /// The platform's own id of the endpoint. No other endpoint of the workspace has it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub external_id: Option<String>,
     /// The URL that events are sent to.
     pub url: String,
     /// The URLs before this one, newest first, at most [`PAST_URLS_MAX`].
@@ -106,6 +110,12 @@ pub struct Config {
     /// What follows an event's last attempt. Without it, the operator's rule applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_exhausted: Option<OnExhausted>,
+    /// Which statuses count as delivered. Without it, the operator's rule applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub success: Option<SuccessRule>,
+    /// Whether the endpoint is created disabled. It says nothing about its status afterwards.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub starts_disabled: bool,
     /// Whether the URL still has to answer a challenge. Such an endpoint is created disabled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unverified: bool,
@@ -132,6 +142,19 @@ pub struct PastUrl {
 }
 
 impl Config {
+    /// The success rule that is in force: the endpoint's own if the operator allows one, or else the operator's.
+    pub fn success_under(&self, policy: &Policy) -> SuccessRule {
+        self.success.filter(|_| policy.endpoint_success).unwrap_or(policy.success)
+    }
+
+    /// The policy with that rule, by which the endpoint's failures are explained.
+    pub fn policy_under<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
+        match self.success_under(policy) {
+            success if success == policy.success => Cow::Borrowed(policy),
+            success => Cow::Owned(Policy { success, ..policy.clone() }),
+        }
+    }
+
     /// Sets the URL. [`Config::version`] must still be that of the old one.
     pub fn change_url(&mut self, url: String) {
         if url != self.url {
@@ -241,6 +264,8 @@ pub enum PutResult {
     Draining,
     /// The endpoint does not exist.
     Missing,
+    /// Another endpoint of the workspace has the external id.
+    ExternalIdTaken,
 }
 
 /// The use of the error quota (contract, section 5).

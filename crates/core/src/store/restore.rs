@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use super::lease::LEASE_MARGIN;
+use super::lease::{LEASE_MARGIN, LEASE_POLL_INTERVAL};
 use super::{AdminStore, Result, StoreError};
 use crate::decide::ids::{EndpointId, WorkspaceId};
 
@@ -18,9 +18,6 @@ pub const RESTORE_STEP_EVENTS: usize = 250;
 
 /// A step also ends when it has restored this many bytes.
 pub const RESTORE_STEP_BYTES: u64 = 1 << 20;
-
-/// How often a restoration asks whether the attempts in progress have ended.
-const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// One step of a restoration.
 ///

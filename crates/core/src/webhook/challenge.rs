@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use subtle::ConstantTimeEq as _;
 
 use super::sign::{KeyPair, Secret};
-use super::{Sender, for_owner, probe};
+use super::{PreparedEndpoints, Sender, for_owner, probe};
 use crate::clock::millis;
 use crate::decide::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::decide::ids::{EventId, EventType, LaneId};
@@ -49,7 +49,7 @@ pub struct Unconfirmed {
 }
 
 /// Sends a new challenge to the URL of an endpoint, which need not be stored yet. `at` and `begin_by` are as in
-/// [`PreparedEndpoints::send`](super::PreparedEndpoints::send).
+/// [`PreparedEndpoints::send`].
 ///
 /// # Errors
 ///
@@ -62,11 +62,27 @@ pub async fn send(
     at: Duration,
     begin_by: Duration,
 ) -> Result<Result<(), Unconfirmed>, Postponed> {
+    send_with(PreparedEndpoints::new(sender), success, lane, endpoint, at, begin_by).await
+}
+
+/// The same through `endpoints`, which can have a custom signature.
+///
+/// # Errors
+///
+/// As for [`send`].
+pub async fn send_with(
+    endpoints: PreparedEndpoints,
+    success: SuccessRule,
+    lane: LaneId,
+    endpoint: Endpoint,
+    at: Duration,
+    begin_by: Duration,
+) -> Result<Result<(), Unconfirmed>, Postponed> {
     let challenge = format!("{:032x}", rand::random::<u128>());
     let lease = probe::lease(lane, endpoint, event(&challenge, millis(at)));
     let to_sign = STANDARD.encode(rand::random::<[u8; 32]>());
     let header = (WEBHOOK_CHALLENGE, HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
-    let attempted = probe::send(sender, &lease, Some(header), at, begin_by).await?;
+    let attempted = endpoints.send_with(&lease, Some(header), at, begin_by).await?;
     let is_signed = has_signed(&to_sign, &attempted, &lease, millis(at));
     let confirmed = if is_signed { Ok(()) } else { check(&challenge, &attempted, success) };
     if let Err(Unconfirmed { status, .. }) = &confirmed {
@@ -101,7 +117,7 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
 fn has_signed(to_sign: &str, attempted: &FinishedAttempt, Lease { lane, config, .. }: &Lease, at_ms: u64) -> bool {
     let is_success = attempted.status().is_some_and(|status| SuccessRule::Any2xx.accepts(status));
     let Some(response) = attempted.challenge_response.as_ref().filter(|_| is_success) else { return false };
-    let secrets = config.secrets.signing(at_ms).iter().filter_map(|secret| Secret::parse(&secret.text).ok());
+    let secrets = config.secrets.signing(at_ms).iter().map(|secret| Secret::from_text(&secret.text));
     let pair = config.signing_key.iter().filter_map(|key| KeyPair::parse(lane.endpoint.clone(), &key.private_key).ok());
     let of_secrets = secrets.filter_map(|secret| secret.challenge_response(to_sign));
     of_secrets.chain(pair.map(|pair| pair.challenge_response(to_sign))).any(|expected| is_equal(&expected, response))

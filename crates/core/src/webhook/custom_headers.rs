@@ -113,6 +113,11 @@ pub fn reserved_names() -> (Vec<String>, &'static str) {
     (set_by_recadero.chain(CONNECTION_HEADERS.map(str::to_owned)).collect(), PROXY_PREFIX)
 }
 
+/// Whether a header belongs to the connection, not to the request.
+pub(crate) fn is_connection_header(name: &HeaderName) -> bool {
+    CONNECTION_HEADERS.contains(&name.as_str()) || name.as_str().starts_with(PROXY_PREFIX)
+}
+
 fn check_name(text: String) -> Result<HeaderName, HeaderProblem> {
     let name = match HeaderName::try_from(&text) {
         Ok(name) if text.len() <= HEADER_NAME_BYTES_MAX => name,
@@ -121,7 +126,7 @@ fn check_name(text: String) -> Result<HeaderName, HeaderProblem> {
     if RESERVED.contains(&name) {
         return Err(HeaderProblem::SetByRecadero(name));
     }
-    if CONNECTION_HEADERS.contains(&name.as_str()) || name.as_str().starts_with(PROXY_PREFIX) {
+    if is_connection_header(&name) {
         return Err(HeaderProblem::ConnectionHeader(name));
     }
     Ok(name)

@@ -15,7 +15,9 @@ pub const X_WEBHOOK_SEQUENCE: HeaderName = HeaderName::from_static("x-webhook-se
 pub const X_WEBHOOK_RESEND: HeaderName = HeaderName::from_static("x-webhook-resend");
 /// `true` on test events, and on no delivery.
 pub const X_WEBHOOK_TEST: HeaderName = HeaderName::from_static("x-webhook-test");
-/// Standard Webhooks: the event's id.
+/// The event's id, only if `webhook-id` is derived from it.
+pub const X_WEBHOOK_EVENT_ID: HeaderName = HeaderName::from_static("x-webhook-event-id");
+/// Standard Webhooks: the event's id, or a value that is derived from it.
 pub const WEBHOOK_ID: HeaderName = HeaderName::from_static("webhook-id");
 /// Standard Webhooks: the time of this attempt, in Unix seconds.
 pub const WEBHOOK_TIMESTAMP: HeaderName = HeaderName::from_static("webhook-timestamp");

@@ -12,7 +12,7 @@ use http::{HeaderMap, HeaderValue};
 use super::custom_headers::CustomHeaders;
 use super::header_names::{
     SET_BY_RECADERO, TRACEPARENT, WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT,
-    X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE, X_WEBHOOK_SIGNATURE,
+    X_WEBHOOK_EVENT_ID, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE, X_WEBHOOK_SIGNATURE,
 };
 use super::sign::{KeyPair, SIGNATURE_BYTES, Secret};
 use crate::decide::ids::{EventId, EventType};
@@ -69,18 +69,22 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
         text.put_slice(secret.sign_body(body).as_bytes());
         headers.insert(X_WEBHOOK_SIGNATURE, split_value(&mut text));
     }
-    text.put_slice(event.as_str().as_bytes());
+    let id = event.webhook_id();
+    text.put_slice(id.as_bytes());
     headers.insert(WEBHOOK_ID, split_value(&mut text));
+    if id != event.as_str() {
+        headers.insert(X_WEBHOOK_EVENT_ID, display_value(&mut text, event));
+    }
     let timestamp = display_value(&mut text, at.as_secs());
     let seconds = timestamp.to_str().expect("digits are ASCII");
-    for signature in secrets.iter().filter_map(|secret| secret.sign_standard(event.as_str(), seconds, body)) {
+    for signature in secrets.iter().filter_map(|secret| secret.sign_standard(&id, seconds, body)) {
         let separator: &[u8] = if text.is_empty() { b"v1," } else { b" v1," };
         text.put_slice(separator);
         text.put_slice(signature.as_bytes());
     }
     if let Some(key_pair) = key_pair {
         text.put_slice(if text.is_empty() { b"" } else { b" " });
-        text.put_slice(key_pair.sign(event.as_str(), seconds, body).as_bytes());
+        text.put_slice(key_pair.sign(&id, seconds, body).as_bytes());
     }
     if !text.is_empty() {
         headers.insert(WEBHOOK_SIGNATURE, split_value(&mut text));

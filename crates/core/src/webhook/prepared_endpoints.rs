@@ -18,9 +18,9 @@ use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization};
 use crate::clock::millis;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
+use crate::decide::custom_signature::CustomSignature;
 use crate::decide::ids::EndpointId;
 use crate::decide::receiver_auth::ReceiverAuth;
-use crate::decide::signing::SigningSecret;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
 
@@ -32,6 +32,7 @@ const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(20_000).expect("it is not 
 pub struct PreparedEndpoints {
     endpoints: Arc<Mutex<Endpoints>>,
     sender: Arc<dyn Sender>,
+    signature: Option<Arc<CustomSignature>>,
 }
 
 /// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
@@ -59,7 +60,13 @@ impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
         let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
-        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender }
+        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None }
+    }
+
+    /// Adds a custom signature to all requests.
+    #[must_use]
+    pub fn with_signature(self, signature: Option<Arc<CustomSignature>>) -> Self {
+        Self { signature, ..self }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
@@ -97,7 +104,7 @@ impl PreparedEndpoints {
         let traceparent = event.traceparent.as_deref().and_then(Traceparent::parse);
         let span = |trace: Traceparent| trace.attempt(&lease.lane.endpoint, &event.id, lease.attempt, at);
         let secrets = endpoint.signing_secrets(at);
-        let mut headers = headers::build(&HeaderInput {
+        let input = HeaderInput {
             event: &event.id,
             event_type: &event.event_type,
             seq: lease.seq,
@@ -110,7 +117,11 @@ impl PreparedEndpoints {
             traceparent: traceparent.map(span),
             custom_headers: &endpoint.custom_headers,
             resend: event.resend,
-        });
+        };
+        let mut headers = headers::build(&input);
+        if let Some(signature) = &self.signature {
+            signature.add_headers(&mut headers, &lease.lane.workspace, &input);
+        }
         if let Some((name, value)) = header {
             headers.insert(name, value);
         }
@@ -155,8 +166,7 @@ impl Endpoints {
 impl PreparedEndpoint {
     fn new(id: &EndpointId, config: &Arc<Config>, sender: &Arc<dyn Sender>) -> Result<Self, String> {
         let url = Url::parse(&config.url).map_err(|error| format!("the endpoint's URL is invalid: {error}"))?;
-        let secret = |secret: &SigningSecret| Secret::parse(&secret.text);
-        let secrets = config.secrets.iter().map(secret).collect::<Result<_, _>>().map_err(|error| error.to_string())?;
+        let secrets = config.secrets.iter().map(|secret| Secret::from_text(&secret.text)).collect();
         let key_pair = config.signing_key.as_ref().map(|key| KeyPair::parse(id.clone(), &key.private_key));
         let key_pair = key_pair.transpose().map_err(|error| error.to_string())?;
         let custom_headers = CustomHeaders::check(config.headers.iter().cloned()).map_err(|error| error.to_string())?;

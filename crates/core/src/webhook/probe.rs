@@ -10,7 +10,7 @@ use http::{HeaderName, HeaderValue};
 
 use super::header_names::X_WEBHOOK_TEST;
 use super::{PreparedEndpoints, Sender, attempt_row};
-use crate::decide::attempt::{FinishedAttempt, Outcome, Postponed, SuccessRule};
+use crate::decide::attempt::{Outcome, Postponed, SuccessRule};
 use crate::decide::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
 use crate::store::queued_event::QueuedEvent;
@@ -31,8 +31,25 @@ pub async fn probe(
     at: Duration,
     begin_by: Duration,
 ) -> Result<AttemptRow, Postponed> {
+    probe_with(PreparedEndpoints::new(sender), success, lane, endpoint, event, at, begin_by).await
+}
+
+/// The same through `endpoints`, which can have a custom signature.
+///
+/// # Errors
+///
+/// As for [`probe`].
+pub async fn probe_with(
+    endpoints: PreparedEndpoints,
+    success: SuccessRule,
+    lane: LaneId,
+    endpoint: Endpoint,
+    event: QueuedEvent,
+    at: Duration,
+    begin_by: Duration,
+) -> Result<AttemptRow, Postponed> {
     let lease = lease(lane, endpoint, event);
-    let attempted = send(sender, &lease, test_header(&lease.config), at, begin_by).await?;
+    let attempted = endpoints.send_with(&lease, test_header(&lease.config), at, begin_by).await?;
     let outcome = attempted.result.outcome(success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;
@@ -63,15 +80,4 @@ pub(super) fn lease(lane: LaneId, endpoint: Endpoint, event: QueuedEvent) -> Lea
         has_more: false,
         read_ahead: ReadAhead::default(),
     }
-}
-
-/// Sends the event of such a lease. The endpoint is prepared for this request only.
-pub(super) async fn send(
-    sender: Arc<dyn Sender>,
-    lease: &Lease,
-    header: Option<(HeaderName, HeaderValue)>,
-    at: Duration,
-    begin_by: Duration,
-) -> Result<FinishedAttempt, Postponed> {
-    PreparedEndpoints::new(sender).send_with(lease, header, at, begin_by).await
 }

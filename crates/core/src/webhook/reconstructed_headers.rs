@@ -17,7 +17,8 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::probe::test_header;
 use super::sign::{KeyPair, Secret};
-use crate::decide::ids::EndpointId;
+use crate::decide::custom_signature::CustomSignature;
+use crate::decide::ids::{EndpointId, WorkspaceId};
 use crate::decide::signing::SigningSecret;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{Attempt, AttemptRow, Config};
@@ -27,6 +28,17 @@ pub const HIDDEN: &str = "(hidden)";
 
 /// The headers of an attempt. `event` is `None` if its payload is no longer kept.
 pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEvent>, config: &Config) -> HeaderMap {
+    headers_with(None, endpoint, attempt, event, config)
+}
+
+/// The same with a custom signature, which can name the workspace.
+pub fn headers_with(
+    signature: Option<(&CustomSignature, &WorkspaceId)>,
+    endpoint: &EndpointId,
+    attempt: &Attempt,
+    event: Option<&QueuedEvent>,
+    config: &Config,
+) -> HeaderMap {
     let row: &AttemptRow = &attempt.row;
     let at = Duration::from_millis(row.signed_ms);
     let custom_headers = config.headers.iter().map(|(name, _)| (name.clone(), HIDDEN.to_owned()));
@@ -37,12 +49,12 @@ pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEv
     };
     let has_signed = |secret: &&SigningSecret| event.is_some() && row.signed_by.contains(secret.number);
     let signers: Vec<_> = config.secrets.iter().filter(has_signed).collect();
-    let secrets: Vec<_> = signers.iter().filter_map(|secret| Secret::parse(&secret.text).ok()).collect();
+    let secrets: Vec<_> = signers.iter().map(|secret| Secret::from_text(&secret.text)).collect();
     let has_oldest = signers.last().is_some_and(|secret| secret.number == row.signed_by.oldest);
     let key = config.signing_key.as_ref().filter(|key| event.is_some() && key.since_version <= row.config_version);
     let key_pair = key.and_then(|key| KeyPair::parse(endpoint.clone(), &key.private_key).ok());
     let traceparent = event.and_then(|event| Traceparent::parse(event.traceparent.as_deref()?));
-    let mut headers = headers::build(&HeaderInput {
+    let input = HeaderInput {
         event: &row.event_id,
         event_type: &row.event_type,
         seq: attempt.seq,
@@ -55,7 +67,11 @@ pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEv
         traceparent: traceparent.map(|trace| trace.attempt(endpoint, &row.event_id, row.attempt, at)),
         custom_headers: &custom_headers,
         resend: row.resend,
-    });
+    };
+    let mut headers = headers::build(&input);
+    if let Some((signature, workspace)) = signature {
+        signature.add_headers(&mut headers, workspace, &input);
+    }
     headers.extend(test_header(config).filter(|_| attempt.is_test()));
     headers
 }

@@ -4,7 +4,7 @@
 //!
 //! - `X-Webhook-Signature` signs the body. The key is the secret's text. Any language can verify it in two lines.
 //! - Standard Webhooks (`webhook-signature`) signs the id, the time and the body. The key is the decoded secret.
-//!   Receivers can also refuse old and replayed requests, with existing libraries.
+//!   An imported secret that is not `whsec_` with base64 is the key as it is. Receivers can also refuse old and replayed requests, with existing libraries.
 //!
 //! A [`Secret`] holds an HMAC state for each key, so signing an event does not hash the key again. Create one per
 //! endpoint and keep it, rather than one per event.
@@ -19,19 +19,20 @@ use subtle::ConstantTimeEq as _;
 
 use crate::sha256::{Digest, HmacKey};
 
+mod custom;
 mod diagnose;
 mod ed25519;
 mod verify;
 
-pub use diagnose::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose};
+pub use diagnose::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose, diagnose_with};
 pub use ed25519::{InvalidPrivateKey, KeyPair, private_key};
 pub use verify::{Received, VerificationError};
 
 /// The number of random bytes in a new secret. Standard Webhooks requires 24 to 64.
 pub const SECRET_BYTES: usize = 24;
 
-/// The longest secret that [`Secret::parse`] accepts, in bytes.
-pub const SECRET_TEXT_MAX: usize = 256;
+/// The longest secret, in characters.
+pub const SECRET_TEXT_MAX: usize = 1024;
 
 /// The prefix of a Standard Webhooks secret.
 pub const PREFIX: &str = "whsec_";
@@ -42,14 +43,22 @@ const LENIENT: GeneralPurpose = GeneralPurpose::new(
     GeneralPurposeConfig::new().with_decode_padding_mode(DecodePaddingMode::Indifferent),
 );
 
+/// Decodes like Node's `Buffer.from(text, "base64")`, which ignores incomplete bytes at the end.
+const IGNORING_THE_END: GeneralPurpose = GeneralPurpose::new(
+    &base64::alphabet::STANDARD,
+    GeneralPurposeConfig::new()
+        .with_decode_allow_trailing_bits(true)
+        .with_decode_padding_mode(DecodePaddingMode::Indifferent),
+);
+
 /// A secret shared with a receiver. Only [`Secret::expose`] shows it; `Debug` does not.
 #[derive(Clone)]
 pub struct Secret {
     text: Arc<str>,
     /// The key of `X-Webhook-Signature`.
     body_key: HmacKey,
-    /// The key of `webhook-signature`; `None` if the text does not begin with `whsec_`.
-    standard_key: Option<HmacKey>,
+    /// The key of `webhook-signature`.
+    standard_key: HmacKey,
 }
 
 /// Why a text is not a valid secret. The message never contains the text.
@@ -76,23 +85,29 @@ impl Secret {
         Self::with_key(format!("{PREFIX}{}", STANDARD.encode(random)).into(), Some(&random))
     }
 
-    /// Parses a secret. A text that does not begin with `whsec_` is valid too, but only for `X-Webhook-Signature`.
+    /// The secret with exactly this text, which may be that of another sender.
+    pub fn from_text(text: &str) -> Self {
+        Self::with_key(text.into(), decoded(text).as_deref())
+    }
+
+    /// Whether a text is `whsec_` with base64, as Standard Webhooks specifies.
+    pub fn is_standard(text: &str) -> bool {
+        decoded(text).is_some()
+    }
+
+    /// Parses a secret that someone has copied. Unlike [`Secret::from_text`], it takes a damaged `whsec_…` for a mistake.
     ///
     /// # Errors
     ///
     /// If the text is empty or too long, or begins with `whsec_` without valid base64 after it.
     pub fn parse(text: &str) -> Result<Self, SecretProblem> {
-        if text.is_empty() || text.len() > SECRET_TEXT_MAX {
+        if text.is_empty() || text.chars().count() > SECRET_TEXT_MAX {
             return Err(SecretProblem::Length);
         }
-        let Some(encoded) = text.strip_prefix(PREFIX) else {
-            return Ok(Self::with_key(text.into(), None));
-        };
-        let standard_key = LENIENT.decode(encoded).map_err(|_| SecretProblem::NotBase64)?;
-        if standard_key.is_empty() {
+        if text.starts_with(PREFIX) && !Self::is_standard(text) {
             return Err(SecretProblem::NotBase64);
         }
-        Ok(Self::with_key(text.into(), Some(&standard_key)))
+        Ok(Self::from_text(text))
     }
 
     /// The secret as text, for the store and for the API responses that show a new secret.
@@ -106,21 +121,27 @@ impl Secret {
     }
 
     /// A signature for `webhook-signature`, without the prefix `v1,`. It signs `id.timestamp.body`, with the timestamp
-    /// in Unix seconds. Returns `None` if the secret does not begin with `whsec_`.
+    /// in Unix seconds. Every secret makes one.
     pub fn sign_standard(&self, id: &str, timestamp: &str, body: &[u8]) -> Option<Signature> {
-        let mac = self.standard_key.as_ref()?.sign(&[id.as_bytes(), b".", timestamp.as_bytes(), b".", body]);
+        let mac = self.standard_key.sign(&[id.as_bytes(), b".", timestamp.as_bytes(), b".", body]);
         Some(Signature::of(mac))
     }
 
     /// What a receiver with this secret answers to a challenge, in `webhook-challenge-response`.
     pub fn challenge_response(&self, challenge: &str) -> Option<String> {
-        Some(format!("v1,{}", sign_challenge(self.standard_key.as_ref()?, challenge)))
+        Some(format!("v1,{}", sign_challenge(&self.standard_key, challenge)))
     }
 
     fn with_key(text: Arc<str>, standard_key: Option<&[u8]>) -> Self {
         let body_key = HmacKey::new(text.as_bytes());
-        Self { text, body_key, standard_key: standard_key.map(HmacKey::new) }
+        let standard_key = standard_key.map_or_else(|| body_key.clone(), HmacKey::new);
+        Self { text, body_key, standard_key }
     }
+}
+
+/// The key in a secret of Standard Webhooks. `None` for any other text.
+fn decoded(text: &str) -> Option<Vec<u8>> {
+    LENIENT.decode(text.strip_prefix(PREFIX)?).ok().filter(|key| !key.is_empty())
 }
 
 /// Signs a challenge as Standard Webhooks' endpoint verification does: with a key that signs nothing else.
@@ -211,6 +232,16 @@ mod tests {
             parsed.sign_standard("a", "1", b"{}").unwrap().as_str(),
             secret.sign_standard("a", "1", b"{}").unwrap().as_str()
         );
+    }
+
+    #[test]
+    fn a_secret_of_another_form_is_the_key_of_webhook_signature_as_it_is() {
+        for text in ["secret", " ñ\n", "whsec_", "whsec_not base64", &STANDARD_SECRET[PREFIX.len()..]] {
+            let secret = Secret::from_text(text);
+            let expected = Signature::of(HmacKey::new(text.as_bytes()).sign(&[b"a.1.{}"]));
+            assert_eq!(secret.sign_standard("a", "1", b"{}").unwrap().as_str(), expected.as_str(), "{text}");
+            assert_eq!(secret.expose(), text);
+        }
     }
 
     #[test]

@@ -9,7 +9,14 @@ use super::*;
 /// Decodes an event whose body has slightly more bytes than this.
 fn item(bytes: usize) -> Item {
     let types = EventTypes::new([]);
-    let decoder = Decoder { types: &types, event_bytes_max: usize::MAX, partitions: 1, traces: &NoTraces };
+    let decoder = Decoder {
+        sources: Sources::none(),
+        types: &types,
+        event_bytes_max: usize::MAX,
+        partitions: 1,
+        traces: &NoTraces,
+        format: FORMAT_FOREIGN_IDS,
+    };
     let properties = Properties {
         headers: BTreeMap::from([(WORKSPACE_HEADER.to_owned(), "acme".into())]),
         message_id: Some("m".to_owned()),

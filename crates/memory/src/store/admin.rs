@@ -4,6 +4,7 @@ use async_trait::async_trait;
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::quota::ErrorWindow;
+use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
     AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX,
@@ -48,6 +49,7 @@ impl AdminStore for MemoryStore {
         let dropped = workspace.endpoints.values().map(|endpoint| endpoint.backlog_events).sum();
         workspace.endpoints.clear();
         workspace.creation_order.clear();
+        workspace.external_ids.clear();
         workspace.record = None;
         workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
@@ -69,11 +71,12 @@ impl AdminStore for MemoryStore {
         let workspace_state = workspaces.entry(workspace.clone()).or_default();
         let endpoints = workspace_state.endpoints.len();
         let others = workspace_state.endpoints.values().filter(|other| other.id != *id);
-        let conditions_size =
-            config.conditions.size() + others.map(|other| other.config.conditions.size()).sum::<usize>();
-        if !config.conditions.is_empty() && conditions_size > WORKSPACE_CONDITIONS_BYTES_MAX {
+        let sizes = others.map(|other| other.config.conditions.size()).chain([config.conditions.size()]);
+        if !config.conditions.is_empty() && sizes.sum::<usize>() > WORKSPACE_CONDITIONS_BYTES_MAX {
             return Ok(PutResult::ConditionsLimit);
         }
+        let holder = config.external_id.as_ref().and_then(|external_id| workspace_state.external_ids.get(external_id));
+        let is_taken = holder.is_some_and(|holder| holder != id);
         let default_rate = workspace_state.record.as_ref().and_then(|record| record.rate);
         if let Some(endpoint) = workspace_state.endpoints.get_mut(id) {
             if *endpoint.config == *config {
@@ -82,8 +85,14 @@ impl AdminStore for MemoryStore {
             if endpoint.config.version + 1 != config.version {
                 return Ok(PutResult::Conflict);
             }
+            if is_taken {
+                return Ok(PutResult::ExternalIdTaken);
+            }
             if !endpoint.generations.change_lanes(config.lanes, endpoint.last_seq + 1) {
                 return Ok(PutResult::Draining);
+            }
+            if let Some(previous) = &endpoint.config.external_id {
+                workspace_state.external_ids.remove(previous);
             }
             endpoint.end_empty_generations(&mut operation);
             let has_new_url = endpoint.config.url != config.url;
@@ -100,15 +109,19 @@ impl AdminStore for MemoryStore {
             return Ok(PutResult::Missing);
         } else if endpoints >= policy.limits.endpoints as usize {
             return Ok(PutResult::LimitReached);
+        } else if is_taken {
+            return Ok(PutResult::ExternalIdTaken);
         } else {
             let is_paused = !policy.plans.includes_webhooks(workspace_state.plan());
             let mut endpoint = EndpointState::new(workspace.clone(), id.clone(), config.clone(), is_paused);
-            endpoint.disabled =
-                config.unverified.then_some(Disabled { reason: DisableReason::Unverified, at_ms: now_ms });
+            let unverified = config.unverified.then_some(DisableReason::Unverified);
+            let reason = unverified.or(config.starts_disabled.then_some(DisableReason::Manual));
+            endpoint.disabled = reason.map(|reason| Disabled { reason, at_ms: now_ms });
             endpoint.configure(config, default_rate, &mut operation);
             workspace_state.endpoints.insert(id.clone(), endpoint);
             workspace_state.creation_order.push(id.clone());
         }
+        workspace_state.external_ids.extend(config.external_id.clone().map(|external_id| (external_id, id.clone())));
         workspace_state.raise_routing_version(now_ms);
         Ok(PutResult::Done)
     }
@@ -119,6 +132,9 @@ impl AdminStore for MemoryStore {
         let Some(changed) = state.workspaces.get_mut(workspace) else { return Ok(None) };
         let Some(deleted) = changed.endpoints.remove(endpoint) else { return Ok(None) };
         changed.creation_order.retain(|id| id != endpoint);
+        if let Some(external_id) = &deleted.config.external_id {
+            changed.external_ids.remove(external_id);
+        }
         changed.error_quota.failures.remove_endpoint(endpoint);
         changed.raise_routing_version(now_ms);
         if !changed.exists() {
@@ -150,6 +166,18 @@ impl AdminStore for MemoryStore {
         let mut state = self.lock();
         let change = state.change_endpoint(workspace, endpoint);
         Ok(change.map_or(RestoreStep::NOTHING, |(endpoint, mut operation)| endpoint.restore(request, &mut operation)))
+    }
+
+    async fn hand_over(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: HandoverRequest,
+    ) -> Result<HandoverStep> {
+        let mut state = self.lock();
+        let change = state.change_endpoint(workspace, endpoint);
+        Ok(change
+            .map_or(HandoverStep::Done(0), |(endpoint, mut operation)| endpoint.hand_over(request, &mut operation)))
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {

@@ -123,6 +123,11 @@ impl QueryStore for MemoryStore {
         Ok(state.endpoint(workspace, endpoint).map(|endpoint| endpoint.snapshot(&state.policy, state.now_ms)))
     }
 
+    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
+        let state = self.lock();
+        Ok(ids.iter().map(|id| state.workspaces.get(workspace)?.external_ids.get(*id).cloned()).collect())
+    }
+
     async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse> {
         let state = self.lock();
         let Some(workspace) = state.workspaces.get(workspace) else { return Ok(QuotaUse::default()) };
@@ -252,8 +257,29 @@ impl QueryStore for MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
+        Ok(self.locate(workspace, endpoint, event).map(|(_, located)| located))
+    }
+
+    async fn waiting_seq(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<u64>> {
+        Ok(self.locate(workspace, endpoint, event).and_then(|(seq, _)| seq))
+    }
+}
+
+impl MemoryStore {
+    /// Finds an event, with its number if it waits.
+    fn locate(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Option<(Option<u64>, LocatedEvent)> {
         let state = self.lock();
-        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(None) };
+        let endpoint = state.endpoint(workspace, endpoint)?;
         let waiting =
             endpoint.lanes.values().flat_map(|lane| lane.events().map(move |(seq, event)| (seq, lane, event)));
         let waiting: Vec<_> = waiting.filter(|(_, _, found)| found.id == *event && !found.is_erased()).collect();
@@ -262,18 +288,23 @@ impl QueryStore for MemoryStore {
         if resent.is_none()
             && let Some(event) = endpoint.kept_payload(event).or_else(|| endpoint.dropped_list.get(event))
         {
-            return Ok(Some(LocatedEvent { event: QueuedEvent::clone(event), place: None }));
+            return Some((None, LocatedEvent { event: QueuedEvent::clone(event), place: None }));
         }
         let found = resent.or_else(|| waiting.iter().find(|(seq, lane, _)| is_current(*seq, lane)));
         let found = found.or_else(|| waiting.iter().min_by_key(|(seq, ..)| *seq));
-        Ok(found.map(|(seq, lane, event)| LocatedEvent {
-            event: QueuedEvent::clone(event),
-            place: Some(QueuePlace {
-                lane: lane.id.clone(),
-                events_ahead: lane.events().take_while(|(other, _)| other < seq).count() as u64,
-                retry: endpoint.retry_of(lane, state.now_ms),
-                waits_for_older_lanes: lane.id.generation != endpoint.generations.oldest(),
-            }),
-        }))
+        found.map(|(seq, lane, event)| {
+            (
+                Some(*seq),
+                LocatedEvent {
+                    event: QueuedEvent::clone(event),
+                    place: Some(QueuePlace {
+                        lane: lane.id.clone(),
+                        events_ahead: lane.events().take_while(|(other, _)| other < seq).count() as u64,
+                        retry: endpoint.retry_of(lane, state.now_ms),
+                        waits_for_older_lanes: lane.id.generation != endpoint.generations.oldest(),
+                    }),
+                },
+            )
+        })
     }
 }

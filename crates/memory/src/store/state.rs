@@ -6,6 +6,7 @@ mod dropped_list;
 mod endpoint;
 mod error_quota;
 mod footprint;
+mod hand_over;
 mod health;
 mod lane;
 mod lane_generations;

@@ -6,7 +6,6 @@
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
 
 use askama::Template;
-use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::notice::Notice;
 use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::decide::text::{escape_invisible, one_line};
@@ -117,6 +116,8 @@ impl View {
     fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
         let locale = Locale::of(facts.workspace.as_ref().map_or("", |workspace| &workspace.locale));
         let (texts, occasion, endpoint) = (Texts::of(locale), Occasion::of(notice), facts.endpoint.as_ref());
+        let own_policy = endpoint.map(|endpoint| endpoint.config.policy_under(policy));
+        let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
         let fill = |sentence: &str| fill(sentence, &values);
         let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
@@ -179,9 +180,9 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
     let endpoint = facts.endpoint.as_ref();
     let time = |at_ms: Option<u64>| at_ms.map(|at_ms| locale.date_and_time(at_ms)).unwrap_or_default();
     let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
-    let success = match policy.success {
-        SuccessRule::Exactly200 => "200",
-        SuccessRule::Any2xx => "2xx",
+    let or = match locale {
+        Locale::En => "or",
+        Locale::Es => "o",
     };
     vec![
         ("platform", short(&facts.platform)),
@@ -193,7 +194,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("failures", facts.quota_used.map(u64::from).or(notice.count).unwrap_or_default().to_string()),
         ("limit", policy.quota.limit.to_string()),
         ("window", locale.duration(policy.quota.window)),
-        ("success", success.to_owned()),
+        ("success", policy.success.in_words("2xx", or)),
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
@@ -287,7 +288,7 @@ fn excerpt(response: &str) -> Vec<String> {
 /// The URL of the endpoint's page in the console. Ids need no escaping in a path.
 fn page(base: &Url, notice: &Notice, endpoint: &Endpoint) -> String {
     let base = base.as_str().trim_end_matches('/');
-    format!("{base}/console/workspaces/{}/endpoints/{}", notice.workspace, endpoint.id)
+    format!("{base}/console/workspaces/{}/endpoints/{}", notice.workspace.path_segment(), endpoint.id)
 }
 
 #[cfg(test)]

@@ -15,7 +15,7 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_UNMATCHED APPEND_OUTDATED
 --@records append appended_event pre_lease
---@include queue backlog seen partial_events
+--@include queue backlog seen partial_events routing
 --@constants COUNT_FORMAT FIRST_ROUTING_VERSION
 local append, at = read_append(ARGV[4])
 local FIRST_DIGEST = 5
@@ -34,7 +34,7 @@ end
 -- Ignores an event, and all later ones of its workspace, which must not overtake it. Returns the outcome.
 local function ignore(workspace)
   workspace.is_outdated = true
-  routings[#routings + 1] = {workspace_id(workspace), call('HGET', workspace.key, 'routing') or ''}
+  routings[#routings + 1] = {workspace_id(workspace), stored_routing(workspace.key)}
   return APPEND_OUTDATED
 end
 

@@ -11,7 +11,7 @@
 --@keys partition key disabled backlogs oldest releasing replaying purging workspaces
 --@keys workspace key configs failures
 --@keys endpoint key failures
---@include endpoint_state backlog token_generation partial_events
+--@include endpoint_state backlog token_generation partial_events routing external_ids
 --@records deleted_endpoint generation_list
 --@constants URL_CHANNELS NOTICE_URL_PREFIX FIRST_ROUTING_VERSION
 local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
@@ -39,6 +39,7 @@ local function delete_endpoint(endpoint)
   call('SREM', partition.replaying, path)
   for _, ranking in ipairs({partition.disabled, partition.backlogs, partition.oldest}) do call('ZREM', ranking, path) end
   call('HDEL', workspace.configs, endpoint_id(endpoint))
+  set_external_id(endpoint, '')
   call('DEL', endpoint.key)
   return waiting
 end
@@ -47,7 +48,7 @@ local dropped = 0
 for i = 1, #endpoints do
   if exists(endpoints[i]) then dropped = dropped + delete_endpoint(endpoints[i]) end
 end
-call('HSET', workspace.key, 'routing_version', routing_version, 'routing', routing)
+replace_routing(workspace.key, routing_version, routing)
 if deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
   raise_token_generation(workspace.key)

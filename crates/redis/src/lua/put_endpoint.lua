@@ -2,7 +2,7 @@
 --
 -- ARGV[4]  the routing version that the caller has read
 -- ARGV[5]  the new version
--- ARGV[6]  the new routing
+-- ARGV[6]  the new routing, or the added route
 -- ARGV[7]  the configuration
 -- ARGV[8]  its version
 -- ARGV[9]  the version of the lane generations by which the lanes were named
@@ -12,23 +12,27 @@
 -- ARGV[13] the maximum number of lane generations
 -- ARGV[14] the endpoint's own rate, as the record `rate`, or empty for that of the workspace
 -- ARGV[15] `1` if the endpoint may recover automatically
--- ARGV[16] `1` if its URL has not been verified, so a new endpoint is disabled
+-- ARGV[16] the reason for which a new endpoint is disabled, or empty
 -- ARGV[17] the record `certificate`, or empty if it has no client certificate
 -- ARGV[18] `1` if its URL changes
+-- ARGV[19] its external id, or empty
+-- ARGV[20] `1` if ARGV[6] is only the added route
 -- Returns `done`, `changed` (the routing or the lane generations have changed: read them again), `conflict` (this is not the
---         next version, or the call is repeated), `missing`, `limit` or `draining` (there are too many lane generations).
+--         next version, or the call is repeated), `missing`, `limit`, `taken` (another endpoint has the external id) or
+--         `draining` (there are too many lane generations).
 --
 --@keys partition key due_healthy due_suspect purging workspaces disabled
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
---@include subscription release rate endpoint_state
+--@include subscription release rate endpoint_state routing external_ids
 --@constants FIRST_ROUTING_VERSION
 local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
 local config, config_version = ARGV[7], tonumber(ARGV[8])
 local generations_version, generation, lane_count = ARGV[9], tonumber(ARGV[10]), tonumber(ARGV[11])
 local endpoints_max, generations_max = tonumber(ARGV[12]), tonumber(ARGV[13])
-local rate, can_recover, is_unverified, certificate = ARGV[14], tonumber(ARGV[15]), ARGV[16] == '1', ARGV[17]
+local rate, can_recover, disabled_reason, certificate = ARGV[14], tonumber(ARGV[15]), ARGV[16], ARGV[17]
+local external_id, store_routing = ARGV[19], ARGV[20] == '1' and add_route or replace_routing
 local endpoint = endpoints[1]
 local workspace = endpoint.workspace
 
@@ -40,6 +44,7 @@ else
   if not exists(endpoint) then return 'missing' end
   if endpoint.config_version + 1 ~= config_version then return 'conflict' end
 end
+if is_external_id_taken(endpoint, external_id) then return 'taken' end
 if (call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION) ~= read_version then return 'changed' end
 local generations = generations_of(endpoint)
 local newest = generations[#generations]
@@ -77,9 +82,9 @@ if exists(endpoint) then
     end
   end
 else
-  endpoint.is_enabled = is_unverified and 0 or 1
+  endpoint.is_enabled = disabled_reason == '' and 1 or 0
   count_endpoint(workspace, endpoint.is_enabled, 1)
-  if endpoint.is_enabled == 0 then set_disabled(endpoint, 'unverified') end
+  if endpoint.is_enabled == 0 then set_disabled(endpoint, disabled_reason) end
 end
 endpoint.config_version, endpoint.changed = config_version, true
 local health = health_of(endpoint)
@@ -99,7 +104,8 @@ else
   call('HSET', endpoint.key, 'certificate', certificate)
 end
 call('HSET', workspace.configs, endpoint_id(endpoint), config)
-call('HSET', workspace.key, 'routing_version', routing_version, 'routing', routing)
+set_external_id(endpoint, external_id)
+store_routing(workspace.key, routing_version, routing)
 call('ZADD', workspace.partition.workspaces, 0, workspace_id(workspace))
 save_and_release()
 return 'done'

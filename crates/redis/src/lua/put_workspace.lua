@@ -14,7 +14,7 @@
 --@keys partition key releasing workspaces
 --@keys workspace key configs
 --@keys endpoint key
---@include frame
+--@include frame routing
 --@constants FIRST_ROUTING_VERSION
 local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
 local record, plan, is_resumed, rate, retention = ARGV[7], ARGV[8], ARGV[9] == '1', ARGV[10], ARGV[11]
@@ -29,8 +29,8 @@ if previous_plan ~= plan then
     call('HINCRBY', workspace.partition.key, status .. ':' .. plan, count)
   end
 end
-call('HSET', workspace.key, 'record', record, 'plan', plan, 'routing_version', routing_version, 'routing', routing,
-  'rate', rate, 'retention', retention)
+call('HSET', workspace.key, 'record', record, 'plan', plan, 'rate', rate, 'retention', retention)
+replace_routing(workspace.key, routing_version, routing)
 call('ZADD', workspace.partition.workspaces, 0, workspace_id(workspace))
 if not is_resumed and rate == (fields[5] or '') then return 'done' end
 local ids = call('HKEYS', workspace.configs)

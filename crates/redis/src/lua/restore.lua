@@ -128,10 +128,7 @@ if not only_counts then
     count_waiting(endpoint, restored)
     endpoint.events_bound, endpoint.changed = endpoint.events_bound + restored, true
   end
-  if continue_below and health_of(endpoint).is_probing == 1 then
-    endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
-    save_health(endpoint)
-  end
+  if continue_below then end_recovery(endpoint) end
   save_and_release()
 end
 if continue_below then return {'more', restored, continue_below} end

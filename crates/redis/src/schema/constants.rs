@@ -40,6 +40,14 @@ pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
 /// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
 pub const NOTICE_URL_PREFIX: &str = "notices_";
 
+/// The fields of a workspace's hash that name the endpoint with an external id begin with this. The external id follows.
+pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
+
+/// With this many endpoints, the routing of a workspace is not rewritten for each new one.
+const REWRITTEN_ROUTES_MAX: usize = 100;
+/// It is rewritten when the routes that were added since have this size.
+const ADDED_ROUTES_BYTES_MAX: usize = 16 << 10;
+
 /// The fields of the hash `meta` that register processes begin with this.
 pub const PROCESS_PREFIX: &str = "process:";
 
@@ -132,6 +140,8 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("HOUR_FIELD_FORMAT", lua_string(&format!(">{}", u32::FORMAT))),
         ("COUNT_FORMAT", lua_string(&format!(">{}", Count::FORMAT))),
         ("FIRST_ROUTING_VERSION", lua_string(&FIRST_ROUTING_VERSION.to_string())),
+        ("REWRITTEN_ROUTES_MAX", REWRITTEN_ROUTES_MAX.to_string()),
+        ("ADDED_ROUTES_BYTES_MAX", ADDED_ROUTES_BYTES_MAX.to_string()),
         ("COUNTERS", COUNTERS.to_string()),
         ("FAILED_COUNTER", FAILED_COUNTER.to_string()),
         ("DROPPED_COUNTER", DROPPED_COUNTER.to_string()),
@@ -161,6 +171,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("MEMORY_REPORT_FIELD", lua_string(MEMORY_REPORT_FIELD)),
         ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
         ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
+        ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
         ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
         ("CHANNELS", list(&Channel::ALL)),
         ("PEOPLE_CHANNELS", list(&for_people)),

@@ -6,14 +6,25 @@ use recadero_core::decide::ids::EventType;
 
 use super::factory::Factory;
 
-/// One counter per event type, sorted by name.
-pub struct ByEventType(Vec<(EventType, IntCounter)>);
+/// The label that all unknown types share. Publishers choose their names, so a label for each would have no bound.
+const UNKNOWN: &str = "unknown";
+
+/// One counter per event type.
+pub struct ByEventType {
+    /// Sorted by name.
+    known: Vec<(EventType, IntCounter)>,
+    /// Present if unknown types are accepted.
+    unknown: Option<IntCounter>,
+}
 
 impl ByEventType {
     /// Creates the counters of all types.
     pub fn new(make: &Factory<'_>, types: &EventTypes, name: &str, help: &str) -> Self {
         let counters = make.counters(name, help, &["event_type"]);
-        Self(types.iter().map(|name| (name.clone(), counters.with_label_values(&[name.as_str()]))).collect())
+        Self {
+            known: types.iter().map(|name| (name.clone(), counters.with_label_values(&[name.as_str()]))).collect(),
+            unknown: types.accepts_unknown().then(|| counters.with_label_values(&[UNKNOWN])),
+        }
     }
 
     /// Adds 1.
@@ -21,10 +32,11 @@ impl ByEventType {
         self.add(event_type, 1);
     }
 
-    /// Adds to the counter of a type. Events of other types are rejected before they are counted here.
+    /// Adds to the counter of a type.
     pub fn add(&self, event_type: &EventType, count: u64) {
-        if let Ok(index) = self.0.binary_search_by(|(name, _)| name.cmp(event_type)) {
-            self.0[index].1.inc_by(count);
+        let index = self.known.binary_search_by(|(name, _)| name.cmp(event_type));
+        if let Some(counter) = index.map_or(self.unknown.as_ref(), |index| Some(&self.known[index].1)) {
+            counter.inc_by(count);
         }
     }
 }

@@ -69,6 +69,7 @@ fn series_with_known_labels_start_at_0() {
         "recadero_delivery_reconnects_total",
         "recadero_deliveries_postponed_total{reason=\"lookups\"}",
         "recadero_events_dropped_total{reason=\"endpoint_deleted\"}",
+        "recadero_events_dropped_total{reason=\"handed_over\"}",
         "recadero_endpoints_disabled_total{reason=\"quota\"}",
         "recadero_endpoints{status=\"paused\"}",
         "recadero_notices_total{channel=\"mail\",outcome=\"given_up\"}",

@@ -19,6 +19,7 @@ promises! {
     the_payload_of_a_skipped_event_is_kept_and_can_be_resent,
     a_skipped_event_does_not_count_as_the_last_attempt,
     a_lane_does_not_wait_to_retry_an_unsubscribed_event,
+    a_lane_waits_to_retry_an_event_that_a_wildcard_includes,
     a_lane_waits_to_retry_a_resent_event_of_any_type,
     a_lane_waits_again_if_the_event_type_is_subscribed_again,
     an_event_unsubscribed_during_its_attempt_is_not_retried,
@@ -163,6 +164,14 @@ async fn a_lane_does_not_wait_to_retry_an_unsubscribed_event(open: &Open) {
     assert_eq!(lease.config.events, [EventType::trusted(OTHER)]);
     assert_eq!(expect_next(fixture.commit(&skip(&fixture, &lease)).await).event.id, ev("2"));
     assert_eq!(rows(&fixture).await[0].row.attempt, 2, "the number of the attempt that was skipped");
+}
+
+async fn a_lane_waits_to_retry_an_event_that_a_wildcard_includes(open: &Open) {
+    let fixture = fixture_waiting_for_a_retry(open).await;
+    subscribe(&fixture, "message.*").await;
+    assert_eq!(fixture.due(Pool::Suspect).await, [], "the event is still subscribed");
+    subscribe(&fixture, "mess.*").await;
+    assert_eq!(fixture.due(Pool::Suspect).await, [lane("ep_a")]);
 }
 
 async fn a_lane_waits_to_retry_a_resent_event_of_any_type(open: &Open) {

@@ -14,6 +14,7 @@ use recadero::store::Store;
 use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
+use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool, Token};
 use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
@@ -60,6 +61,8 @@ pub enum Op {
     DeleteEndpoint(WorkspaceId, EndpointId),
     Enable(WorkspaceId, EndpointId, bool),
     Restore(WorkspaceId, EndpointId, RestoreRequest),
+    /// A step of a handover up to a waiting event, which is chosen by a number, with a limit.
+    HandOver(WorkspaceId, EndpointId, usize, usize),
     Disable(WorkspaceId, EndpointId),
     Quota(WorkspaceId),
     Attempts(WorkspaceId, EndpointId, Option<u64>, usize),
@@ -243,6 +246,19 @@ impl Subject {
                 }
                 let history = store.history(workspace, endpoint, 0, ALL).await;
                 format!("{} {} {}", text(result), text(store.endpoint(workspace, endpoint).await), text(history))
+            }
+            Op::HandOver(workspace, endpoint, choice, limit) => {
+                let events = store.history(workspace, endpoint, 0, ALL).await.expect("history").events;
+                let Some(named) = events.iter().rev().nth(choice % events.len().max(1)) else {
+                    return Default::default();
+                };
+                let found = text(store.waiting_seq(workspace, endpoint, &named.id).await);
+                let request = HandoverRequest { last_seq: named.seq, limit: *limit };
+                let result = store.hand_over(workspace, endpoint, request).await;
+                if let Ok(HandoverStep::More(_)) = result {
+                    observed.next_step = Some(op.clone());
+                }
+                format!("{found} handover {} {}", text(result), text(store.endpoint(workspace, endpoint).await))
             }
             Op::Disable(workspace, endpoint) => text(store.disable(workspace, endpoint).await),
             Op::Quota(workspace) => text(store.quota(workspace).await),

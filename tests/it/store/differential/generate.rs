@@ -64,6 +64,8 @@ pub struct Generator {
     last_number: u64,
     /// Whether owners often retry failed events at once. Only some seeds do, because it shortens the waits of lanes.
     retries_early: bool,
+    /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
+    hands_over: bool,
 }
 
 impl Generator {
@@ -88,6 +90,7 @@ impl Generator {
             changing_lanes: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
+            hands_over: seed % 10 == 2,
         }
     }
 
@@ -272,14 +275,20 @@ impl Generator {
         }
     }
 
-    /// Disables an endpoint, and plans that its dropped events are restored and that it is enabled.
+    /// Disables an endpoint, and plans that its dropped events are restored or that it is handed over, and that it is
+    /// enabled.
     fn restore(&mut self, workspace: WorkspaceId, endpoint: EndpointId) -> Op {
         let (workspace, endpoint) = self.pick_busy_endpoint().unwrap_or((workspace, endpoint));
         if !self.chance(5) {
             self.planned.push(Op::Enable(workspace.clone(), endpoint.clone(), false));
         }
-        let request = RestoreRequest { below: None, limit: self.random.random_range(1..8), only_counts: false };
-        self.planned.push(Op::Restore(workspace.clone(), endpoint.clone(), request));
+        let limit = self.random.random_range(1..8);
+        let request = RestoreRequest { below: None, limit, only_counts: false };
+        let step = match self.hands_over && !self.chance(4) {
+            true => Op::HandOver(workspace.clone(), endpoint.clone(), self.random.random_range(0..6), limit),
+            false => Op::Restore(workspace.clone(), endpoint.clone(), request),
+        };
+        self.planned.push(step);
         if self.chance(2) {
             self.planned.push(Op::Pass(self.policy.timeout + LEASE_MARGIN));
         }
@@ -549,6 +558,9 @@ impl Generator {
             signing_key: None,
             // Not random: all other operations of a seed stay the same.
             unverified: self.last_number.is_multiple_of(5),
+            starts_disabled: self.last_number.is_multiple_of(7),
+            external_id: self.last_number.is_multiple_of(2).then(|| format!("hook {}", self.last_number % 3)),
+            success: None,
             secrets: Secrets::default(),
             past_urls: Vec::new(),
             conditions: Conditions::default(),

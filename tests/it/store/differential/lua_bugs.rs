@@ -27,6 +27,14 @@ const BUGS: &[(&str, &str)] = &[
     ("lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
     ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     ("endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    // hand_over
+    ("if is_leased(lane) then return {'leased', 0} end", ""),
+    (
+        "local function was_delivered(event) return event.seq <= last_seq",
+        "local function was_delivered(event) return event.seq < last_seq",
+    ),
+    ("for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
+    ("is_unfinished or first and was_delivered(first)", "is_unfinished"),
     // restore
     ("if is_leased(lane) and not only_counts then", "if false then"),
     ("if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
@@ -93,7 +101,9 @@ const BUGS: &[(&str, &str)] = &[
     ("return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy", "return partition.due_healthy"),
     ("while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
     ("or is_waiting and is_newly_enabled", ""),
-    ("endpoint.is_enabled = is_unverified and 0 or 1", "endpoint.is_enabled = 1"),
+    ("endpoint.is_enabled = disabled_reason == '' and 1 or 0", "endpoint.is_enabled = 1"),
+    ("if is_external_id_taken(endpoint, external_id) then return 'taken' end", ""),
+    ("call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
     // client certificates
     ("if not certificate or certificate == fields[2] then", "if not certificate then"),
     ("if expiry.warn_at_ms > now then return 0 end", ""),

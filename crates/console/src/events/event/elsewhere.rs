@@ -9,7 +9,7 @@ use recadero_api::attempts::Filter;
 use recadero_api::path::EventPath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::{EndpointId, EventType};
-use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::records::Endpoint;
 
 use crate::events::attempt_summary::AttemptSummary;
@@ -34,10 +34,8 @@ pub struct Delivery {
 
 /// Finds the event in the logs of other webhooks.
 pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType) -> Result<Elsewhere, Problem> {
-    let is_subscribed =
-        |events: &[EventType]| events.iter().any(|event| event == event_type || event.as_str() == ALL_EVENTS);
     let routes = api.store.routing(&at.workspace).await?.routes.into_iter();
-    let others = routes.filter(|route| route.endpoint != at.endpoint && is_subscribed(&route.events));
+    let others = routes.filter(|route| route.endpoint != at.endpoint && is_subscribed(&route.events, event_type));
     let mut others: Vec<EndpointId> = others.map(|route| route.endpoint).collect();
     let count = others.len();
     others.truncate(ENDPOINTS_MAX);

@@ -76,7 +76,8 @@ impl AttemptDetails {
         let url = endpoint.config.url_in(attempt.row.config_version).unwrap_or(texts.event.unknown_url).to_owned();
         let is_summary = attempt.row.is_summary();
         let was_sent = !attempt.row.outcome.is_skip() && !is_summary;
-        let headers = visible_headers(page.may_write(), &endpoint.id, &attempt, event, &endpoint.config);
+        let signature = api.policy.signature.as_deref().zip(page.workspace.as_ref().map(|workspace| &workspace.id));
+        let headers = visible_headers(page.may_write(), signature, &endpoint.id, &attempt, event, &endpoint.config);
         let headers =
             headers.iter().map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
         let headers: Vec<_> = headers.collect();
@@ -84,7 +85,7 @@ impl AttemptDetails {
         Self {
             summary,
             is_open,
-            explanation: Explanation::of_row(page.context.locale, &row, &api.policy),
+            explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&api.policy)),
             error: body::format_text(&(texts.remarks)(&row.detail)).text,
             curl: event.filter(|_| was_sent && is_open).map(|event| curl(&url, &headers, &event.body)),
             url,

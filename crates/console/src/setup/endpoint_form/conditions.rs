@@ -9,7 +9,7 @@ use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::EventType;
-use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::subscription::includes;
 use serde_json::{Map, Value, json};
 
 use crate::access::form::FormData;
@@ -255,7 +255,7 @@ impl ConditionForm {
         let mut errors = Errors::default();
         let pattern = |(event_type, fields): (&EventType, &ConditionFields)| {
             let event_type = event_type.as_str();
-            let is_selected = selected.iter().any(|selected| selected == event_type || selected == ALL_EVENTS);
+            let is_selected = selected.iter().any(|selected| includes(selected, event_type));
             let pattern = fields.to_pattern(event_type).and_then(|pattern| match pattern {
                 Some(_) if !is_selected => {
                     let field = field_name(event_type, "event");

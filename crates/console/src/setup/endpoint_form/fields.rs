@@ -9,6 +9,7 @@ use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::decide::success::SuccessRule;
 use recadero_core::store::records::Config;
 
 use super::conditions::ConditionForm;
@@ -17,6 +18,7 @@ use crate::frame::problem;
 use crate::setup::after_last_attempt::AfterLastAttempt;
 use crate::setup::client_certificate::CertificateValues;
 use crate::setup::receiver_auth::AuthValues;
+use crate::widgets::event_names::is_typed;
 use crate::widgets::rate::RateValues;
 
 #[derive(Default)]
@@ -41,17 +43,23 @@ pub struct Fields {
     pub recover: bool,
     /// The endpoint's own rule.
     pub on_exhausted: Option<OnExhausted>,
+    /// The endpoint's own success rule, which the form mentions but does not change.
+    pub success: Option<SuccessRule>,
 }
 
 impl Fields {
     pub fn from_form(types: &EventTypes, form: &FormData) -> Self {
         // An empty value means that only the selected events are sent.
-        let events: Vec<String> = form.get_all("events").filter(|event| !event.is_empty()).map(str::to_owned).collect();
-        // "All events" includes whatever else is selected.
-        let has_all = events.iter().any(|event| event == ALL_EVENTS);
+        let typed = form.get("other_events").split(|c: char| c == ',' || c.is_whitespace());
+        let mut events: Vec<String> =
+            form.get_all("events").chain(typed).filter(|event| !event.is_empty()).map(str::to_owned).collect();
+        // "All events" includes whatever else is selected, except for unknown types.
+        if events.iter().any(|event| event == ALL_EVENTS) {
+            events.retain(|event| event == ALL_EVENTS || types.accepts_unknown() && types.typed(event).is_none());
+        }
         Self {
             url: form.get("url").to_owned(),
-            events: if has_all { vec![ALL_EVENTS.to_owned()] } else { events },
+            events,
             description: form.get("description").to_owned(),
             lanes: form.get("lanes").to_owned(),
             headers: form.secret("headers").to_owned(),
@@ -64,6 +72,7 @@ impl Fields {
             rate: RateValues::from_form(form),
             recover: !form.get("recover").is_empty(),
             on_exhausted: AfterLastAttempt::from_form(form),
+            success: form.get("success").parse().ok(),
         }
     }
 
@@ -79,9 +88,16 @@ impl Fields {
             rate: RateValues::from_rate(config.rate),
             recover: config.recover,
             on_exhausted: config.on_exhausted,
+            success: config.success,
             ..Self::default()
         }
         .with_current_secrets(config)
+    }
+
+    /// The value of the field for wildcards and unknown types. `None` if the form does not need the field.
+    pub fn other_events(&self, types: &EventTypes) -> Option<String> {
+        let typed: Vec<_> = self.events.iter().map(String::as_str).filter(|it| is_typed(types, it)).collect();
+        (types.accepts_unknown() || !typed.is_empty()).then(|| typed.join(", "))
     }
 
     /// Adds what the form shows of the current secrets.
@@ -121,6 +137,7 @@ impl Fields {
             rate: errors.check(self.rate.parse()).map(RateChange::from),
             recover: self.recover,
             on_exhausted: self.on_exhausted,
+            ..Create::default()
         }
     }
 
@@ -141,6 +158,7 @@ impl Fields {
             rate: Some(errors.check(self.rate.parse()).map(RateChange::from)),
             recover: has_recover.then_some(self.recover),
             on_exhausted: Some(self.on_exhausted),
+            ..Patch::default()
         }
     }
 

@@ -211,6 +211,8 @@ pub fn rejection(reason: RejectReason) -> Text {
         RejectReason::InvalidEventId => "Invalid event ID",
         RejectReason::EventTypeMismatch => "Different event types",
         RejectReason::UnknownEventType => "Unknown event type",
+        RejectReason::MissingEventType => "No event type",
+        RejectReason::MissingPayload => "No payload",
         RejectReason::StoreError => "Refused by the store",
     }
 }

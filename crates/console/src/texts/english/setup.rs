@@ -9,6 +9,13 @@ pub const SETUP: Setup = Setup {
     send_test: "Send a test",
     show_code: "Code that verifies signatures",
     delivery_hint: "Where events go, and which ones.",
+    other_events: "Other event types",
+    other_events_hint: "Separate them with commas. order.* stands for all types that begin with “order.”.",
+    custom_signature: |header| {
+        format!(
+            "Requests are also signed in {header}, with the same secret. If you already verify that header, keep your code."
+        )
+    },
     such_as: "e.g.",
     credentials: "Credentials, headers and keys",
     example: "For example, only contacts from Mexico or Colombia:",

@@ -56,6 +56,9 @@ pub const TEST: Test = Test {
 pub const SETTINGS: Settings = Settings {
     title: "Settings",
     id: "ID",
+    external_id: "External ID",
+    success: "Statuses that count as delivered",
+    statuses: |rule| rule.in_words("200–299", "or"),
     delivery: "Delivery",
     changed: "Last changed",
     remove: "Disable or delete",
@@ -95,7 +98,9 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
     edit: "Edit webhook",
     errors: |errors| format!("The webhook was not saved. Fix {}:", count(errors as u64, "error", "errors")),
     url: "Endpoint URL",
-    url_hint: |limit| format!("Receives events as HTTP POST requests. Must respond with 200 OK within {limit}."),
+    url_hint: |statuses, limit| {
+        format!("Receives events as HTTP POST requests. Must respond with {statuses} within {limit}.")
+    },
     url_valid: "Valid URL",
     all_events: "All events, including types that are added later",
     selected_events: "Only selected events",

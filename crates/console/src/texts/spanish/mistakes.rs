@@ -1,5 +1,6 @@
 //! Why a signature is not valid, in Spanish.
 
+use recadero_core::decide::custom_signature::Encoding;
 use recadero_core::webhook::sign::{KeyPart, Mistake};
 
 pub fn mistake(mistake: &Mistake) -> String {
@@ -7,7 +8,7 @@ pub fn mistake(mistake: &Mistake) -> String {
         Mistake::MissingHeader(name) => {
             format!("La solicitud no tiene el encabezado {name}.")
         }
-        Mistake::InvalidTimestamp => "webhook-timestamp no es un número de segundos Unix.".into(),
+        Mistake::InvalidTimestamp => "La hora de la solicitud no es un número de segundos Unix.".into(),
         Mistake::OutsideTolerance { age_seconds } => {
             let relation = if *age_seconds < 0 { "después" } else { "antes" };
             format!(
@@ -31,6 +32,13 @@ pub fn mistake(mistake: &Mistake) -> String {
             "La firma no está bien escrita: webhook-signature lleva v1, delante de cada firma, y todas \
                                  las firmas están en base64 con relleno."
                 .into()
+        }
+        Mistake::NotInFormat { format, encoding } => {
+            let encoding = match encoding {
+                Encoding::Hex => "hexadecimal en minúsculas",
+                Encoding::Base64 => "base64 con relleno",
+            };
+            format!("La firma no está bien escrita: el encabezado es {format}, con la firma en {encoding}.")
         }
         Mistake::OuterWhitespace => {
             "Se añadió o se quitó espacio en blanco al principio o al final del cuerpo, como un salto \

@@ -225,6 +225,8 @@ pub fn rejection(reason: RejectReason) -> Text {
         RejectReason::InvalidEventId => "ID de evento no válido",
         RejectReason::EventTypeMismatch => "Tipos de evento distintos",
         RejectReason::UnknownEventType => "Tipo de evento desconocido",
+        RejectReason::MissingEventType => "Sin tipo de evento",
+        RejectReason::MissingPayload => "Sin contenido",
         RejectReason::StoreError => "Rechazado por el almacén de datos",
     }
 }

@@ -9,6 +9,13 @@ pub const SETUP: Setup = Setup {
     send_test: "Enviar una prueba",
     show_code: "Código para verificar las firmas",
     delivery_hint: "Adónde van los eventos y cuáles se envían.",
+    other_events: "Otros tipos de evento",
+    other_events_hint: "Sepáralos con comas. order.* abarca todos los tipos que empiezan por «order.».",
+    custom_signature: |header| {
+        format!(
+            "Las solicitudes también se firman en {header}, con el mismo secreto. Si ya verificas ese encabezado, conserva tu código."
+        )
+    },
     such_as: "p. ej.",
     credentials: "Credenciales, encabezados y claves",
     example: "Por ejemplo, solo contactos de México o Colombia:",

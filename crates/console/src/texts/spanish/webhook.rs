@@ -55,6 +55,9 @@ pub const TEST: Test = Test {
 pub const SETTINGS: Settings = Settings {
     title: "Ajustes",
     id: "ID",
+    external_id: "ID externo",
+    success: "Estados que cuentan como entregado",
+    statuses: |rule| rule.in_words("200–299", "o"),
     delivery: "Entrega",
     changed: "Último cambio",
     remove: "Deshabilitar o eliminar",
@@ -97,7 +100,9 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
     edit: "Editar webhook",
     errors: |errors| format!("El webhook no se ha guardado. Corrige {}:", count(errors as u64, "error", "errores")),
     url: "URL del endpoint",
-    url_hint: |limit| format!("Recibe los eventos por HTTP POST. Debe responder con 200 OK en un máximo de {limit}."),
+    url_hint: |statuses, limit| {
+        format!("Recibe los eventos por HTTP POST. Debe responder con {statuses} en un máximo de {limit}.")
+    },
     url_valid: "URL válida",
     all_events: "Todos los eventos, incluidos los tipos futuros",
     selected_events: "Solo los eventos seleccionados",

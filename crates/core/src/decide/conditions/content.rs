@@ -55,7 +55,8 @@ struct RawMembers<'a>(Vec<(Text<'a>, &'a str)>);
 impl<'a> Content<'a> {
     /// The content of a valid event or another valid JSON text.
     pub fn new(json: &'a str) -> Self {
-        Self::of(Source::Json(json))
+        // The payload of a source can begin with white space.
+        Self::of(Source::Json(json.trim_ascii_start()))
     }
 
     /// Content in which a dot in a name has no meaning.

@@ -178,6 +178,7 @@ fn the_workspace_is_a_text_or_integer_header() {
     let workspace = |workspace_id| decode_valid(PublishedMessage { workspace_id, ..VALID }).workspace;
     let longest = "w".repeat(128);
     assert_eq!(workspace(Header::Text("A.b_c-9")).as_str(), "A.b_c-9");
+    assert_eq!(workspace(Header::Text("org:a|b+c@d=")).as_str(), "org:a|b+c@d=");
     assert_eq!(workspace(Header::Text("...")).as_str(), "...", "only `.` and `..` have a meaning in paths");
     assert_eq!(workspace(Header::Text(&longest)).as_str(), longest);
     assert_eq!(workspace(Header::Integer(42)), workspace(Header::Text("42")));
@@ -213,14 +214,14 @@ fn the_event_id_comes_from_the_property_or_the_body() {
         (None, r#"{"a":{"event_id":"e"}}"#, RejectReason::MissingEventId),
         (Some("e"), r#"{"event_id":""}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":""}"#, RejectReason::InvalidEventId),
-        (None, r#"{"event_id":"a.b"}"#, RejectReason::InvalidEventId),
+        (None, r#"{"event_id":".."}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":"a b"}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":"é"}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":"a\u0000"}"#, RejectReason::InvalidEventId),
         (None, r#"{"event_id":7}"#, RejectReason::InvalidEventId),
         (Some("7"), r#"{"event_id":7}"#, RejectReason::InvalidEventId),
         (Some("e"), r#"{"event_id":["e"]}"#, RejectReason::InvalidEventId),
-        (Some("a.b"), r#"{"event_id":"a.b"}"#, RejectReason::InvalidEventId),
+        (Some("."), r#"{"event_id":"."}"#, RejectReason::InvalidEventId),
     ] {
         assert_eq!(decode_ids(message_id, body).expect_err("a rejection").reason, reason, "{message_id:?} {body}");
     }

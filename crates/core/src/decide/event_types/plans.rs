@@ -19,7 +19,7 @@ impl PlansByType {
     pub fn new(types: &EventTypes, all: Plans) -> Self {
         let limited = types.descriptions().iter().filter(|description| !description.plans.is_empty());
         let limited = limited.map(|description| {
-            let entitled = all.entitled.iter().filter(|plan| description.is_in_plan(plan)).cloned().collect();
+            let entitled = description.plans.iter().filter(|plan| all.includes_webhooks(Some(plan))).cloned().collect();
             (description.event_type.clone(), Plans { entitled, default: all.default.clone() })
         });
         Self { limited: limited.collect(), all }
@@ -50,5 +50,8 @@ mod tests {
         {
             assert_eq!((includes(&limited.event_type, plan), includes(&other, plan)), (in_limited, in_other), "{plan}");
         }
+        let by_type = PlansByType::new(&types, Plans { entitled: vec!["*".to_owned()], default: "none".to_owned() });
+        let includes = |plan| [&limited.event_type, &other].map(|it| by_type.of(it).includes_webhooks(plan));
+        assert_eq!([includes(Some("free")), includes(None)], [[true, true], [false, true]]);
     }
 }

@@ -5,6 +5,7 @@
 use std::ops::Range;
 
 use super::error::recognise_mistake;
+use super::pointers::{Found, Node, ROOT};
 use super::{
     Document, ErrorKind, EventMembers, JsonError, Member, NESTING_MAX, ValueKind, normalise_escapes, push_escaped,
 };
@@ -22,13 +23,18 @@ pub(super) struct Parser<'a> {
     /// The keys of all open objects. Those of the innermost object are last.
     keys: Vec<Key>,
     members: EventMembers,
+    /// The tree of the pointers to look up, and the value at each of its nodes.
+    nodes: &'a [Node],
+    found: Vec<Option<Found>>,
 }
 
-/// The position of a value in the document. Only the first two can contain members that routing needs.
+/// The position of a value in the document. [`Scope::Other`] contains nothing that routing needs.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Scope {
     Root,
     Contact,
+    /// At this node of the pointers.
+    Pointer(u16),
     Other,
 }
 
@@ -58,37 +64,53 @@ enum Escape {
 impl<'a> Parser<'a> {
     /// Parses a whole document.
     pub(super) fn parse(text: &'a str) -> Result<Document, JsonError> {
+        Self::parse_with_pointers(text, &[]).map(|(document, _)| document)
+    }
+
+    /// Parses a whole document. With pointers, it finds their values instead of the members of an event.
+    pub(super) fn parse_with_pointers(
+        text: &'a str,
+        nodes: &'a [Node],
+    ) -> Result<(Document, Vec<Option<Found>>), JsonError> {
         let mut parser = Self {
             text,
             at: 0,
             out: String::with_capacity(text.len() + APPENDED_BYTES),
             keys: Vec::new(),
             members: EventMembers::default(),
+            nodes,
+            found: vec![None; nodes.len()],
         };
         parser.skip_whitespace();
         if parser.peek().is_none() {
             return Err(ErrorKind::Blank.at(0));
         }
-        parser.value(0, Scope::Root)?;
+        parser.value(0, if nodes.is_empty() { Scope::Root } else { Scope::Pointer(ROOT) })?;
         parser.skip_whitespace();
         match parser.peek() {
-            None => Ok(Document { compact: parser.out, members: parser.members }),
+            None => Ok((Document { compact: parser.out, members: parser.members }, parser.found)),
             Some(_) => Err(parser.error(ErrorKind::TrailingData)),
         }
     }
 
     fn value(&mut self, depth: usize, scope: Scope) -> Result<ValueKind, JsonError> {
-        match self.peek() {
+        let (at, start) = (self.at, self.out.len());
+        let kind = match self.peek() {
             Some(b'"') => self.string(),
             Some(b'{' | b'[') if depth == NESTING_MAX => Err(ErrorKind::TooDeep.at(self.at)),
             Some(b'{') => self.object(depth + 1, scope).map(|()| ValueKind::Other),
-            Some(b'[') => self.array(depth + 1).map(|()| ValueKind::Other),
+            Some(b'[') => self.array(depth + 1, scope).map(|()| ValueKind::Other),
             Some(b'-' | b'0'..=b'9') => self.number().map(|()| ValueKind::Number),
             Some(b't') => self.literal("true").map(|()| ValueKind::Other),
             Some(b'f') => self.literal("false").map(|()| ValueKind::Other),
             Some(b'n') => self.literal("null").map(|()| ValueKind::Null),
             _ => Err(self.error(ErrorKind::ExpectedValue)),
+        }?;
+        if let Scope::Pointer(node) = scope {
+            let member = Member { kind, range: start..self.out.len() };
+            self.found[usize::from(node)] = Some(Found { member, published: at..self.at });
         }
+        Ok(kind)
     }
 
     fn object(&mut self, depth: usize, scope: Scope) -> Result<(), JsonError> {
@@ -134,6 +156,9 @@ impl<'a> Parser<'a> {
 
         let value_scope = match (scope, &self.out[key.clone()]) {
             (Scope::Root, r#""contact""#) => Scope::Contact,
+            (Scope::Pointer(node), key) => {
+                self.nodes[usize::from(node)].member(key).map_or(Scope::Other, Scope::Pointer)
+            }
             _ => Scope::Other,
         };
         let start = self.out.len();
@@ -171,15 +196,17 @@ impl<'a> Parser<'a> {
         }
     }
 
-    fn array(&mut self, depth: usize) -> Result<(), JsonError> {
+    fn array(&mut self, depth: usize, scope: Scope) -> Result<(), JsonError> {
         self.copy(1);
         self.skip_whitespace();
         if self.peek() == Some(b']') {
             self.copy(1);
             return Ok(());
         }
-        loop {
-            self.value(depth, Scope::Other)?;
+        for index in 0.. {
+            let node =
+                if let Scope::Pointer(node) = scope { self.nodes[usize::from(node)].element(index) } else { None };
+            self.value(depth, node.map_or(Scope::Other, Scope::Pointer))?;
             self.skip_whitespace();
             match self.peek() {
                 Some(b',') => self.copy(1),

@@ -9,9 +9,13 @@
 
 use std::time::Duration;
 
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
 use http::{HeaderMap, HeaderName};
+use subtle::ConstantTimeEq as _;
 
-use super::{Received, Secret, Signature};
+use super::{Received, Secret};
+use crate::decide::custom_signature::{self, Content, CustomSignature, Key, Name, Placeholder};
 use crate::decide::ids::EndpointId;
 use crate::decide::json::{self, JsonWriter};
 use crate::sha256::HmacKey;
@@ -53,13 +57,15 @@ pub struct Context<'a> {
     pub tolerance: Duration,
 }
 
-/// The result for each of the two signatures of a request.
+/// The result for each signature of a request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Diagnosis {
     /// `webhook-signature`.
     pub standard: Verdict,
     /// `X-Webhook-Signature`.
     pub body: Verdict,
+    /// The custom signature with its header, if there is one. If that has the name of one above, both results are this one.
+    pub custom: Option<(Name, Verdict)>,
 }
 
 /// The secrets that made a signature, as positions in [`Context::signing`], or why the signature does not verify.
@@ -70,7 +76,7 @@ pub type Verdict = Result<Vec<usize>, Mistake>;
 pub enum Mistake {
     /// The request does not have this header.
     MissingHeader(HeaderName),
-    /// `webhook-timestamp` is not a number.
+    /// The timestamp is not a number.
     InvalidTimestamp,
     /// The signature is right, but the request was sent too long ago, or in the future.
     OutsideTolerance {
@@ -94,6 +100,13 @@ pub enum Mistake {
     Hexadecimal,
     /// The signature is right, but not written as it should be: for example without `v1,` or the padding.
     WrongFormat,
+    /// The header of the custom signature is not written as it should be.
+    NotInFormat {
+        /// The value that it should have, with placeholders.
+        format: String,
+        /// How the signature should be written.
+        encoding: custom_signature::Encoding,
+    },
     /// Whitespace at the start or the end of the body was added or removed.
     OuterWhitespace,
     /// The body was parsed and written again.
@@ -113,13 +126,33 @@ pub enum Mistake {
 /// Verifies both signatures of a request that a receiver got. If one does not verify, finds the mistake that explains
 /// it.
 pub fn diagnose(headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Diagnosis {
-    Diagnosis { standard: standard(headers, body, context), body: body_only(headers, body, context) }
+    diagnose_with(None, headers, body, context)
+}
+
+/// The same for a request that can have a custom signature, too.
+pub fn diagnose_with(
+    signature: Option<&CustomSignature>,
+    headers: &HeaderMap,
+    body: &[u8],
+    context: &Context<'_>,
+) -> Diagnosis {
+    let custom = signature.map(|signature| (signature.header().clone(), custom(signature, headers, body, context)));
+    let replaced = |name| custom.as_ref().filter(|(header, _)| header.name == name).map(|(_, verdict)| verdict.clone());
+    Diagnosis {
+        standard: replaced(WEBHOOK_SIGNATURE).unwrap_or_else(|| standard(headers, body, context)),
+        body: replaced(X_WEBHOOK_SIGNATURE).unwrap_or_else(|| body_only(headers, body, context)),
+        custom,
+    }
 }
 
 impl Diagnosis {
     /// Whether a receiver should accept the request. `X-Webhook-Signature` counts only if there is no
-    /// `webhook-signature`, because it does not protect against replays.
+    /// `webhook-signature`, because it does not protect against replays. A custom signature decides alone, unless
+    /// `webhook-signature` shows that the request is a replay.
     pub fn is_genuine(&self) -> bool {
+        if let Some((_, verdict)) = &self.custom {
+            return verdict.is_ok() && !matches!(self.standard, Err(Mistake::OutsideTolerance { .. }));
+        }
         match &self.standard {
             Ok(_) => true,
             Err(Mistake::MissingHeader(name)) if *name == WEBHOOK_SIGNATURE => self.body.is_ok(),
@@ -129,7 +162,15 @@ impl Diagnosis {
 
     /// Whether a signature is still unexplained. More secrets or the body that was sent could explain it.
     pub fn is_unexplained(&self) -> bool {
-        [&self.standard, &self.body].contains(&&Err(Mistake::Unknown))
+        self.verdicts().any(|(_, verdict)| *verdict == Err(Mistake::Unknown))
+    }
+
+    /// The name of each header that was checked, with its result. The custom signature comes last.
+    pub fn verdicts(&self) -> impl Iterator<Item = (&str, &Verdict)> {
+        let custom = self.custom.as_ref().map(|(header, verdict)| (header.spelling.as_str(), verdict));
+        let is_replaced = move |name: &str| custom.is_some_and(|(header, _)| header.eq_ignore_ascii_case(name));
+        let own = [("webhook-signature", &self.standard), ("X-Webhook-Signature", &self.body)];
+        own.into_iter().filter(move |(name, _)| !is_replaced(name)).chain(custom)
     }
 }
 
@@ -146,12 +187,12 @@ fn standard(headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Verdict 
         return Ok(signers);
     }
     if signers_at(sent).is_some() {
-        let age_seconds = i128::from(context.now.as_secs()) - i128::from(sent.as_secs());
-        let age_seconds = i64::try_from(age_seconds).unwrap_or(i64::MIN);
-        return Err(Mistake::OutsideTolerance { age_seconds });
+        return Err(outside_tolerance(context, sent.as_secs()));
     }
     let prefix = format!("{id}.{timestamp}.");
-    Err(Search::new(context, KeyPart::Decoded, prefix, Claimed::in_standard_header(header)).mistake(body))
+    let is_text = context.signing.first().is_some_and(|secret| !Secret::is_standard(secret.expose()));
+    let key = if is_text { KeyPart::Whole } else { KeyPart::Decoded };
+    Err(Search::new(context, key, prefix, Claimed::in_standard_header(header)).mistake(body))
 }
 
 fn body_only(headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Verdict {
@@ -160,6 +201,46 @@ fn body_only(headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Verdict
         Some(signers) => Ok(signers),
         None => Err(Search::new(context, KeyPart::Whole, String::new(), Claimed::in_body_header(header)).mistake(body)),
     }
+}
+
+fn custom(signature: &CustomSignature, headers: &HeaderMap, body: &[u8], context: &Context<'_>) -> Verdict {
+    let value = required(headers, signature.header.name.clone())?.trim();
+    let not_in_format = || Mistake::NotInFormat { format: signature.format.clone(), encoding: signature.encoding };
+    let header = |content, own| required(headers, signature.header_with(content).cloned().unwrap_or(own));
+    let id = if signature.signed.has(Placeholder::Id) { header(Content::Id, WEBHOOK_ID)? } else { "" };
+    let timestamp = if !signature.signed.has(Placeholder::Time) {
+        None
+    } else if signature.parts.iter().any(|part| part.has(Placeholder::Time)) {
+        Some(*signature.read(value, Placeholder::Time).first().ok_or_else(not_in_format)?)
+    } else {
+        Some(header(Content::Time, WEBHOOK_TIMESTAMP)?)
+    };
+    let sent = timestamp.map(str::parse::<u64>).transpose().map_err(|_| Mistake::InvalidTimestamp)?;
+    let received = Received { id, timestamp: timestamp.unwrap_or_default(), body };
+    let written = signature.read(value, Placeholder::Signature);
+    let verifies = |secret: &Secret| {
+        let expected = signature.signature(secret, received);
+        written.iter().any(|text| text.as_bytes().ct_eq(expected.as_bytes()).into())
+    };
+    if let Some(signers) = positions(context.signing, verifies) {
+        let is_outside = |sent: &u64| context.now.as_secs().abs_diff(*sent) > context.tolerance.as_secs();
+        return sent.filter(is_outside).map_or(Ok(signers), |sent| Err(outside_tolerance(context, sent)));
+    }
+    let key = match signature.key {
+        Key::Text => KeyPart::Whole,
+        Key::Decoded => KeyPart::Decoded,
+    };
+    let search = Search::new(context, key, String::new(), Claimed::among(&written, signature.mac_bytes()));
+    Err(match (Search { custom: Some((signature, received)), ..search }).mistake(body) {
+        Mistake::Hexadecimal if signature.encoding == custom_signature::Encoding::Base64 => Mistake::Hexadecimal,
+        Mistake::Hexadecimal | Mistake::WrongFormat => not_in_format(),
+        mistake => mistake,
+    })
+}
+
+fn outside_tolerance(context: &Context<'_>, sent_seconds: u64) -> Mistake {
+    let age_seconds = i128::from(context.now.as_secs()) - i128::from(sent_seconds);
+    Mistake::OutsideTolerance { age_seconds: i64::try_from(age_seconds).unwrap_or(i64::MIN) }
 }
 
 fn required(headers: &HeaderMap, name: HeaderName) -> Result<&str, Mistake> {
@@ -181,13 +262,15 @@ struct Search<'a> {
     key: KeyPart,
     /// What is signed before the body.
     prefix: String,
+    /// The custom signature with the id and the time of the request, if the search is about that.
+    custom: Option<(&'a CustomSignature, Received<'a>)>,
     claimed: Vec<Claimed>,
     hashed_bytes: usize,
 }
 
 impl<'a> Search<'a> {
     fn new(context: &'a Context<'a>, key: KeyPart, prefix: String, claimed: Vec<Claimed>) -> Self {
-        Self { context, key, prefix, claimed, hashed_bytes: 0 }
+        Self { context, key, prefix, custom: None, claimed, hashed_bytes: 0 }
     }
 
     fn mistake(mut self, body: &[u8]) -> Mistake {
@@ -281,9 +364,15 @@ impl<'a> Search<'a> {
             if self.hashed_bytes > HASHED_BYTES_MAX {
                 return None;
             }
-            let mac = HmacKey::new(&key.of(secret)?);
-            let signature = Signature::of(mac.sign(&[self.prefix.as_ref(), body]));
-            self.claimed.iter().find(|claimed| signature.matches(&claimed.base64)).map(|claimed| claimed.encoding)
+            let signature = match self.custom {
+                None => STANDARD.encode(HmacKey::new(&key.of(secret)?).sign(&[self.prefix.as_ref(), body])),
+                Some((custom, received)) => {
+                    let key = if key == self.key { custom.key_of(secret) } else { key.of(secret)? };
+                    STANDARD.encode(custom.mac(&key, Received { body, ..received }))
+                }
+            };
+            let matches = |claimed: &&Claimed| signature.as_bytes().ct_eq(claimed.base64.as_bytes()).into();
+            self.claimed.iter().find(matches).map(|claimed| claimed.encoding)
         })
     }
 }

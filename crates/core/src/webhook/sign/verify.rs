@@ -137,6 +137,6 @@ mod tests {
         assert!(!secret.verify_body(body, "UtAE5LaeNjrL33PUEQfh69YKw7UhrrkOL9tQN0+xIrI"));
         assert!(!secret.verify_body(b"{}", "UtAE5LaeNjrL33PUEQfh69YKw7UhrrkOL9tQN0+xIrI="));
         let verified = secret.verify_standard(RECEIVED, HEADER, SENT, TOLERANCE);
-        assert_eq!(verified, Err(VerificationError::UnsupportedSecret));
+        assert_eq!(verified, Err(VerificationError::Mismatch));
     }
 }

@@ -109,8 +109,18 @@ impl DroppedList {
 
     /// Deletes the event with the lowest number. Returns `false` if the list is empty.
     pub fn delete_oldest(&mut self) -> bool {
-        let oldest = self.by_seq.keys().next().copied();
+        let oldest = self.by_seq.first_key_value().map(|(seq, _)| *seq);
         oldest.inspect(|seq| self.lose(*seq)).is_some()
+    }
+
+    /// The lowest number in the list.
+    pub fn first_seq(&self) -> Option<u64> {
+        self.by_seq.keys().next().copied()
+    }
+
+    /// Removes the event with the lowest number, unless that is above `last_seq`. Returns whether it did.
+    pub fn remove_first_up_to(&mut self, last_seq: u64) -> bool {
+        self.first_seq().filter(|seq| *seq <= last_seq).and_then(|seq| self.remove(seq)).is_some()
     }
 
     /// Deletes the events of a contact. Returns how many there are.

@@ -25,6 +25,8 @@ pub struct WorkspaceState {
     pub endpoints: BTreeMap<EndpointId, EndpointState>,
     /// The ids of the endpoints, in the order of their creation.
     pub creation_order: Vec<EndpointId>,
+    /// The endpoints that have an external id, by that id.
+    pub external_ids: BTreeMap<String, EndpointId>,
     pub seen_ids: SeenIds,
     /// Events whose final part is missing, with the endpoint at which their last part ends.
     pub partial_events: BTreeMap<EventId, EndpointId>,
@@ -40,6 +42,7 @@ impl Default for WorkspaceState {
             token_generation: 0,
             endpoints: BTreeMap::new(),
             creation_order: Vec::new(),
+            external_ids: BTreeMap::new(),
             seen_ids: SeenIds::default(),
             partial_events: BTreeMap::new(),
             error_quota: ErrorQuota::default(),

@@ -415,8 +415,9 @@ fn a_response_keeps_its_first_lines_and_braces_stay_text() {
 
 #[test]
 fn the_owner_of_a_disabled_webhook_is_asked_to_enable_it_and_not_to_resend() {
-    let text = email(&notice(NoticeKind::Warning, "expiring"), &facts("en", "Acme", "")).text;
-    assert!(text.contains("Enable the webhook") && !text.contains("/dropped"), "{text}");
+    let email = email(&notice(NoticeKind::Warning, "expiring"), &facts("en", "Acme", ""));
+    assert!(email.html.contains("Enable the webhook") && email.text.contains("select Enable"), "{}", email.html);
+    assert!(!email.html.contains("/dropped") && !email.text.contains("/dropped"), "{}", email.text);
 }
 
 #[test]

@@ -64,8 +64,8 @@ local function set_kept_aside(lane)
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
 
--- Drops the head of a lane, or the first event behind it. `keep` adds it to the dropped list.
-local function drop_event(lane, is_head, reason, keep)
+-- Takes the head out of a lane, or the first event behind it. Returns it, and the list of its metadata and body.
+local function remove_event(lane, is_head)
   set_kept_aside(lane)
   local endpoint = lane.endpoint
   local head = not is_head and call('LPOP', lane.queue, 2)
@@ -76,6 +76,12 @@ local function drop_event(lane, is_head, reason, keep)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
   if is_head then clear_head(lane) end
+  return event, dropped
+end
+
+-- Drops the head of a lane, or the first event behind it. `keep` adds it to the dropped list.
+local function drop_event(lane, is_head, reason, keep)
+  local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)
     if not keep then count_gone(endpoint, event.seq) end
@@ -104,8 +110,9 @@ end
 -- Names of lanes that lost their last event.
 local emptied_lanes = {}
 
--- Drops up to `limit` events of an endpoint for which `must_drop` is true, oldest first. Returns how many were dropped.
-local function drop_oldest(endpoint, limit, reason, keep, must_drop, can_drop_leased)
+-- Calls `remove(lane, is_head)` for up to `limit` events of an endpoint for which `must_drop` is true, oldest first. Returns how
+-- many these are.
+local function remove_oldest(endpoint, limit, must_drop, can_drop_leased, remove)
   if limit <= 0 then return 0 end
   local first, count = {}, 0
   for _, lane in ipairs(endpoint.lanes) do first[lane] = first_droppable(lane, can_drop_leased) end
@@ -116,7 +123,7 @@ local function drop_oldest(endpoint, limit, reason, keep, must_drop, can_drop_le
       if is_older and must_drop(first[lane]) then oldest = lane end
     end
     if not oldest then break end
-    drop_event(oldest, first[oldest].is_head, reason, keep)
+    remove(oldest, first[oldest].is_head)
     count = count + 1
     if oldest.waiting_events == 0 then
       set_state(oldest, IDLE)
@@ -124,6 +131,13 @@ local function drop_oldest(endpoint, limit, reason, keep, must_drop, can_drop_le
     end
     first[oldest] = first_droppable(oldest, can_drop_leased)
   end
+  return count
+end
+
+-- Drops such events, and announces them. Returns how many were dropped.
+local function drop_oldest(endpoint, limit, reason, keep, must_drop, can_drop_leased)
+  local function drop(lane, is_head) drop_event(lane, is_head, reason, keep) end
+  local count = remove_oldest(endpoint, limit, must_drop, can_drop_leased, drop)
   if count > 0 then count_drops(endpoint, reason, count) end
   return count
 end

@@ -156,3 +156,11 @@ local function admit(lane, makes_attempt, is_repeat)
   end
   return STEP_NEXT
 end
+
+-- Ends the automatic recovery of a disabled endpoint.
+local function end_recovery(endpoint)
+  local health = health_of(endpoint)
+  if health.is_probing == 0 then return end
+  health.is_probing, health.prober, health.not_before_ms = 0, '', 0
+  save_health(endpoint)
+end

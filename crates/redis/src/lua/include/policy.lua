@@ -8,9 +8,10 @@ local policy = read_policy(ARGV[2])
 -- A lane has a few kept payloads more than the limit, so that not every delivery deletes one.
 local KEPT_MAX = policy.log_payloads + math.min(16, policy.log_payloads)
 
--- Whether a plan includes webhooks, in any letter case. Without an argument, it is the default plan.
+-- Whether a plan includes webhooks, in any letter case. `*` stands for all. Without an argument, it is the default plan.
 local function includes_webhooks(plan)
   local line = '\n' .. (plan or policy.default_plan) .. '\n'
   return string.find(policy.entitled_plans, line, 1, true) ~= nil
+    or string.find(policy.entitled_plans, '\n*\n', 1, true) ~= nil
     or string.find(string.lower(policy.entitled_plans), string.lower(line), 1, true) ~= nil
 end

@@ -13,7 +13,11 @@ local function wants_head(config, lane)
   if event.resent == 1 then return true end
   local subscriptions = cjson.decode(config).events
   for i = 1, #subscriptions do
-    if subscriptions[i] == event.event_type or subscriptions[i] == '*' then return true end
+    local wanted = subscriptions[i]
+    if wanted == event.event_type then return true end
+    if string.sub(wanted, -1) == '*' and string.sub(event.event_type, 1, #wanted - 1) == string.sub(wanted, 1, -2) then
+      return true
+    end
   end
   return false
 end

@@ -32,26 +32,31 @@ pub enum Encoding {
 impl Claimed {
     /// The signatures in `webhook-signature`.
     pub fn in_standard_header(header: &str) -> Vec<Self> {
-        header.split_ascii_whitespace().take(SIGNATURES_MAX).filter_map(Self::parse).collect()
+        header.split_ascii_whitespace().take(SIGNATURES_MAX).filter_map(|text| Self::parse(text, MAC_BYTES)).collect()
     }
 
     /// The signature in `X-Webhook-Signature`.
     pub fn in_body_header(header: &str) -> Vec<Self> {
-        Self::parse(header.trim()).into_iter().collect()
+        Self::parse(header.trim(), MAC_BYTES).into_iter().collect()
     }
 
-    fn parse(text: &str) -> Option<Self> {
+    /// The signatures among some texts, if they have this size.
+    pub fn among(texts: &[&str], mac_bytes: usize) -> Vec<Self> {
+        texts.iter().take(SIGNATURES_MAX).filter_map(|text| Self::parse(text, mac_bytes)).collect()
+    }
+
+    fn parse(text: &str, mac_bytes: usize) -> Option<Self> {
         let text = PREFIXES.iter().find_map(|prefix| text.strip_prefix(prefix)).unwrap_or(text);
-        let (mac, encoding) = match from_hexadecimal(text) {
+        let (mac, encoding) = match from_hexadecimal(text, mac_bytes) {
             Some(mac) => (mac, Encoding::Hexadecimal),
             None => (LENIENT.decode(text.replace('-', "+").replace('_', "/")).ok()?, Encoding::Base64),
         };
-        (mac.len() == MAC_BYTES).then(|| Self { base64: STANDARD.encode(mac), encoding })
+        (mac.len() == mac_bytes).then(|| Self { base64: STANDARD.encode(mac), encoding })
     }
 }
 
-fn from_hexadecimal(text: &str) -> Option<Vec<u8>> {
-    if text.len() != 2 * MAC_BYTES || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
+fn from_hexadecimal(text: &str, mac_bytes: usize) -> Option<Vec<u8>> {
+    if text.len() != 2 * mac_bytes || !text.bytes().all(|byte| byte.is_ascii_hexdigit()) {
         return None;
     }
     (0..text.len()).step_by(2).map(|at| u8::from_str_radix(&text[at..at + 2], 16).ok()).collect()

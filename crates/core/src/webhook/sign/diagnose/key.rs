@@ -4,19 +4,8 @@ use std::borrow::Cow;
 use std::fmt;
 
 use base64::Engine as _;
-use base64::alphabet::STANDARD;
-use base64::engine::DecodePaddingMode;
-use base64::engine::general_purpose::{GeneralPurpose, GeneralPurposeConfig};
 
-use crate::webhook::sign::{LENIENT, PREFIX, Secret};
-
-/// Decodes like Node's `Buffer.from(text, "base64")`, which ignores incomplete bytes at the end.
-const IGNORING_THE_END: GeneralPurpose = GeneralPurpose::new(
-    &STANDARD,
-    GeneralPurposeConfig::new()
-        .with_decode_allow_trailing_bits(true)
-        .with_decode_padding_mode(DecodePaddingMode::Indifferent),
-);
+use crate::webhook::sign::{IGNORING_THE_END, LENIENT, PREFIX, Secret};
 
 /// A part of a secret that can be the key of an HMAC.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

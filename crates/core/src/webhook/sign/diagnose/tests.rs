@@ -5,6 +5,7 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::decide::json::compact;
+use crate::webhook::sign::Signature;
 
 const NOW: Duration = Duration::from_secs(1_769_850_000);
 const BODY: &str =
@@ -84,7 +85,7 @@ fn a_valid_signature_names_the_secrets_that_made_it() {
     let during_a_rotation = format!("v1,{} v1,{}", of(&secret(1)), of(&secret(2)));
     let headers = with_signatures(&during_a_rotation, secret(2).sign_body(BODY.as_bytes()).as_str());
     let diagnosis = known.diagnose(&headers, BODY);
-    assert_eq!(diagnosis, Diagnosis { standard: Ok(vec![0, 1]), body: Ok(vec![1]) });
+    assert_eq!(diagnosis, Diagnosis { standard: Ok(vec![0, 1]), body: Ok(vec![1]), custom: None });
     assert!(diagnosis.is_genuine() && !diagnosis.is_unexplained());
 }
 
@@ -139,7 +140,7 @@ fn a_wrong_notation_of_the_signature_is_recognised() {
     }
     let only_body = with_signatures(&format!("v1,{body}"), body);
     let diagnosis = known.diagnose(&only_body, BODY);
-    assert_eq!(diagnosis, Diagnosis { standard: Err(Mistake::OnlyBodySigned), body: Ok(vec![0]) });
+    assert_eq!(diagnosis, Diagnosis { standard: Err(Mistake::OnlyBodySigned), body: Ok(vec![0]), custom: None });
 }
 
 #[test]

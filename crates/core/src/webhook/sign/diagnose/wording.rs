@@ -3,6 +3,7 @@
 use std::fmt;
 
 use super::Mistake;
+use crate::decide::custom_signature::Encoding;
 
 impl Mistake {
     /// All values of [`Mistake::code`].
@@ -33,7 +34,7 @@ impl Mistake {
             Self::WrongKey { .. } => "wrong_key",
             Self::OnlyBodySigned => "only_body_signed",
             Self::Hexadecimal => "hexadecimal",
-            Self::WrongFormat => "wrong_format",
+            Self::WrongFormat | Self::NotInFormat { .. } => "wrong_format",
             Self::OuterWhitespace => "outer_whitespace",
             Self::Reserialized { .. } => "reserialized",
             Self::BodyChanged { .. } => "body_changed",
@@ -48,7 +49,7 @@ impl fmt::Display for Mistake {
             Self::MissingHeader(name) => {
                 write!(f, "the request has no `{name}` header; check whether a proxy removes it")
             }
-            Self::InvalidTimestamp => f.write_str("`webhook-timestamp` is not a number of Unix seconds"),
+            Self::InvalidTimestamp => f.write_str("the timestamp of the request is not a number of Unix seconds"),
             Self::OutsideTolerance { age_seconds } => {
                 let relation = if *age_seconds < 0 { "after" } else { "before" };
                 let seconds = age_seconds.unsigned_abs();
@@ -70,6 +71,13 @@ impl fmt::Display for Mistake {
                 "the signature is not written correctly: `webhook-signature` has `v1,` before each signature, and all \
                  signatures are in padded base64",
             ),
+            Self::NotInFormat { format, encoding } => {
+                let encoding = match encoding {
+                    Encoding::Hex => "lower-case hexadecimal",
+                    Encoding::Base64 => "padded base64",
+                };
+                write!(f, "the signature is not written correctly: the header is `{format}`, with the signature in {encoding}")
+            }
             Self::OuterWhitespace => f.write_str(
                 "whitespace was added or removed at the start or the end of the body, such as a final newline; verify the \
                  raw body",

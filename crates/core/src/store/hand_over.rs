@@ -1,0 +1,77 @@
+//! Takes an endpoint over from another sender (contract, section 4): the events that the other sender has delivered are
+//! removed, and the endpoint is enabled.
+//!
+//! Events are removed from the oldest to the newest, in steps, and the step that removes the named event also enables the
+//! endpoint. A handover that is interrupted therefore needs no record: the named event still waits, and the same request
+//! continues.
+//!
+//! Discarding cannot do this: it announces the events as dropped, and offers them for resending.
+
+use std::time::Duration;
+
+use super::lease::{LEASE_MARGIN, LEASE_POLL_INTERVAL};
+use super::{AdminStore, Result, StoreError};
+use crate::decide::ids::{EndpointId, WorkspaceId};
+
+/// The number of events that one step removes.
+pub const HANDOVER_STEP_EVENTS: usize = 500;
+
+/// One step of a handover.
+///
+/// The step removes the events up to a number, lowest first: those in the dropped list, and then those that wait. They
+/// leave no notice and no history, and those that are gone are no longer counted. If none is left, the endpoint is enabled as by
+/// [`AdminStore::enable`]. Otherwise its automatic recovery ends: a probe would deliver an event that is to be removed.
+///
+/// Nothing happens if the endpoint is enabled or does not exist.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct HandoverRequest {
+    /// The number of the last event that the other sender has delivered.
+    pub last_seq: u64,
+    /// The maximum number of events to remove.
+    pub limit: usize,
+}
+
+/// The result of a step.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum HandoverStep {
+    /// This many events were removed, and the endpoint is enabled or does not exist.
+    Done(u64),
+    /// This many events were removed, and more are left.
+    More(u64),
+    /// Nothing was done, because an attempt is in progress.
+    Leased,
+}
+
+/// Removes the events up to a number and enables the endpoint. It first waits for attempts in progress, which take at most
+/// `timeout`. `count` gets the number of events that each step has removed.
+///
+/// # Errors
+///
+/// Those of the store. The endpoint may then still be disabled.
+pub async fn hand_over(
+    store: &(impl AdminStore + ?Sized),
+    workspace: &WorkspaceId,
+    endpoint: &EndpointId,
+    last_seq: u64,
+    timeout: Duration,
+    mut count: impl FnMut(u64),
+) -> Result<()> {
+    let request = HandoverRequest { last_seq, limit: HANDOVER_STEP_EVENTS };
+    let mut waited = Duration::ZERO;
+    loop {
+        match store.hand_over(workspace, endpoint, request).await? {
+            HandoverStep::Done(removed) => {
+                count(removed);
+                return Ok(());
+            }
+            HandoverStep::More(removed) => count(removed),
+            HandoverStep::Leased if waited > timeout + LEASE_MARGIN => {
+                return Err(StoreError::Unavailable("attempts to this endpoint are still in progress".to_owned()));
+            }
+            HandoverStep::Leased => {
+                tokio::time::sleep(LEASE_POLL_INTERVAL).await;
+                waited += LEASE_POLL_INTERVAL;
+            }
+        }
+    }
+}

@@ -1,0 +1,50 @@
+-- Removes the events that another sender has delivered, and then enables the endpoint. One bounded step; `HandoverRequest` has
+-- the rules.
+--
+-- ARGV[4]  the version of the lane generations by which the lanes were named
+-- ARGV[5]  the number of the last event to remove
+-- ARGV[6]  the maximum number of events to remove
+-- Returns {result, events removed}. The result is `done`, `more` (call again), `leased` (an attempt is in progress) or
+--         `changed` (read the lane generations and call again).
+--
+--@flags allow-oom
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled
+--@keys workspace key failures
+--@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
+--@keys lane queue kept
+--@include dropped endpoint_state release backlog
+local endpoint, last_seq, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
+if not exists(endpoint) or endpoint.is_enabled == 1 then return {'done', 0} end
+if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0} end
+for _, lane in ipairs(endpoint.lanes) do
+  if is_leased(lane) then return {'leased', 0} end
+end
+
+local dropped_ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '-inf', ARGV[5], 'LIMIT', 0, limit + 1)
+local removed = math.min(limit, #dropped_ids)
+for i = 1, removed do delete_dropped(endpoint, dropped_ids[i]) end
+local list = dropped_list(endpoint)
+if list.gone > 0 and list.gone_seq <= last_seq then
+  list.gone, list.gone_seq = 0, 0
+  save_dropped_list(endpoint)
+end
+
+local function was_delivered(event) return event.seq <= last_seq end
+local function is_any_lane() return true end
+local function delete(lane, is_head) release_body(endpoint.workspace.partition, remove_event(lane, is_head).body_id) end
+removed = removed + remove_oldest(endpoint, limit - removed, was_delivered, is_any_lane, delete)
+
+local is_unfinished = #dropped_ids > limit
+for _, lane in ipairs(endpoint.lanes) do
+  local first = first_droppable(lane, is_any_lane)
+  is_unfinished = is_unfinished or first and was_delivered(first)
+end
+if is_unfinished then
+  end_recovery(endpoint)
+  save_and_release()
+  return {'more', removed}
+end
+enable(endpoint, 'manual')
+release_lanes(endpoint, true)
+save()
+return {'done', removed}

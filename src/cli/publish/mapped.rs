@@ -1,0 +1,155 @@
+//! `recadero publish --check` with sources: shows what sample messages would become, by the code that the service runs.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use anyhow::{Context, bail, ensure};
+use bytes::Bytes;
+use recadero_core::decide::event::Event;
+use recadero_core::decide::input::json;
+use recadero_core::decide::sources::Sources;
+use recadero_core::decide::text::escape_invisible;
+use recadero_core::message::{FieldValue, Message, Properties, Tag};
+use serde::Deserialize;
+use serde_json::Value;
+use serde_json::value::RawValue;
+
+use super::source::File;
+use super::splitter;
+use crate::config::EventRules;
+
+/// The fields of a [`Sample`]. A value with any other field is a body.
+const FIELDS: [&str; 5] = ["exchange", "routing_key", "headers", "properties", "body"];
+
+/// A message with all that a mapping can read.
+#[derive(Deserialize)]
+struct Sample {
+    /// Defaults to that of the first source.
+    exchange: Option<String>,
+    #[serde(default)]
+    routing_key: String,
+    #[serde(default)]
+    headers: BTreeMap<String, Value>,
+    #[serde(default)]
+    properties: SampleProperties,
+    body: Box<RawValue>,
+}
+
+#[derive(Deserialize, Default)]
+#[serde(deny_unknown_fields)]
+struct SampleProperties {
+    message_id: Option<String>,
+    correlation_id: Option<String>,
+    #[serde(rename = "type")]
+    kind: Option<String>,
+    app_id: Option<String>,
+    user_id: Option<String>,
+    reply_to: Option<String>,
+    cluster_id: Option<String>,
+    content_type: Option<String>,
+    timestamp: Option<u64>,
+}
+
+/// Prints the event or the rejection of each of the first `count` messages. Fails if one is rejected.
+pub async fn check(path: &Path, count: Option<u64>, sources: &Sources, rules: &EventRules) -> anyhow::Result<()> {
+    let mut file = File::open(path).await?;
+    let (mut checked, mut rejected) = (0_u64, 0_u64);
+    while count.is_none_or(|count| checked < count)
+        && let Some(splitter::Value { line, json }) = file.next_value().await?
+    {
+        checked += 1;
+        let message = message(json, sources).with_context(|| format!("line {line}"))?;
+        match message.decode_with(sources, &rules.types, rules.event_bytes_max) {
+            Ok(event) => println!("line {line}: accepted\n{}", describe(&event, &message, sources)),
+            Err(rejection) if rules.types.unknown().discards(&rejection) => {
+                println!("line {line}: ignored: {}", escape_invisible(&rejection.detail));
+            }
+            Err(rejection) => {
+                rejected += 1;
+                println!("line {line}: rejected: {}", escape_invisible(&rejection.to_string()));
+            }
+        }
+    }
+    ensure!(rejected == 0, "{rejected} of {checked} messages would be rejected");
+    println!("{checked} messages checked: none would be rejected");
+    Ok(())
+}
+
+fn describe(event: &Event, message: &Message, sources: &Sources) -> String {
+    let mapping = sources.of(message).map(|source| &source.mapping);
+    let is_generated = mapping.is_some_and(|mapping| mapping.generates_ids());
+    let id = if is_generated { "(generated; redeliveries are not recognised)" } else { event.id.as_str() };
+    let order_key = mapping.and_then(|mapping| mapping.order_key(message));
+    let payload = String::from_utf8_lossy(&event.body);
+    let rows = [
+        ("workspace", event.workspace.as_str()),
+        ("event_type", event.event_type.as_str()),
+        ("event_id", id),
+        ("order_key", order_key.as_deref().unwrap_or("(none)")),
+        ("payload", &payload),
+    ];
+    let printable = |text: &str| Vec::from_iter(text.lines().map(escape_invisible)).join("\n");
+    rows.map(|(name, value)| format!("  {name:<12}{}", printable(value))).join("\n")
+}
+
+/// The message that a value of the file stands for: a [`Sample`], or only a body.
+fn message(json: Vec<u8>, sources: &Sources) -> anyhow::Result<Message> {
+    let mut message = Message {
+        tag: Tag(0),
+        routing_key: String::new(),
+        properties: Properties::default(),
+        body: Bytes::from(json),
+        redelivered: false,
+    };
+    let mut exchange = sources.as_slice().first().context("there is no source")?.exchange.clone();
+    if is_sample(&message.body) {
+        let sample = json::read::<Sample>(std::str::from_utf8(&message.body)?);
+        // The place of the mistake would count from the beginning of the sample.
+        let sample = sample.map_err(|mistake| anyhow::anyhow!("{}: {}", mistake.field, mistake.sentence))?;
+        exchange = sample.exchange.unwrap_or(exchange);
+        if !sources.has_exchange(&exchange) {
+            bail!("no source has the exchange {exchange:?}; correct the sample, or add the source");
+        }
+        message.routing_key = sample.routing_key;
+        message.properties = properties(sample.properties, sample.headers);
+        message.body = Bytes::copy_from_slice(sample.body.get().as_bytes());
+    }
+    message.set_source(exchange.as_bytes());
+    Ok(message)
+}
+
+fn is_sample(json: &[u8]) -> bool {
+    serde_json::from_slice::<BTreeMap<String, &RawValue>>(json)
+        .is_ok_and(|fields| fields.contains_key("body") && fields.keys().all(|name| FIELDS.contains(&name.as_str())))
+}
+
+fn properties(given: SampleProperties, headers: BTreeMap<String, Value>) -> Properties {
+    Properties {
+        headers: headers.into_iter().map(|(name, value)| (name, header(value))).collect(),
+        message_id: given.message_id,
+        correlation_id: given.correlation_id,
+        kind: given.kind,
+        app_id: given.app_id,
+        user_id: given.user_id,
+        reply_to: given.reply_to,
+        cluster_id: given.cluster_id,
+        content_type: given.content_type,
+        timestamp: given.timestamp,
+        ..Properties::default()
+    }
+}
+
+fn header(value: Value) -> FieldValue {
+    match value {
+        Value::Null => FieldValue::Void,
+        Value::Bool(value) => FieldValue::Boolean(value),
+        Value::Number(number) => {
+            number.as_i64().map_or_else(|| FieldValue::Double(number.as_f64().unwrap_or_default()), FieldValue::Int64)
+        }
+        Value::String(text) => text.as_str().into(),
+        Value::Array(values) => FieldValue::Array(values.into_iter().map(header).collect()),
+        Value::Object(table) => {
+            FieldValue::Table(table.into_iter().map(|(name, value)| (name, header(value))).collect())
+        }
+    }
+}

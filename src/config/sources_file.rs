@@ -1,0 +1,233 @@
+//! The file with the sources (`RECADERO_SOURCES_FILE`), in YAML or JSON. `docs/examples/sources.yaml` is an example.
+//!
+//! An error names the file, the line, the field and the reason.
+
+use std::collections::BTreeSet;
+
+use recadero_amqp::topology::Topology;
+use recadero_core::decide::ids::{EventType, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::decide::input::json;
+use recadero_core::decide::input::mistake::Mistake;
+use recadero_core::decide::input::typed::{choice, clean};
+use recadero_core::decide::json::{POINTER_BYTES_MAX, Pointer};
+use recadero_core::decide::sources::{Format, Mapping, Origin, Origins, Property, Source, Sources};
+use recadero_core::message::WORKSPACE_HEADER;
+use serde::Deserialize;
+use serde::de::IgnoredAny;
+
+use super::ConfigError;
+use crate::input::{self, yaml};
+
+/// The maximum size of the file. A ConfigMap of Kubernetes cannot be larger.
+const FILE_BYTES_MAX: u64 = 1 << 20;
+
+/// The maximum number of binding keys in the file. Each is bound again in every check of the topology.
+const KEYS_MAX: usize = 1_024;
+
+/// The maximum length of an exchange's name, a binding key and a header's name in AMQP, in bytes.
+const NAME_BYTES_MAX: usize = 255;
+
+const PLACES: &str = "body, header, property, routing_key and value";
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct File {
+    sources: Vec<Entry>,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Entry {
+    exchange: String,
+    keys: Option<Vec<String>>,
+    format: Option<String>,
+    workspace: Option<Place>,
+    event_type: Option<Place>,
+    event_id: Option<Place>,
+    order_key: Option<Place>,
+    payload: Option<Place>,
+}
+
+/// Exactly one field is set.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Place {
+    body: Option<String>,
+    header: Option<String>,
+    property: Option<String>,
+    routing_key: Option<String>,
+    value: Option<String>,
+}
+
+/// A field of an entry, and what is wrong with it.
+type Problem = (String, String);
+
+/// Reads and validates the file, if there is one.
+pub fn read(path: Option<&str>, topology: &Topology) -> Result<Sources, ConfigError> {
+    let Some(path) = path else { return Ok(Sources::default()) };
+    let refuse = |problem| ConfigError::new("sources-file", problem);
+    let text = input::read_text(path, FILE_BYTES_MAX).map_err(|problem| refuse(format!("{path:?} {problem}")))?;
+    let is_json = path.to_ascii_lowercase().ends_with(".json");
+    parse(&text, is_json, topology).map_err(|mistake| refuse(format!("{path:?}: {mistake}")))
+}
+
+fn parse(text: &str, is_json: bool, topology: &Topology) -> Result<Sources, Mistake> {
+    if is_json {
+        // This reader explains mistakes in the syntax of JSON. The other one knows the line of each field.
+        json::read::<IgnoredAny>(text)?;
+    }
+    let document = yaml::Document::parse(text)?;
+    let (mut sources, mut bindings) = (Vec::new(), BTreeSet::new());
+    for (index, entry) in document.read::<File>()?.sources.into_iter().enumerate() {
+        let mistake = |(field, sentence): Problem| document.mistake(format!("sources[{index}].{field}"), sentence);
+        let source = source(entry, topology).map_err(mistake)?;
+        if let Some(key) = source.keys.iter().find(|key| !bindings.insert((source.exchange.clone(), (*key).clone()))) {
+            let sentence = format!("{key:?} is listed twice for this exchange; a message has only one mapping");
+            return Err(mistake(problem("keys", sentence)));
+        }
+        if bindings.len() > KEYS_MAX {
+            return Err(mistake(problem("keys", format!("the file has more than {KEYS_MAX} keys; use * and #"))));
+        }
+        sources.push(source);
+    }
+    Ok(Sources::new(sources))
+}
+
+fn problem(field: &str, sentence: impl Into<String>) -> Problem {
+    (field.to_owned(), sentence.into())
+}
+
+fn source(entry: Entry, topology: &Topology) -> Result<Source, Problem> {
+    let exchange = name(&entry.exchange).map_err(|sentence| problem("exchange", sentence))?;
+    if topology.has_exchange(&exchange) {
+        return Err(problem("exchange", "belongs to Recadero; name the exchange that your services publish to"));
+    }
+    let keys = entry.keys.as_ref().map_or(Ok(vec!["#".to_owned()]), |keys| check_keys(keys))?;
+    let origins = origins(entry)?;
+    if topology.queues > 1 && origins.workspace != Origin::Header(WORKSPACE_HEADER.to_owned()) {
+        let sentence = format!(
+            "must be {{header: {WORKSPACE_HEADER}}}, because RECADERO_AMQP_QUEUES is {} and RabbitMQ chooses the queue by \
+             that header; publish it, or use one queue",
+            topology.queues
+        );
+        return Err(problem("workspace", sentence));
+    }
+    Ok(Source { exchange, keys, mapping: Mapping::new(origins) })
+}
+
+fn check_keys(keys: &[String]) -> Result<Vec<String>, Problem> {
+    if keys.is_empty() {
+        return Err(problem("keys", "is empty; list the binding keys, or remove it to bind with \"#\""));
+    }
+    // The empty key is common for fanout exchanges.
+    let check = |(index, key): (usize, &String)| match key.as_str() {
+        "" => Ok(String::new()),
+        key => name(key).map_err(|sentence| problem(&format!("keys[{index}]"), sentence)),
+    };
+    keys.iter().enumerate().map(check).collect()
+}
+
+/// What the entry says, and otherwise what its format says.
+fn origins(entry: Entry) -> Result<Origins, Problem> {
+    let read = |field, place: Option<Place>| place.map(|place| origin(field, place)).transpose();
+    let format = entry.format.map(|text| one_of(&text, Format::ALL, Format::as_str)).transpose();
+    let format = format.map_err(|sentence| problem("format", sentence))?;
+    let (workspace, event_type) = (read("workspace", entry.workspace)?, read("event_type", entry.event_type)?);
+    let (event_id, order_key) = (read("event_id", entry.event_id)?, read("order_key", entry.order_key)?);
+    let payload = match read("payload", entry.payload)? {
+        None => None,
+        Some(Origin::Body(pointer)) => Some(pointer),
+        Some(_) => return Err(problem("payload", "must come from the body, as in {body: /data}")),
+    };
+    check_constants(workspace.as_ref(), event_type.as_ref(), event_id.as_ref())?;
+    let advice = "is missing; say where it is, as in {body: /tenant/id} or {header: workspace_id}";
+    let workspace = workspace.ok_or_else(|| problem("workspace", advice))?;
+    let Some(format) = format else {
+        let advice = "is missing; say where it is, as in {routing_key: true}, or set format";
+        let event_type = event_type.ok_or_else(|| problem("event_type", advice))?;
+        return Ok(Origins {
+            workspace,
+            event_type,
+            event_id,
+            order_key,
+            payload: payload.unwrap_or_else(Pointer::root),
+        });
+    };
+    let ready = format.origins(workspace);
+    Ok(Origins {
+        workspace: ready.workspace,
+        event_type: event_type.unwrap_or(ready.event_type),
+        event_id: event_id.or(ready.event_id),
+        order_key: order_key.or(ready.order_key),
+        payload: payload.unwrap_or(ready.payload),
+    })
+}
+
+/// Refuses constants with which every message would be rejected or discarded.
+fn check_constants(
+    workspace: Option<&Origin>,
+    event_type: Option<&Origin>,
+    event_id: Option<&Origin>,
+) -> Result<(), Problem> {
+    match (workspace, event_type, event_id) {
+        (Some(Origin::Value(text)), ..) if WorkspaceId::parse(text).is_none() => {
+            Err(problem("workspace.value", format!("is not valid; {WORKSPACE_RULE}")))
+        }
+        (_, Some(Origin::Value(text)), _) if EventType::parse(text).is_none() => {
+            Err(problem("event_type.value", "must have 1 to 128 characters of A-Z a-z 0-9 . _ -"))
+        }
+        (.., Some(Origin::Value(_))) => Err(problem(
+            "event_id",
+            "cannot be a constant, because all events but the first would be duplicates; remove it to generate ids",
+        )),
+        _ => Ok(()),
+    }
+}
+
+fn origin(field: &str, Place { body, header, property, routing_key, value }: Place) -> Result<Origin, Problem> {
+    let given = [
+        body.map(|text| ("body", pointer(&text, field == "payload").map(Origin::Body))),
+        header.map(|text| ("header", name(&text).map(Origin::Header))),
+        property.map(|text| ("property", one_of(&text, Property::ALL, Property::as_str).map(Origin::Property))),
+        routing_key.map(|text| ("routing_key", part_of_routing_key(&text))),
+        value.map(|text| ("value", Ok(Origin::Value(text)))),
+    ];
+    let mut given = given.into_iter().flatten();
+    match (given.next(), given.next()) {
+        (Some((place, origin)), None) => origin.map_err(|sentence| problem(&format!("{field}.{place}"), sentence)),
+        (Some((first, _)), Some((second, _))) => {
+            Err(problem(field, format!("has both {first} and {second}; remove one")))
+        }
+        (None, _) => Err(problem(field, format!("must have one of {PLACES}"))),
+    }
+}
+
+fn pointer(text: &str, may_be_root: bool) -> Result<Pointer, String> {
+    Pointer::parse(text).filter(|pointer| may_be_root || !pointer.is_root()).ok_or_else(|| {
+        format!(
+            "must be a JSON pointer of at most {POINTER_BYTES_MAX} bytes, such as /tenant/id; in a name, write ~ as ~0 \
+             and / as ~1"
+        )
+    })
+}
+
+fn part_of_routing_key(text: &str) -> Result<Origin, String> {
+    match (text.eq_ignore_ascii_case("true"), text.parse::<u8>()) {
+        (true, _) => Ok(Origin::RoutingKey),
+        (false, Ok(number)) => Ok(Origin::Segment(number.into())),
+        (false, Err(_)) => Err("must be true for the whole key, or the number of a segment, from 0".to_owned()),
+    }
+}
+
+fn name(text: &str) -> Result<String, String> {
+    let text = clean(text);
+    let is_valid = (1..=NAME_BYTES_MAX).contains(&text.len()) && !text.contains(char::is_control);
+    if is_valid { Ok(text.to_string()) } else { Err(format!("must be one line of 1 to {NAME_BYTES_MAX} bytes")) }
+}
+
+fn one_of<T: Copy, const N: usize>(text: &str, all: [T; N], name: fn(T) -> &'static str) -> Result<T, String> {
+    choice(text, all, |it| name(*it)).ok_or_else(|| format!("must be one of {}", all.map(name).join(", ")))
+}
+
+#[cfg(test)]
+mod tests;
