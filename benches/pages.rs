@@ -224,6 +224,7 @@ fn delivered(lease: &Lease) -> Commit {
         connect_times: ConnectTimes::default(),
         signed_ms: 1_700_000_000_000,
         signed_by: SignedBy::default(),
+        batch: None,
         resend: false,
         config_version: 1,
     };

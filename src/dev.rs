@@ -248,6 +248,7 @@ async fn create_endpoints(
             external_id: None,
             success: None,
             starts_disabled: false,
+            batch: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,

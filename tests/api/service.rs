@@ -381,6 +381,7 @@ impl Service {
                     connect_times: ConnectTimes::default(),
                     signed_ms: START_MS,
                     signed_by: lease.config.secrets.signed_by(START_MS),
+                    batch: None,
                     resend: false,
                     config_version: 1,
                 },

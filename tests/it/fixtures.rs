@@ -56,6 +56,7 @@ pub fn attempt_row(lease: &Lease, outcome: Outcome) -> AttemptRow {
         connect_times: ConnectTimes::default(),
         signed_ms: 1_767_225_600_000,
         signed_by: SignedBy::default(),
+        batch: None,
         resend: lease.event.resend,
         config_version: 1,
     }

@@ -9,6 +9,7 @@
 
 pub mod attempt;
 pub mod audit;
+pub mod batch;
 pub mod client_certificate;
 pub mod conditions;
 pub mod custom_signature;

@@ -100,6 +100,14 @@ impl<K: Eq + Hash + Clone> Permit<K> {
         self.count += more;
         Ok(())
     }
+
+    /// Returns the permits beyond `count`.
+    pub fn shrink_to(&mut self, count: usize) {
+        let excess = self.count.saturating_sub(count);
+        self.shared.total.add_permits(excess);
+        self.share.add_permits(excess);
+        self.count -= excess;
+    }
 }
 
 impl<K> Shared<K> {
@@ -110,8 +118,7 @@ impl<K> Shared<K> {
 
 impl<K: Eq + Hash + Clone> Drop for Permit<K> {
     fn drop(&mut self) {
-        self.shared.total.add_permits(self.count);
-        self.share.add_permits(self.count);
+        self.shrink_to(0);
         let mut by_key = self.shared.lock();
         if let Some(share) = by_key.get_mut(&self.key) {
             share.users -= 1;

@@ -3,6 +3,7 @@
 
 pub mod access_tokens;
 mod authorization;
+pub mod batch;
 pub mod challenge;
 pub mod client_certificate;
 pub mod custom_headers;

@@ -37,6 +37,9 @@ use crate::turns::Turns;
 /// The maximum number of commits in one call. It bounds the time for which one script blocks the store.
 pub const COMMITS_PER_CALL_MAX: usize = 32;
 
+/// A call takes no further commit once its batches have this many followers, for the same reason.
+const FOLLOWERS_PER_CALL: usize = 512;
+
 /// The maximum number of calls in flight for each call group. A second one starts only when the next is full.
 const CALLS_IN_FLIGHT_MAX: usize = 4;
 
@@ -165,8 +168,7 @@ impl CommitQueue {
             }
             let mut commits = {
                 let mut queue = group.lock();
-                let next = std::iter::from_fn(|| queue.waiting.pop(|_| true));
-                let commits: Vec<_> = next.take(COMMITS_PER_CALL_MAX).collect();
+                let commits = queue.take_call();
                 if commits.is_empty() {
                     queue.calls_in_flight -= 1;
                     return;
@@ -242,6 +244,21 @@ impl CommitQueue {
 
     fn group(&self, partition: Partition) -> &GroupQueue {
         &self.groups[usize::from(self.components.store.call_group(partition))]
+    }
+}
+
+impl QueueState {
+    /// Takes the commits of the next call.
+    fn take_call(&mut self) -> Vec<PendingCommit> {
+        let (mut commits, mut followers) = (Vec::new(), 0);
+        while commits.len() < COMMITS_PER_CALL_MAX
+            && followers < FOLLOWERS_PER_CALL
+            && let Some(pending) = self.waiting.pop(|_| true)
+        {
+            followers += pending.commit.finished_followers().len();
+            commits.push(pending);
+        }
+        commits
     }
 }
 

@@ -20,6 +20,7 @@
 //! - The rules are in `decide`: what counts as delivered, and what follows a failure.
 
 pub mod announce;
+mod batches;
 mod claims;
 mod cold_starts;
 mod commits;

@@ -36,6 +36,7 @@ use tokio_util::task::TaskTracker;
 use self::known_configs::{KnownConfigs, RoutingVersions};
 use self::timers::Timers;
 pub use self::waker::Waker;
+use crate::batches::BatchBudget;
 use crate::claims::PollResult;
 use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
@@ -178,6 +179,7 @@ impl Scheduler {
             contended: PerPool::default(),
             draining: AtomicBool::new(false),
             predecessors: Predecessors::default(),
+            batches: BatchBudget::default(),
         };
         let context = Arc::new(context);
         let permits = Permits::new(options.inflight_max, options.slow_max);

@@ -1,23 +1,25 @@
-//! Works on one leased lane: sends the head, commits the outcome, and continues with the next event until its turn is
-//! over.
+//! Works on one leased lane: sends the head, alone or in a batch, commits the outcome, and continues with the next event
+//! until its turn is over.
+
+mod report;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use recadero_core::decide::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
-use recadero_core::decide::health::{FailureScope, failure_scope};
-use recadero_core::decide::ids::{LaneId, Partition};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::decide::ids::Partition;
 use recadero_core::decide::policy::Policy;
 use recadero_core::decide::retry::AfterFailure;
 use recadero_core::decide::subscription::SkipReason;
 use recadero_core::decide::{retry, subscription};
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::observe::trace::{AttemptAttributes, EventAttributes};
-use recadero_core::store::lease::{Commit, CommitResult, Lease, NextStep, Pool};
+use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
+use recadero_core::webhook::batch::Batch;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
 
+use self::report::Report;
+use crate::batches::BatchBudget;
 use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::members::Members;
@@ -25,7 +27,7 @@ use crate::per_pool::PerPool;
 use crate::permits::AttemptSlot;
 use crate::predecessors::Predecessors;
 
-/// A turn is over after this many events, if other lanes wait for the permit or another process owns the partition.
+/// A turn is over after this many events or batches, if other lanes wait for the permit or another process owns the partition.
 const TURN_EVENTS_MAX: u32 = 64;
 
 /// A turn is also over after this time, under the same conditions.
@@ -49,6 +51,7 @@ pub struct WorkerContext {
     /// Set at shutdown. No attempt may start after that.
     pub draining: AtomicBool,
     pub predecessors: Predecessors,
+    pub batches: BatchBudget,
 }
 
 /// The state in which a worker left its lane.
@@ -83,25 +86,29 @@ async fn deliver(
     let turn_started_at = clock.monotonic();
     let mut events = 0;
     loop {
+        let event = &lease.event;
+        let skip = subscription::skip_reason(&lease.config.events, &event.event_type, event.resend, event.is_erased());
+        let (batch, _reserved_bytes) = match lease.config.batch.filter(|_| skip.is_none()) {
+            Some(limits) => Some(context.batches.fill(&*context.components.store, &lease, limits).await).unzip(),
+            None => (None, None),
+        };
         let now = clock.monotonic();
         let is_late = now.saturating_sub(requested_at) > BEGIN_WITHIN;
         if context.draining.load(Ordering::Relaxed) || is_late {
             return give_back(context, &lease).await;
         }
-        let event = &lease.event;
-        let handled =
-            match subscription::skip_reason(&lease.config.events, &event.event_type, event.resend, event.is_erased()) {
-                Some(reason) => HandledEvent::skipped(context, &lease, reason),
-                None => match attempt(context, slot, &lease, now, requested_at + BEGIN_WITHIN).await {
-                    Ok(handled) => handled,
-                    Err(Postponed(shortage)) => {
-                        let (lane, event_id, traceparent) = (&lease.lane, &event.id, event.traceparent.as_deref());
-                        let telemetry = &context.components.telemetry;
-                        telemetry.emit(&TelemetryEvent::Postponed { lane, event_id, traceparent, shortage });
-                        return postpone(context, slot, &lease, shortage).await;
-                    }
-                },
-            };
+        let handled = match skip {
+            Some(reason) => HandledEvent::skipped(context, &lease, reason),
+            None => match attempt(context, slot, &lease, batch, now, requested_at + BEGIN_WITHIN).await {
+                Ok(handled) => handled,
+                Err(Postponed(shortage)) => {
+                    let (lane, event_id, traceparent) = (&lease.lane, &event.id, event.traceparent.as_deref());
+                    let telemetry = &context.components.telemetry;
+                    telemetry.emit(&TelemetryEvent::Postponed { lane, event_id, traceparent, shortage });
+                    return postpone(context, slot, &lease, shortage).await;
+                }
+            },
+        };
         events += 1;
 
         let turn_time = handled.ended_at.saturating_sub(turn_started_at);
@@ -112,21 +119,22 @@ async fn deliver(
         let takes_next = !(slot.is_slow() || must_yield || context.draining.load(Ordering::Relaxed));
         requested_at = clock.monotonic();
         let commit = commit_of(&lease, &handled, takes_next, context.policy.retry_after_max);
+        let pool = commit.pool_after(lease.pool);
         let committed = context.commits.commit(partition, commit, handled.ended_at).await;
-        report(context, &lease, &handled, &committed, *predecessor_ended_at);
+        Report {
+            context,
+            lease: &lease,
+            handled: &handled,
+            committed: &committed,
+            predecessor_ended_at: *predecessor_ended_at,
+        }
+        .emit();
         let is_empty = matches!(committed.next_step, NextStep::Idle | NextStep::Lost | NextStep::Gone);
         *predecessor_ended_at = (!is_empty).then_some(handled.ended_at_unix);
         match committed.next_step {
             NextStep::Next(next_lease) => lease = next_lease,
             NextStep::Ready => return Yielded::Ready,
-            NextStep::Waiting { wait, .. } => {
-                let pool = match handled.outcome {
-                    Outcome::Delivered => Pool::Healthy,
-                    Outcome::Failed(_) => Pool::Suspect,
-                    Outcome::Skipped(_) => lease.pool,
-                };
-                return Yielded::Waiting(pool, wait);
-            }
+            NextStep::Waiting { wait, .. } => return Yielded::Waiting(pool, wait),
             NextStep::Idle | NextStep::Held | NextStep::Lost | NextStep::Gone => return Yielded::NothingToDo,
         }
     }
@@ -136,13 +144,14 @@ async fn attempt(
     context: &WorkerContext,
     slot: &AttemptSlot,
     lease: &Lease,
+    batch: Option<Batch>,
     now: Duration,
     begin_by: Duration,
 ) -> Result<HandledEvent, Postponed> {
     let clock = &context.components.clock;
     let signed_at = clock.unix();
     slot.begin(now);
-    let attempted = context.endpoints.send(lease, signed_at, begin_by).await?;
+    let attempted = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?;
     let success = lease.config.success_under(&context.policy);
     let outcome = attempted.result.outcome(success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
@@ -151,6 +160,7 @@ async fn attempt(
         outcome,
         next: retry::after_failure(lease.attempt, &context.policy.retry_delays).under(on_exhausted),
         attempted: Some(attempted),
+        batch,
         signed_at,
         ended_at: clock.monotonic(),
         ended_at_unix: clock.unix(),
@@ -183,6 +193,8 @@ async fn give_back(context: &WorkerContext, lease: &Lease) -> Yielded {
 struct HandledEvent {
     /// `None` if the event was skipped.
     attempted: Option<FinishedAttempt>,
+    /// The batch that began with it.
+    batch: Option<Batch>,
     outcome: Outcome,
     next: AfterFailure,
     /// The Unix time in the signature. For a skipped event, when it was skipped.
@@ -198,6 +210,7 @@ impl HandledEvent {
         let (unix, monotonic) = (clock.unix(), clock.monotonic());
         Self {
             attempted: None,
+            batch: None,
             outcome: Outcome::Skipped(reason),
             next: retry::after_failure(lease.attempt, &context.policy.retry_delays),
             signed_at: unix,
@@ -219,100 +232,9 @@ pub fn skipped_commit_for_tests(context: &WorkerContext, lease: &Lease) -> Commi
 
 fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, retry_after_max: Duration) -> Commit {
     let attempted = handled.attempted.as_ref();
-    let row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
+    let mut row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
+    row.batch = handled.batch.as_ref().map(|batch| batch.label);
+    let followers = handled.batch.as_ref().map(|batch| batch.followers.clone()).unwrap_or_default();
     let retry_after = attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(retry_after_max));
-    Commit { wants_next: takes_next, retry_after, ..Commit::of(lease, row, handled.next) }
-}
-
-/// Emits the trace, log line and metrics of a handled event. `predecessor_ended_at` is as in [`Predecessors`].
-fn report(
-    context: &WorkerContext,
-    lease: &Lease,
-    handled: &HandledEvent,
-    committed: &CommitResult,
-    predecessor_ended_at: Option<Duration>,
-) {
-    let HandledEvent { attempted, outcome, .. } = handled;
-    let telemetry = &context.components.telemetry;
-    if let Some(attempted) = attempted {
-        let event = &*lease.event;
-        let event_attributes = EventAttributes {
-            workspace: &lease.lane.workspace,
-            id: &event.id,
-            event_type: &event.event_type,
-            bytes: event.body.len(),
-        };
-        let step = AttemptAttributes {
-            lane: &lease.lane,
-            event: event_attributes,
-            traceparent: event.traceparent.as_deref(),
-            attempt: lease.attempt,
-            url: &lease.config.url,
-        };
-        telemetry.traces().record_attempt(&step, attempted, *outcome, handled.signed_at);
-    }
-    let (lane, event_id, event_type): (&LaneId, _, _) = (&lease.lane, &lease.event.id, &lease.event.event_type);
-    let traceparent = lease.event.traceparent.as_deref();
-    if matches!(committed.next_step, NextStep::Lost) {
-        telemetry.emit(&TelemetryEvent::LeaseLost { lane, event_id, traceparent });
-        return;
-    }
-    if let Outcome::Skipped(reason) = *outcome {
-        // The events of a deleted endpoint are already counted as dropped.
-        if !matches!(committed.next_step, NextStep::Gone) {
-            telemetry.emit(&TelemetryEvent::Skipped { lane, event_id, event_type, traceparent, reason });
-        }
-        return;
-    }
-    let received = Duration::from_millis(lease.event.at_ms);
-    let latency =
-        (*outcome == Outcome::Delivered && !lease.event.resend).then(|| handled.ended_at_unix.saturating_sub(received));
-    let retry_in = match committed.next_step {
-        NextStep::Waiting { wait, .. } if *outcome != Outcome::Delivered && !committed.dropped => Some(wait),
-        _ => None,
-    };
-    let detail = attempted.as_ref().map(FinishedAttempt::detail).filter(|detail| !detail.is_empty());
-    let status = attempted.as_ref().and_then(FinishedAttempt::status);
-    telemetry.emit(&TelemetryEvent::Attempted {
-        lane,
-        event_id,
-        event_type,
-        traceparent,
-        attempt: lease.attempt,
-        outcome: *outcome,
-        status,
-        detail: detail.as_deref(),
-        duration: handled.duration(),
-        reconnected: attempted.as_ref().is_some_and(|attempted| attempted.transport.reconnected),
-        latency,
-        queued: lease.attempt > 1
-            || lease.pool == Pool::Suspect
-            || predecessor_ended_at.is_some_and(|ended_at| received < ended_at),
-        retry_in,
-    });
-    if committed.dropped {
-        telemetry.emit(&TelemetryEvent::Dropped {
-            reason: DropReason::Retries,
-            count: 1,
-            workspace: &lane.workspace,
-            endpoint: Some(&lane.endpoint),
-            event_id: Some(event_id),
-            traceparent,
-        });
-    }
-    if committed.disabled {
-        telemetry.emit(&TelemetryEvent::Disabled {
-            workspace: &lane.workspace,
-            endpoint: &lane.endpoint,
-            reason: match failure_scope(*outcome, status, context.policy.gone) {
-                _ if committed.exhausted => DisableReason::Exhausted,
-                FailureScope::Gone => DisableReason::Gone,
-                FailureScope::Event | FailureScope::Endpoint | FailureScope::TokenServer => DisableReason::Quota,
-            },
-        });
-    }
-    if committed.recovered {
-        let (workspace, endpoint) = (&lane.workspace, &lane.endpoint);
-        telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Recovered });
-    }
+    Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }
 }

@@ -1,7 +1,7 @@
 //! Records the outcomes of attempts, and reads the next events of their lanes.
 //!
 //! A group of deliveries goes to the script `commit_deliveries`, which is short and covers the usual case. Commits that
-//! it leaves out, and groups with another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller
+//! it leaves out, and groups with a batch or another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller
 //! repeats the whole group. What was committed before then has the same result again.
 
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, LeaseReply, OutcomeCode, ScopeCode, Step,
 };
 use crate::scripts::Script;
-use crate::{RedisStore, frame, scripts};
+use crate::{RedisStore, followers, frame, scripts};
 
 impl RedisStore {
     /// Commits outcomes of different lanes.
@@ -41,10 +41,10 @@ impl RedisStore {
         self.next_leases(commits, committed.into_iter().flatten().collect()).await
     }
 
-    /// Commits usual deliveries, which are most of all outcomes. The result is `None` for others. If the group has an
-    /// outcome other than a delivery, this leaves all of it to the next script, so that one call is enough.
+    /// Commits usual deliveries, which are most of all outcomes. The result is `None` for others. If the group has a
+    /// batch or an outcome other than a delivery, this leaves all of it to the next script, so that one call is enough.
     async fn commit_deliveries(&self, commits: &[Commit]) -> Result<Vec<Option<CommittedLane>>> {
-        if commits.iter().any(|commit| commit.outcome != Outcome::Delivered) {
+        if commits.iter().any(|commit| commit.outcome != Outcome::Delivered || commit.row.batch.is_some()) {
             return Ok(commits.iter().map(|_| None).collect());
         }
         let commits: Vec<&Commit> = commits.iter().collect();
@@ -143,9 +143,14 @@ impl RedisStore {
         let (frame, order) = self.lanes_in_order(&others, |position| &commits[*position].lane);
         let mut call = self.call(script, &frame);
         let in_order: Vec<&Commit> = order.iter().map(|other| &commits[others[*other]]).collect();
-        let mut records = Vec::new();
-        in_order.iter().for_each(|commit| commit_arguments(commit, self.policy.gone).encode(&mut records));
-        self.add_rows(call.arg(records), &in_order);
+        // The records come first, but name the positions of the batches.
+        let (records_at, mut records) = (call.arguments.len(), Vec::new());
+        self.add_rows(call.arg(Vec::new()), &in_order);
+        for commit in &in_order {
+            let batch_at = followers::add_batch(&mut call, commit);
+            CommitArguments { batch_at, ..commit_arguments(commit, self.policy.gone) }.encode(&mut records);
+        }
+        call.arguments[records_at] = records.into();
         let (results, now_ms) = self.run_commits(&call, &in_order).await?;
         for (other, reply) in order.into_iter().zip(results) {
             let lane = CommittedLane::decode_if_any(&bytes(reply)?)?;
@@ -168,7 +173,8 @@ impl RedisStore {
                     lane: &commit.lane,
                     seq: lease.attempt.seq,
                     position: lease.kept_events,
-                    waiting_events: lease.waiting_events,
+                    // The followers of a batch are read when they are leased.
+                    waiting_events: if commit.row.batch.is_some() { 1 } else { lease.waiting_events },
                     body_bytes: commit.body_bytes,
                     read_before: commit.read_ahead.events_read(),
                 });
@@ -329,5 +335,6 @@ fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
         body_bytes: u32::try_from(commit.body_bytes).unwrap_or(u32::MAX),
         wants_next: commit.wants_next.into(),
         config_version: commit.config.version,
+        batch_at: 0,
     }
 }

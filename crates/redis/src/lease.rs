@@ -6,11 +6,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use recadero_core::decide::batch::BatchLimits;
 use recadero_core::decide::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, LeaseStore, Pool, ReadAhead, Token,
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, Pool, ReadAhead, Token,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
@@ -41,6 +42,10 @@ impl LeaseStore for RedisStore {
 
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
         self.timed(StoreOperation::Claim, self.claim_lanes(requests)).await
+    }
+
+    async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
+        self.timed(StoreOperation::LeaseFollowers, self.extend_lease(lease, limits)).await
     }
 
     async fn commit(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {

@@ -29,6 +29,7 @@ mod erasure;
 mod event;
 mod event_reader;
 mod failures;
+mod followers;
 mod format;
 mod frame;
 mod generations;

@@ -1,11 +1,13 @@
 //! Rows of the attempts log, as text: a line with the summary, and the other fields as JSON, which may be encrypted.
 //!
-//! The summary is the record [`RowText`].
+//! The summary is the record [`RowText`]. For an event of a batch, the word `<id of the batch>:<events>` follows.
 
 use std::borrow::Cow;
+use std::fmt::Write as _;
 
 use base64::prelude::*;
 use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::batch::{BatchId, BatchLabel};
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::signing::SignedBy;
 use recadero_core::store::Result;
@@ -52,6 +54,7 @@ impl LogRows<'_> {
     /// The text of a row about the event with this number.
     pub fn encode(&self, row: &AttemptRow, seq: u64) -> Vec<u8> {
         let mut text = summary(row, seq);
+        text.push(b'\n');
         let details = Details::of(row);
         let encrypt = || self.encryption.encrypt_payload(self.owner(&row.event_id), &to_json(&details));
         match (self.encryption.encrypts_payloads() && details.has_response()).then(encrypt).flatten() {
@@ -64,6 +67,7 @@ impl LogRows<'_> {
     /// Reads a row with its times. `None` if its outcome is unknown.
     pub fn decode(&self, number: u64, text: &str) -> Result<Option<Attempt>> {
         let (summary, details) = text.split_once('\n').unwrap_or((text, NO_DETAILS));
+        let batch = batch_of(summary);
         let summary = RowText::parse(summary).ok_or_else(|| corrupt("an attempt"))?;
         let (name, reason) = summary.outcome.split_once(':').unzip();
         let Some(outcome) = Outcome::parse(name.unwrap_or(summary.outcome), reason) else { return Ok(None) };
@@ -72,7 +76,7 @@ impl LogRows<'_> {
             None => Cow::Borrowed(details.as_bytes()),
             Some(encrypted) => self.encryption.decrypt(self.owner(&event), encrypted)?.into(),
         };
-        parse(number, &summary, outcome, &details).map(Some).ok_or_else(|| corrupt("an attempt"))
+        parse(number, &summary, outcome, batch, &details).map(Some).ok_or_else(|| corrupt("an attempt"))
     }
 
     /// Reads a row with its number and times.
@@ -114,7 +118,13 @@ fn decode_encrypted(details: &str) -> Result<Option<Vec<u8>>> {
     BASE64_STANDARD.decode(details).map(Some).map_err(|_| corrupt("an attempt"))
 }
 
-fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
+fn batch_of(summary: &str) -> Option<BatchLabel> {
+    let (id, events) = summary.split(' ').nth(RowText::FORMAT.fields.len())?.split_once(':')?;
+    Some(BatchLabel { id: BatchId::parse(id)?, events: events.parse().ok()? })
+}
+
+/// The first line of a row, which is all of a summary.
+pub(super) fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
     let outcome = match row.outcome.reason() {
         Some(reason) => Cow::Owned(format!("{}:{reason}", row.outcome.as_str())),
         None => Cow::Borrowed(row.outcome.as_str()),
@@ -132,7 +142,11 @@ fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
         event_type: row.event_type.as_str(),
         event_id: row.event_id.as_str(),
     };
-    (summary.text_from("seq") + "\n").into_bytes()
+    let mut text = summary.text_from("seq");
+    if let Some(BatchLabel { id, events }) = row.batch {
+        write!(text, " {id}:{events}").expect("a String accepts all text");
+    }
+    text.into_bytes()
 }
 
 impl<'a> Details<'a> {
@@ -155,7 +169,13 @@ impl<'a> Details<'a> {
     }
 }
 
-fn parse(number: u64, summary: &RowText<'_>, outcome: Outcome, details: &[u8]) -> Option<Attempt> {
+fn parse(
+    number: u64,
+    summary: &RowText<'_>,
+    outcome: Outcome,
+    batch: Option<BatchLabel>,
+    details: &[u8],
+) -> Option<Attempt> {
     let details: Details<'_> = serde_json::from_slice(details).ok()?;
     let row = AttemptRow {
         outcome,
@@ -174,6 +194,7 @@ fn parse(number: u64, summary: &RowText<'_>, outcome: Outcome, details: &[u8]) -
         signed_ms: details.signed_ms,
         signed_by: details.signed_by,
         config_version: details.config_version,
+        batch,
     };
     let next_attempt_ms = Some(summary.retry_at_ms).filter(|at_ms| *at_ms > 0);
     Some(Attempt { number, seq: summary.seq, at_ms: summary.ended_ms, next_attempt_ms, row })
@@ -204,7 +225,16 @@ mod tests {
             signed_ms: 1_700_000_000_000,
             signed_by: SignedBy::default(),
             config_version: 3,
+            batch: None,
         }
+    }
+
+    #[test]
+    fn stored_format_of_a_row_of_a_batch() {
+        let batch = Some(BatchLabel { id: BatchId(0xab), events: 12 });
+        let text = String::from_utf8(summary(&AttemptRow { batch, ..row() }, 7)).expect("text");
+        assert_eq!(text, "7 failed:status 500 2 70 1 00000000000000ff message.sent a:1 batch_00000000000000ab:12");
+        assert_eq!(batch_of(&format!("1000 0 {text} later")), batch);
     }
 
     #[test]

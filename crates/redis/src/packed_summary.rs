@@ -1,14 +1,15 @@
 //! Reads the summaries that `lua/include/packed_summary.lua` writes: the record [`SummaryRecord`], and the event's id.
 
 use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::batch::{BatchId, BatchLabel};
 use recadero_core::decide::ids::{ContactHash, EventId, EventType};
 use recadero_core::decide::signing::SignedBy;
 use recadero_core::store::records::{Attempt, AttemptRow};
 use uuid::Uuid;
 
 use crate::record::Record;
-use crate::schema::SummaryRecord;
-use crate::schema::constants::{SUMMARY_PACKED, SUMMARY_RESENT, SUMMARY_UUID};
+use crate::schema::constants::{SUMMARY_BATCH, SUMMARY_PACKED, SUMMARY_RESENT, SUMMARY_UUID};
+use crate::schema::{SummaryBatchRecord, SummaryRecord};
 
 /// Whether an old row is packed. One that is text begins with a digit.
 pub(super) fn is_packed(row: &[u8]) -> bool {
@@ -22,6 +23,13 @@ pub(super) fn event_types(field: &str) -> Vec<EventType> {
 
 pub(super) fn decode(mut packed: &[u8], event_types: &[EventType]) -> Option<Attempt> {
     let summary = SummaryRecord::decode(&mut packed)?;
+    let batch = match summary.flags & SUMMARY_BATCH {
+        0 => None,
+        _ => {
+            let SummaryBatchRecord { id_high, id_low, events } = SummaryBatchRecord::decode(&mut packed)?;
+            Some(BatchLabel { id: BatchId(u64::from(id_high) << 32 | u64::from(id_low)), events })
+        }
+    };
     let event_id = match summary.flags & SUMMARY_UUID {
         0 => EventId::trusted(std::str::from_utf8(packed).ok()?),
         _ => EventId::trusted(Uuid::from_slice(packed).ok()?.to_string()),
@@ -44,6 +52,7 @@ pub(super) fn decode(mut packed: &[u8], event_types: &[EventType]) -> Option<Att
         signed_ms: 0,
         signed_by: SignedBy::default(),
         config_version: 0,
+        batch,
     };
     Some(Attempt {
         number: summary.number.0,

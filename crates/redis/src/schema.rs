@@ -6,8 +6,8 @@
 //! table. A script requests them with `--@records <name>`. [`texts`] has the records that are stored as text.
 //! They have the same functions, without positions. [`constants`] has the values that scripts share with Rust.
 //!
-//! A later release may add fields to the end of a record that is stored by itself: `endpoint`, `lane`, `health` and
-//! `dropped_list`. Fields that a stored record lacks read as zeros, and scripts write back those that they do not know.
+//! A later release may add fields to the end of a record that is stored by itself: `endpoint`, `lane`, `health`,
+//! `batch_size` and `dropped_list`. Fields that a stored record lacks read as zeros, and scripts write back those that they do not know.
 //! Records within other records never grow.
 //!
 //! The keys of a kind of thing are listed with their types and contents below. A script requests those that it needs with
@@ -36,13 +36,14 @@ use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
 pub(super) use self::calls::{
-    AppendArguments, AppendedEvent, ClaimArguments, CommitArguments, DeliveryArguments, LeaseReply, PreLeaseReply,
+    AppendArguments, AppendedEvent, BatchArguments, ClaimArguments, CommitArguments, DeliveryArguments,
+    FollowersArguments, LeaseReply, PreLeaseReply,
 };
 use crate::record::{Narrow, Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
-/// `exhausted`, `dropped` and `expiring`, external ids, and added routes (see `lua/include/routing.lua`).
+/// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `lua/include/routing.lua`).
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
@@ -245,6 +246,16 @@ record! {
 }
 
 record! {
+    /// The batch of an old row. It stands between the record `summary` and the id of the event.
+    pub(super) struct SummaryBatchRecord as "summary_batch" {
+        /// The halves of its id.
+        id_high: u32,
+        id_low: u32,
+        events: u16,
+    }
+}
+
+record! {
     /// An attempt. A commit names it, so the record also identifies a repeated commit.
     pub struct AttemptRecord as "attempt" {
         /// The fencing token of the lease, or zeros.
@@ -284,6 +295,18 @@ record! {
         hour: HourRecord,
         /// The number of the last delivered event plus one. 0 if the lane has not recorded it; see lua/include/delivered.lua.
         delivered_below: u64,
+        /// How many events behind the head the lease covers. 0 without a token.
+        followers: u16,
+    }
+}
+
+record! {
+    /// The fields of a lane's `BatchSize`.
+    pub(super) struct BatchSizeRecord as "batch_size" {
+        events_max: u16,
+        splits: u8,
+        ceiling_bytes: u32,
+        ceiling_until_ms: u64,
     }
 }
 
@@ -329,6 +352,11 @@ lua_enum! {
 }
 
 lua_enum! {
+    /// What the outcome of a request says about its batch.
+    pub(super) enum VerdictCode as "verdict" { Accepted = 0, Content = 1, Size = 2, Unrelated = 3 }
+}
+
+lua_enum! {
     /// How a lane continues after a commit.
     pub(super) enum Step as "step" { Next = 1, Idle = 2, Ready = 3, Waiting = 4, Held = 5, Lost = 6, Gone = 7 }
 }
@@ -340,7 +368,7 @@ type Definition = (&'static str, fn() -> String);
 
 /// The Lua code for a record or enum, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let definitions: [Definition; 19] = [
+    let definitions: [Definition; 24] = [
         (PolicyRecord::NAME, PolicyRecord::lua),
         (EndpointRecord::NAME, EndpointRecord::stored_lua),
         (LaneRecord::NAME, LaneRecord::stored_lua),
@@ -359,6 +387,11 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
         (CommitReply::NAME, CommitReply::lua),
         (OutcomeCode::NAME, OutcomeCode::lua),
         (ScopeCode::NAME, ScopeCode::lua),
+        (BatchSizeRecord::NAME, BatchSizeRecord::stored_lua),
+        (SummaryBatchRecord::NAME, SummaryBatchRecord::lua),
+        (FollowersArguments::NAME, FollowersArguments::lua),
+        (BatchArguments::NAME, BatchArguments::lua),
+        (VerdictCode::NAME, VerdictCode::lua),
         (Step::NAME, Step::lua),
     ];
     let binary = definitions.into_iter().find(|(known, _)| *known == name).map(|(_, lua)| lua());

@@ -148,6 +148,18 @@ impl Sink for LogSink {
             }
             TelemetryEvent::Attempted { outcome: Outcome::Delivered, .. } => log_delivery(event),
             TelemetryEvent::Attempted { .. } => log_failure(event),
+            TelemetryEvent::BatchSent { split: None, .. } => {}
+            TelemetryEvent::BatchSent { lane, batch, event_id, split: Some(reason), status } => info!(
+                workspace = %lane.workspace,
+                endpoint = %lane.endpoint,
+                %event_id,
+                %lane,
+                batch = %batch.id,
+                events = batch.events,
+                %reason,
+                status,
+                "batch split"
+            ),
             TelemetryEvent::Postponed { lane, event_id, traceparent, shortage } => debug!(
                 workspace = %lane.workspace,
                 endpoint = %lane.endpoint,

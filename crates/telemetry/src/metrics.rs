@@ -63,6 +63,9 @@ pub struct Metrics {
     failed: Vec<(FailureReason, IntCounter)>,
     failed_duration: Histogram,
     reconnects: IntCounter,
+    batches: IntCounter,
+    batch_events: IntCounter,
+    batches_split: IntCounter,
     postponed: Vec<(Shortage, IntCounter)>,
     /// Of events that did not have to wait for their receiver, and of those that had to.
     latency: [Histogram; 2],
@@ -166,6 +169,9 @@ impl Metrics {
                 "delivery_reconnects_total",
                 "Attempts that sent their request again on a new connection, because a reused one was closed",
             ),
+            batches: make.counter("batches_total", "Finished requests with a batch"),
+            batch_events: make.counter("batch_events_total", "Events in finished requests with a batch"),
+            batches_split: make.counter("batches_split_total", "Failed batches that a smaller one replaces"),
             postponed: Shortage::ALL.map(|kind| (kind, postponed.with_label_values(&[kind.as_str()]))).to_vec(),
             latency: QUEUED.map(|queued| latency.with_label_values(&[queued])),
             inflight: make.gauges("deliveries_inflight", "Attempts in progress: permits in use", "pool"),
@@ -311,6 +317,11 @@ impl Sink for Metrics {
             }
             // Skipped events have their own telemetry event.
             TelemetryEvent::Attempted { outcome: Outcome::Skipped(_), .. } => {}
+            TelemetryEvent::BatchSent { batch, split, .. } => {
+                self.batches.inc();
+                self.batch_events.inc_by(batch.events.into());
+                self.batches_split.inc_by(split.is_some().into());
+            }
             TelemetryEvent::Postponed { shortage, .. } => add(&self.postponed, shortage, 1),
             TelemetryEvent::Skipped { reason, .. } => add(&self.skipped, reason, 1),
             TelemetryEvent::Dropped { reason, count, .. } => add(&self.dropped, reason, *count),

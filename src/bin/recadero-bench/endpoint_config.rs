@@ -24,6 +24,7 @@ pub fn configuration(receivers: SocketAddr, path: u64, event_type: EventType, la
         external_id: None,
         success: None,
         starts_disabled: false,
+        batch: None,
         contact_key: 0,
         created_ms: now_ms,
         updated_ms: now_ms,

@@ -221,6 +221,7 @@ impl Api {
             unverified: import.status == InitialStatus::Unverified
                 || (self.policy.verify_urls && import.fields().is_empty()),
             starts_disabled: import.status == InitialStatus::Disabled,
+            batch: None,
             success: errors.check(self.check_success(create.success, None)),
             recover: create.recover,
             on_exhausted: create.on_exhausted,

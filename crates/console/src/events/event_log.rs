@@ -223,6 +223,7 @@ mod tests {
             connect_times: ConnectTimes::default(),
             signed_ms: u64::from(outcome != "summary"),
             signed_by: SignedBy::default(),
+            batch: None,
             config_version: 1,
         };
         Attempt { number: number.parse().unwrap(), seq: 1, at_ms: 1, next_attempt_ms: is_failed.then_some(2), row }

@@ -87,6 +87,8 @@ operations! {
     History = "history",
     "Read the kept payloads of an endpoint."
     KeptPayloads = "kept_payloads",
+    "Extend a lease to the further events of a batch."
+    LeaseFollowers = "lease_followers",
     "Lease notices that are due."
     LeaseNotices = "lease_notices",
     "Record that a deliverer stops."

@@ -8,7 +8,8 @@ use std::time::Duration;
 
 use super::operation::StoreOperation;
 use super::trace::{NoTraces, Traces};
-use crate::decide::attempt::{Outcome, Shortage};
+use crate::decide::attempt::{FailureReason, Outcome, Shortage};
+use crate::decide::batch::BatchLabel;
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::event::Event;
 use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
@@ -207,6 +208,18 @@ pub enum TelemetryEvent<'a> {
         queued: bool,
         /// The time until the next attempt, if there is one.
         retry_in: Option<Duration>,
+    },
+    /// The outcome of a batch was recorded. Unless it was split, [`Self::Attempted`] follows for its first event, and for
+    /// each other one that it has delivered.
+    BatchSent {
+        lane: &'a LaneId,
+        batch: BatchLabel,
+        /// Its first event.
+        event_id: &'a EventId,
+        /// The failure for which it was split, if it was.
+        split: Option<FailureReason>,
+        /// The HTTP status, if a status line arrived.
+        status: Option<u16>,
     },
     /// An event returned to its lane without an attempt, because this process lacked a resource.
     Postponed { lane: &'a LaneId, event_id: &'a EventId, traceparent: Option<&'a str>, shortage: Shortage },

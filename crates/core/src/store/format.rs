@@ -26,6 +26,9 @@ pub const FORMAT_FOREIGN_IDS: u64 = 4;
 /// the first, ignore the second, and not sign with the third.
 pub const FORMAT_IMPORTS: u64 = 4;
 
+/// The first format with batches. A release of format 3 would send their events one by one, in another body.
+pub const FORMAT_BATCHES: u64 = 4;
+
 /// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum MigrationStep {

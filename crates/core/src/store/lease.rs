@@ -1,6 +1,7 @@
 //! Leases lanes to workers, and records the outcomes of their attempts.
 
 mod commit;
+mod follower;
 mod read_ahead;
 
 use std::fmt;
@@ -10,10 +11,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 pub use self::commit::{Commit, CommitResult, NextStep};
+pub use self::follower::Follower;
 pub use self::read_ahead::ReadAhead;
 use super::Result;
 use super::queued_event::QueuedEvent;
 use super::records::Config;
+use crate::decide::batch::BatchLimits;
 use crate::decide::ids::{LaneId, Partition};
 
 /// A lease lasts this much longer than the time limit of an attempt.
@@ -55,6 +58,19 @@ pub trait LeaseStore: Send + Sync {
     /// - **The lane became ready before its retry, because its event was no longer wanted, and the event is wanted
     ///   again.** The lane becomes *waiting* until the retry.
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>>;
+
+    /// Extends a lease to the events that wait behind its head, and returns them in order. Like the head, they are not
+    /// dropped or discarded while the token holds the lease for this attempt. A repeated call never releases any.
+    ///
+    /// Together with the head, their number and their payloads are within `limits`, and within what the lane has
+    /// [learned](crate::decide::batch::BatchSize). They are resent events if, and only if, the head is one.
+    ///
+    /// There are none if the lease has ended or the endpoint is disabled. There are none either if the configuration has
+    /// changed since the lease, or if events of the lane were erased since. A store that does not implement this has
+    /// batches of one event.
+    async fn lease_followers(&self, _lease: &Lease, _limits: BatchLimits) -> Result<Vec<Follower>> {
+        Ok(Vec::new())
+    }
 
     /// Records the outcomes of attempts on lanes of one call group. The results are in the order of the commits. The
     /// order in which the commits of different lanes take effect is undefined. See [`Commit`].
@@ -162,7 +178,8 @@ pub struct Lease {
     pub token: Token,
     /// The number of the event at its endpoint. Numbers increase and are never reused.
     pub seq: u64,
-    /// The number of the retry cycle of this event, from 1.
+    /// The number of the retry cycle of this event, from 1. A split raises it too, and keeps `attempt`, so that no two
+    /// requests have the same numbers.
     pub retry_cycle: u32,
     /// The number of this attempt in its retry cycle, from 1.
     pub attempt: u32,

@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::clock::millis;
 use crate::decide::attempt::{ConnectTimes, Outcome, SuccessRule};
+use crate::decide::batch::{BatchLabel, BatchLimits, BatchVerdict};
 use crate::decide::client_certificate::ClientCertificate;
 use crate::decide::conditions::Conditions;
 use crate::decide::endpoint_status::EndpointStatus;
@@ -104,6 +105,9 @@ pub struct Config {
     /// How fast events are sent. Without it, the rate of the workspace applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
+    /// The limits of its batches. Without them, each event has a request of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<BatchLimits>,
     /// Whether the endpoint may be enabled automatically after failed attempts have disabled it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub recover: bool,
@@ -316,6 +320,8 @@ pub struct AttemptRow {
     pub signed_by: SignedBy,
     /// The version of the endpoint's configuration, which had the URL of the request.
     pub config_version: u64,
+    /// The batch in which the event was sent. The rows of its followers are summaries.
+    pub batch: Option<BatchLabel>,
 }
 
 impl AttemptRow {
@@ -323,6 +329,8 @@ impl AttemptRow {
     #[must_use]
     pub fn summary(&self) -> Self {
         Self {
+            event_id: self.event_id.clone(),
+            event_type: self.event_type.clone(),
             excerpt: String::new(),
             response_headers: String::new(),
             detail: String::new(),
@@ -331,7 +339,7 @@ impl AttemptRow {
             signed_ms: 0,
             signed_by: SignedBy::default(),
             config_version: 0,
-            ..self.clone()
+            ..*self
         }
     }
 
@@ -339,6 +347,16 @@ impl AttemptRow {
     #[must_use]
     pub fn without_contact(&self) -> Self {
         Self { contact: None, ..self.summary() }
+    }
+
+    /// Whether the request had further events. Its response may then be about any of them.
+    pub fn shares_request(&self) -> bool {
+        self.batch.is_some_and(|batch| batch.events > 1)
+    }
+
+    /// Whether the request was a batch that was [split](crate::decide::batch), which uses no attempt of the event.
+    pub fn is_split(&self) -> bool {
+        self.batch.is_some_and(|batch| BatchVerdict::of(self.outcome, self.status).splits(batch.events))
     }
 
     /// Whether this is a summary.

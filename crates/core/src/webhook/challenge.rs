@@ -82,7 +82,7 @@ pub async fn send_with(
     let lease = probe::lease(lane, endpoint, event(&challenge, millis(at)));
     let to_sign = STANDARD.encode(rand::random::<[u8; 32]>());
     let header = (WEBHOOK_CHALLENGE, HeaderValue::try_from(&to_sign).expect("base64 is valid in a header"));
-    let attempted = endpoints.send_with(&lease, Some(header), at, begin_by).await?;
+    let attempted = endpoints.send_with(&lease, None, Some(header), at, begin_by).await?;
     let is_signed = has_signed(&to_sign, &attempted, &lease, millis(at));
     let confirmed = if is_signed { Ok(()) } else { check(&challenge, &attempted, success) };
     if let Err(Unconfirmed { status, .. }) = &confirmed {

@@ -15,6 +15,8 @@ pub const X_WEBHOOK_SEQUENCE: HeaderName = HeaderName::from_static("x-webhook-se
 pub const X_WEBHOOK_RESEND: HeaderName = HeaderName::from_static("x-webhook-resend");
 /// `true` on test events, and on no delivery.
 pub const X_WEBHOOK_TEST: HeaderName = HeaderName::from_static("x-webhook-test");
+/// The number of events in the body, only on batches.
+pub const X_WEBHOOK_BATCH: HeaderName = HeaderName::from_static("x-webhook-batch");
 /// The event's id, only if `webhook-id` is derived from it.
 pub const X_WEBHOOK_EVENT_ID: HeaderName = HeaderName::from_static("x-webhook-event-id");
 /// Standard Webhooks: the event's id, or a value that is derived from it.

@@ -11,11 +11,13 @@ use http::{HeaderMap, HeaderValue};
 
 use super::custom_headers::CustomHeaders;
 use super::header_names::{
-    SET_BY_RECADERO, TRACEPARENT, WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT,
-    X_WEBHOOK_EVENT_ID, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE, X_WEBHOOK_SIGNATURE,
+    SET_BY_RECADERO, TRACEPARENT, WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_ATTEMPT, X_WEBHOOK_BATCH,
+    X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE, X_WEBHOOK_SIGNATURE,
 };
 use super::sign::{KeyPair, SIGNATURE_BYTES, Secret};
-use crate::decide::ids::{EventId, EventType};
+use crate::decide::batch::BatchLabel;
+use crate::decide::custom_signature::CustomSignature;
+use crate::decide::ids::{EventId, EventType, WorkspaceId};
 pub use crate::decide::trace::Traceparent;
 
 const AGENT: HeaderValue = HeaderValue::from_static(concat!("Recadero/", env!("CARGO_PKG_VERSION")));
@@ -105,6 +107,26 @@ pub fn build(input: &HeaderInput<'_>) -> HeaderMap {
     // Last, so that they replace headers of Recadero that are not reserved.
     for (name, value) in custom_headers.iter() {
         headers.insert(name.clone(), value.clone());
+    }
+    headers
+}
+
+/// The same with a custom signature, which can name the workspace. For a batch, `input` has the body of the request, and
+/// otherwise describes its first event.
+pub(super) fn build_with(
+    input: &HeaderInput<'_>,
+    signature: Option<(&CustomSignature, &WorkspaceId)>,
+    batch: Option<BatchLabel>,
+) -> HeaderMap {
+    let names =
+        batch.map(|batch| (EventId::trusted(batch.id.to_string()), EventType::trusted(super::batch::EVENT_TYPE)));
+    let input = names.as_ref().map_or(*input, |(event, event_type)| HeaderInput { event, event_type, ..*input });
+    let mut headers = build(&input);
+    if let Some(batch) = batch {
+        headers.entry(X_WEBHOOK_BATCH).or_insert_with(|| HeaderValue::from(batch.events));
+    }
+    if let Some((signature, workspace)) = signature {
+        signature.add_headers(&mut headers, workspace, &input);
     }
     headers
 }

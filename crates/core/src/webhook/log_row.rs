@@ -37,6 +37,7 @@ pub fn attempt_row(
         connect_times: attempted.map(|attempted| attempted.transport.connect_times).unwrap_or_default(),
         signed_ms,
         signed_by: attempted.map(|_| lease.config.secrets.signed_by(signed_ms)).unwrap_or_default(),
+        batch: None,
         resend: lease.event.resend,
         config_version: lease.config.version,
     }

@@ -12,6 +12,7 @@ use lru::LruCache;
 use url::Url;
 
 use super::access_tokens::AccessTokens;
+use super::batch::Batch;
 use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::sign::{KeyPair, Secret};
@@ -81,13 +82,29 @@ impl PreparedEndpoints {
     ///
     /// If the resource was not available by then.
     pub async fn send(&self, lease: &Lease, at: Duration, begin_by: Duration) -> Result<FinishedAttempt, Postponed> {
-        self.send_with(lease, None, at, begin_by).await
+        self.send_with(lease, None, None, at, begin_by).await
+    }
+
+    /// The same with a batch that begins with this event, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// As for [`Self::send`].
+    pub async fn send_in(
+        &self,
+        lease: &Lease,
+        batch: Option<&Batch>,
+        at: Duration,
+        begin_by: Duration,
+    ) -> Result<FinishedAttempt, Postponed> {
+        self.send_with(lease, batch, None, at, begin_by).await
     }
 
     /// The same with one more header.
     pub(super) async fn send_with(
         &self,
         lease: &Lease,
+        batch: Option<&Batch>,
         header: Option<(HeaderName, HeaderValue)>,
         at: Duration,
         begin_by: Duration,
@@ -104,13 +121,14 @@ impl PreparedEndpoints {
         let traceparent = event.traceparent.as_deref().and_then(Traceparent::parse);
         let span = |trace: Traceparent| trace.attempt(&lease.lane.endpoint, &event.id, lease.attempt, at);
         let secrets = endpoint.signing_secrets(at);
+        let body = batch.map_or(&event.body, |batch| &batch.body);
         let input = HeaderInput {
             event: &event.id,
             event_type: &event.event_type,
             seq: lease.seq,
             attempt: lease.attempt,
             at,
-            body: &event.body,
+            body,
             secrets,
             body_secret: secrets.last(),
             key_pair: endpoint.key_pair.as_ref(),
@@ -118,15 +136,13 @@ impl PreparedEndpoints {
             custom_headers: &endpoint.custom_headers,
             resend: event.resend,
         };
-        let mut headers = headers::build(&input);
-        if let Some(signature) = &self.signature {
-            signature.add_headers(&mut headers, &lease.lane.workspace, &input);
-        }
+        let signature = self.signature.as_deref().map(|signature| (signature, &lease.lane.workspace));
+        let mut headers = headers::build_with(&input, signature, batch.map(|batch| batch.label));
         if let Some((name, value)) = header {
             headers.insert(name, value);
         }
         let workspace = lease.lane.workspace.clone();
-        let (url, body, tokens) = (endpoint.url.clone(), event.body.clone(), endpoint.tokens.clone());
+        let (url, body, tokens) = (endpoint.url.clone(), body.clone(), endpoint.tokens.clone());
         let request = Request { workspace, begin_by, url, body, headers, tokens };
         endpoint.sender.send(request).await
     }

@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use http::{HeaderName, HeaderValue};
 
+use super::batch::Batch;
 use super::header_names::X_WEBHOOK_TEST;
 use super::{PreparedEndpoints, Sender, attempt_row};
 use crate::decide::attempt::{Outcome, Postponed, SuccessRule};
@@ -49,14 +50,15 @@ pub async fn probe_with(
     begin_by: Duration,
 ) -> Result<AttemptRow, Postponed> {
     let lease = lease(lane, endpoint, event);
-    let attempted = endpoints.send_with(&lease, test_header(&lease.config), at, begin_by).await?;
+    let batch = lease.config.batch.map(|_| Batch::new(&lease, Vec::new(), 0));
+    let attempted = endpoints.send_with(&lease, batch.as_ref(), test_header(&lease.config), at, begin_by).await?;
     let outcome = attempted.result.outcome(success);
     if let Outcome::Failed(reason) = outcome {
         let LaneId { workspace, endpoint, .. } = &lease.lane;
         let (event_id, detail) = (&lease.event.id, attempted.detail());
         tracing::info!(%workspace, %endpoint, %event_id, %reason, detail, "test event failed");
     }
-    Ok(attempt_row(&lease, outcome, Some(&attempted), at))
+    Ok(AttemptRow { batch: batch.map(|batch| batch.label), ..attempt_row(&lease, outcome, Some(&attempted), at) })
 }
 
 /// The header that marks a test event. A custom header with its name replaces it, like any header that is not reserved.

@@ -11,8 +11,10 @@
 
 use std::time::Duration;
 
+use bytes::Bytes;
 use http::{HeaderMap, HeaderValue};
 
+use super::batch::body_of_one;
 use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::probe::test_header;
@@ -25,6 +27,14 @@ use crate::store::records::{Attempt, AttemptRow, Config};
 
 /// Replaces the values of custom headers, which are secrets.
 pub const HIDDEN: &str = "(hidden)";
+
+/// The body of an attempt's request. `None` for a batch with further events.
+pub fn body(attempt: &Attempt, event: &QueuedEvent) -> Option<Bytes> {
+    match attempt.row.batch {
+        None => Some(event.body.clone()),
+        Some(batch) => (batch.events == 1).then(|| body_of_one(attempt.seq, event)),
+    }
+}
 
 /// The headers of an attempt. `event` is `None` if its payload is no longer kept.
 pub fn headers(endpoint: &EndpointId, attempt: &Attempt, event: Option<&QueuedEvent>, config: &Config) -> HeaderMap {
@@ -47,11 +57,12 @@ pub fn headers_with(
         None => custom_headers,
         Some(_) => custom_headers.with_authorization(HeaderValue::from_static(HIDDEN)),
     };
-    let has_signed = |secret: &&SigningSecret| event.is_some() && row.signed_by.contains(secret.number);
+    let body = event.and_then(|event| body(attempt, event));
+    let has_signed = |secret: &&SigningSecret| body.is_some() && row.signed_by.contains(secret.number);
     let signers: Vec<_> = config.secrets.iter().filter(has_signed).collect();
     let secrets: Vec<_> = signers.iter().map(|secret| Secret::from_text(&secret.text)).collect();
     let has_oldest = signers.last().is_some_and(|secret| secret.number == row.signed_by.oldest);
-    let key = config.signing_key.as_ref().filter(|key| event.is_some() && key.since_version <= row.config_version);
+    let key = config.signing_key.as_ref().filter(|key| body.is_some() && key.since_version <= row.config_version);
     let key_pair = key.and_then(|key| KeyPair::parse(endpoint.clone(), &key.private_key).ok());
     let traceparent = event.and_then(|event| Traceparent::parse(event.traceparent.as_deref()?));
     let input = HeaderInput {
@@ -60,7 +71,7 @@ pub fn headers_with(
         seq: attempt.seq,
         attempt: row.attempt,
         at,
-        body: event.map_or(&[], |event| &event.body),
+        body: body.as_deref().unwrap_or_default(),
         secrets: &secrets,
         body_secret: secrets.last().filter(|_| has_oldest),
         key_pair: key_pair.as_ref(),
@@ -68,10 +79,7 @@ pub fn headers_with(
         custom_headers: &custom_headers,
         resend: row.resend,
     };
-    let mut headers = headers::build(&input);
-    if let Some((signature, workspace)) = signature {
-        signature.add_headers(&mut headers, workspace, &input);
-    }
+    let mut headers = headers::build_with(&input, signature, row.batch);
     headers.extend(test_header(config).filter(|_| attempt.is_test()));
     headers
 }
@@ -103,6 +111,7 @@ mod tests {
             connect_times: ConnectTimes::default(),
             signed_ms: 1_000,
             signed_by,
+            batch: None,
             resend: false,
             config_version: 1,
         };

@@ -35,7 +35,8 @@ impl Histories {
     /// Adds about as much as a commit leaves behind.
     pub fn add_commit(&self, partition: Partition, commit: &Commit) {
         if self.follows_commits.load(Ordering::Relaxed) {
-            let bytes = (ROW_BYTES + commit.row.excerpt.len() + commit.body_bytes / 2) as u64;
+            let events = 1 + commit.finished_followers().len();
+            let bytes = (commit.row.excerpt.len() + events * (ROW_BYTES + commit.body_bytes / 2)) as u64;
             let (workspace, endpoint) = (commit.lane.workspace.clone(), commit.lane.endpoint.clone());
             let candidate = EvictionCandidate { bytes, workspace, endpoint };
             self.lock().entry((HistoryKind::Deliveries, partition)).or_default().add(candidate);

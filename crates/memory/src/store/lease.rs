@@ -1,14 +1,16 @@
 //! Leases lanes to workers.
 
 mod commit;
+mod followers;
 
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::decide::batch::BatchLimits;
 use recadero_core::decide::ids::LaneId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, LeaseStore, NextStep, Token,
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep, Token,
 };
 
 use super::MemoryStore;
@@ -34,6 +36,13 @@ impl LeaseStore for MemoryStore {
             claim.unwrap_or(Claim::Unavailable)
         };
         Ok(in_order_of_lanes(requests, |request| &request.lane, claim))
+    }
+
+    async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
+        let mut state = self.lock();
+        let endpoint = state.change_endpoint(&lease.lane.workspace, &lease.lane.endpoint);
+        let leased = endpoint.map(|(endpoint, operation)| followers::lease(endpoint, lease, limits, operation.now_ms));
+        Ok(leased.unwrap_or_default())
     }
 
     async fn commit(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {

@@ -2,7 +2,8 @@
 -- recoveries of disabled endpoints, and needs more keys.
 --
 -- ARGV[4]  per lane the record `commit_request`
--- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details
+-- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details; then
+--          per batch the record `batch` and, if it was delivered, the rows of its followers
 -- Returns {results, lanes whose endpoint has old rows to move, from 1, now in Unix ms}. A result is the record
 --         `commit_result`. If the worker has a lease for the next event, the record `lease` follows. The result is empty if
 --         `commit_failures` has to record the outcome.
@@ -12,6 +13,6 @@
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue kept
-local record_failure, record_recovery
+local record_failure, record_split, record_recovery
 --@include commit
 return commit_all()

@@ -30,7 +30,7 @@ local function commit_delivery(request, row, endpoint_key, log, queue)
   local endpoint, lane = read_endpoint(records[1]), read_lane(records[2])
   local waiting_events, kept_events = lane.waiting_events - 1, lane.kept_events + 1
   -- An attempt begins with its fencing token.
-  local is_usual = lane.attempt == request.attempt and lane.pool == HEALTHY
+  local is_usual = lane.attempt == request.attempt and lane.pool == HEALTHY and lane.followers == 0
     and lane.state == LEASED and endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and endpoint.generations == 1
     and (kept_events <= KEPT_MAX or endpoint.shares_bodies == 0)
     and call('LLEN', queue) == 2 * (kept_events + waiting_events)

@@ -1,7 +1,8 @@
 -- Records the outcomes of attempts, of which at least one failed or was made to a disabled endpoint.
 --
 -- ARGV[4]  per lane the record `commit_request`
--- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details
+-- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details; then
+--          per batch the record `batch` and, if it was delivered, the rows of its followers
 -- Returns the same as `commit`, but no result is empty.
 --
 --@flags allow-oom
@@ -102,6 +103,14 @@ local function record_recovery(lane, has_failed)
   health_of(endpoint).failed_recoveries = endpoint.health.failed_recoveries + 1
   schedule_recovery(endpoint, fields[1], tonumber(fields[2]))
   return endpoint.health.not_before_ms
+end
+
+-- Records a batch that is split. Its head keeps its attempt, and makes it again at once.
+local function record_split(lane, request)
+  local attempt = read_attempt(lane.attempt)
+  attempt.retry_cycle = attempt.retry_cycle + 1
+  lane.attempt, lane.is_tried = pack_attempt(attempt), RETRIED_EARLY
+  if request.scope ~= SCOPE_EVENT and lane.endpoint.enable_epoch == request.enable_epoch then start_probing(lane, now, 0) end
 end
 
 -- Records a failed attempt of a lane's head. Returns `is_disabled` of the result, 1 if the event was dropped, the time

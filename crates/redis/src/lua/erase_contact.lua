@@ -103,7 +103,8 @@ local function erase_events(after)
   end
 end
 
--- Erases the rows of a list from a position on. Returns the position at which the step has to end.
+-- Erases the rows of a list from a position on, and the responses to batches, which may quote any of their events.
+-- Returns the position at which the step has to end.
 local function erase_rows(list, first)
   local elements = rest > 0 and call('LRANGE', list, first, first + rest - 1) or {}
   for i = 1, #elements do
@@ -112,6 +113,8 @@ local function erase_rows(list, first)
       erased = packed_without(row, logged_contact)
     elseif contact_of(row) == logged_contact then
       erased = without_contact(row)
+    elseif shares_request(row) and summary_of(row) ~= row then
+      call('LSET', list, first + i - 1, summary_of(row))
     end
     if erased then
       call('LSET', list, first + i - 1, erased)
@@ -127,6 +130,8 @@ local function erase_recent_rows(after)
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
   if last_attempt and contact_of(last_attempt) == logged_contact then
     call('HSET', endpoint.key, 'last_attempt', without_contact(last_attempt))
+  elseif last_attempt and shares_request(last_attempt) then
+    call('HSET', endpoint.key, 'last_attempt', summary_of(last_attempt))
   end
   local removed = tonumber(call('HGET', endpoint.key, 'log_removed') or 0)
   local last = erase_rows(endpoint.log, math.max(0, after - removed))

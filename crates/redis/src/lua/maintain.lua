@@ -13,7 +13,7 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows footprint statistics endpoint_counts delivered
+--@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size
 --@records retention ended_generation certificate
 --@constants ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
@@ -122,7 +122,7 @@ local function delete_ended_lanes(endpoint)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
           if read_hour(lane.hour).hour > 0 then save_hour(lane) end
-          call('HDEL', endpoint.key, lane.id)
+          call('HDEL', endpoint.key, lane.id, batch_size_field(lane.id))
           lane.kept_events, lane.changed = 0, false
         end
       end

@@ -87,6 +87,38 @@ record! {
         /// 1 if the worker wants a lease for the next event.
         wants_next: u8,
         config_version: u64,
+        /// The position of the record `batch` among the arguments, from 1; 0 if the request was no batch.
+        batch_at: u32,
+    }
+}
+
+record! {
+    pub struct FollowersArguments as "followers_request" {
+        attempt: AttemptRecord,
+        config_version: u64,
+        head_bytes: u32,
+        /// 1 if the head was resent.
+        head_resent: u8,
+        /// The limits, which include the head.
+        events_max: u16,
+        bytes_max: u32,
+        /// `<generation>.<index>`
+        lane_id: String,
+    }
+}
+
+record! {
+    /// The batch of a commit. The first fields are those of `SentBatch`.
+    pub struct BatchArguments as "batch" {
+        verdict: u8,
+        events: u16,
+        bytes: u32,
+        followers: u16,
+        is_split: u8,
+        /// The size of the payloads of all followers.
+        follower_bytes: u64,
+        /// The number of the last event in the request.
+        last_seq: u64,
     }
 }
 

@@ -1,6 +1,7 @@
 //! The values that scripts share with Rust. A script requests them with `--@constants <NAME> …`.
 
 use recadero_core::clock::{HOUR_MS, millis};
+use recadero_core::decide::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
 use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
@@ -77,6 +78,8 @@ pub const SUMMARY_PACKED: u8 = 128;
 pub const SUMMARY_RESENT: u8 = 1;
 /// The id of the event is a UUID in lower case, and is stored as its 16 bytes.
 pub const SUMMARY_UUID: u8 = 2;
+/// The record `summary_batch` follows.
+pub const SUMMARY_BATCH: u8 = 4;
 
 /// The letters in the reply of `append`. See `AppendOutcome`.
 pub const APPEND_STORED: u8 = b's';
@@ -97,6 +100,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_ENTRIES_MAX", AUDIT_ENTRIES_MAX.to_string()),
         ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
+        ("CEILING_MS", CEILING_MS.to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
@@ -107,6 +111,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("RECOVERY_MS_MAX", millis(RECOVERY_TIME_MAX).to_string()),
         ("RESTORE_STEP_BYTES", RESTORE_STEP_BYTES.to_string()),
         ("ROWS_FLOOR", ROWS_FLOOR.to_string()),
+        ("SPLITS_MAX", SPLITS_MAX.to_string()),
         ("STATS_HOURS", STATS_HOURS.to_string()),
         ("STEADY_MS", STEADY_MS.to_string()),
         ("STEADY_MS_MAX", STEADY_MS_MAX.to_string()),
@@ -149,6 +154,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("SUMMARY_PACKED", SUMMARY_PACKED.to_string()),
         ("SUMMARY_RESENT", SUMMARY_RESENT.to_string()),
         ("SUMMARY_UUID", SUMMARY_UUID.to_string()),
+        ("SUMMARY_BATCH", SUMMARY_BATCH.to_string()),
         ("ABSENT", lua_string(ABSENT)),
     ]
 }
@@ -192,17 +198,23 @@ fn patterns() -> Vec<(&'static str, String)> {
     let number = NumberedRowText::FORMAT.before("row");
     // A row may have a number, and has no times until it is logged. So any numbers can be in front of its outcome.
     let before_contact = row.before("contact").replacen(&row.before("outcome"), "[%d ]+", 1);
+    let before_id = row.before("event_id").replacen(&row.before("outcome"), "[%d ]+%a", 1);
+    let half_id = "%x".repeat(8);
     let patterns = [
         ("METADATA_SEQ", format!("^{}", metadata.capture("seq"))),
         ("METADATA_BODY_ID", format!("^{}", metadata.capture("body_id"))),
+        ("METADATA_BYTES_AND_RESENT", format!("^{} (%d+)", metadata.capture("bytes"))),
         ("METADATA_FROM_BYTES", format!("^{}(.*)$", metadata.before("bytes"))),
         ("DROP_SEQ", format!("^{}", drop.capture("seq"))),
         ("DROP_DROPPED_MS", format!("^{}", drop.capture("dropped_ms"))),
         ("FAILURE_ENDPOINT", format!("^{}", FailureText::FORMAT.capture("endpoint"))),
         ("ROW_SEQ", format!("^{}", row.capture("seq"))),
         ("ROW_ENDED_MS", format!("^{}", row.capture("ended_ms"))),
-        // Captures all fields, and the character behind them.
-        ("ROW_FIELDS", format!("^{}(.?)", row.capture_all())),
+        // Captures all fields, and the rest of their line.
+        ("ROW_FIELDS", format!("^{}([^\n]*)", row.capture_all())),
+        // Captures the halves of a batch's id and its number of events, from that rest.
+        ("BATCH_WORD", format!("^ {BATCH_ID_PREFIX}({half_id})({half_id}):(%d+)$")),
+        ("ROW_BATCH_EVENTS", format!("^{before_id}%S+ {BATCH_ID_PREFIX}%x+:(%d+)")),
         ("SKIPPED_ROW", format!("^{}skipped", row.before("outcome"))),
         ("TEST_ROW", format!("^{}0 ", row.before("seq"))),
         ("FAILED_ROW", format!("^{}failed", row.before("outcome"))),

@@ -93,14 +93,22 @@ fn stored_format_of_a_lane() {
         },
         hour: HourRecord { hour: 21, counters: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9] },
         delivered_below: 22,
+        followers: 23,
     };
     let hex = "01 02 aaaaaaaaaaaaaaaa 0000000000000003 00000004 00000005 \
                0000000000000006 00000007 0000000000000008 00000009 0a 000000000000000b 0000000c \
                bbbbbbbbbbbbbbbb 000000000000000d 0000000e 0000000f 10 11 12 13 0000000000000014 \
                00000015 00000000 00000001 00000002 00000003 00000004 00000005 00000006 00000007 00000008 00000009 \
-               0000000000000016";
+               0000000000000016 0017";
     assert_stored(&lane, hex);
-    assert!(LaneRecord::lua().contains("'>BBc24I8I4I8I4BI8I4c36c44I8'"));
+    assert!(LaneRecord::lua().contains("'>BBc24I8I4I8I4BI8I4c36c44I8I2'"));
+}
+
+#[test]
+fn stored_format_of_batches() {
+    let size = BatchSizeRecord { events_max: 1, splits: 2, ceiling_bytes: 3, ceiling_until_ms: 4 };
+    assert_stored(&size, "0001 02 00000003 0000000000000004");
+    assert_stored(&SummaryBatchRecord { id_high: 1, id_low: 2, events: 3 }, "00000001 00000002 0003");
 }
 
 #[test]

@@ -270,6 +270,7 @@ impl Generator {
             connect_times: ConnectTimes::default(),
             signed_ms: 1,
             signed_by: SignedBy::default(),
+            batch: None,
             resend: false,
             config_version: 1,
         }
@@ -481,6 +482,7 @@ impl Generator {
                 connect_times: ConnectTimes { tcp_ms: failed.then_some(3), ..ConnectTimes::default() },
                 signed_ms: self.random.random_range(0..2_000_000_000_000),
                 signed_by: SignedBy { oldest: self.random.random_range(1..3), newest: self.random.random_range(3..9) },
+                batch: None,
                 resend: lease.event.resend,
                 config_version: 1,
             }),
@@ -559,6 +561,7 @@ impl Generator {
             // Not random: all other operations of a seed stay the same.
             unverified: self.last_number.is_multiple_of(5),
             starts_disabled: self.last_number.is_multiple_of(7),
+            batch: None,
             external_id: self.last_number.is_multiple_of(2).then(|| format!("hook {}", self.last_number % 3)),
             success: None,
             secrets: Secrets::default(),

@@ -3,8 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Lease, ReadAhead, Token};
-use crate::decide::attempt::Outcome;
+use super::{Follower, Lease, Pool, ReadAhead, Token};
+use crate::decide::attempt::{FailureReason, Outcome};
+use crate::decide::batch::{BatchVerdict, SentBatch};
 use crate::decide::ids::LaneId;
 use crate::decide::retry::AfterFailure;
 use crate::store::records::{AttemptRow, Config};
@@ -57,6 +58,19 @@ use crate::store::records::{AttemptRow, Config};
 ///   event is not retried. The lane becomes *ready*, and the event will be skipped
 ///   ([`decide::subscription`](crate::decide::subscription)).
 ///
+/// # Batches
+///
+/// If the row names a batch, the lane [learns](crate::decide::batch::BatchSize) from the outcome. A commit with more
+/// `followers` than its lease covers is not accepted.
+///
+/// - **Delivered.** The followers move to the kept payloads too, and each gets its [row](Follower::row). Those that were
+///   sent count in the statistics.
+/// - **[Split](AttemptRow::is_split).** Only the row is recorded, and the lane continues with the same attempt of the same
+///   event. After a timeout, the lane is suspect, and the endpoint is failing unless its enable epoch has changed.
+/// - **Any other failure** is that of the head alone.
+///
+/// If events of the lane were erased since the lease, the response to a request with several events is not recorded.
+///
 /// # How the lane continues
 ///
 /// The same token gets the next lease if `wants_next` is set and the lane stays in its pool. The rules are those of a
@@ -97,6 +111,8 @@ pub struct Commit {
     pub has_more: bool,
     /// From the lease.
     pub read_ahead: ReadAhead,
+    /// The first of the [followers](super::LeaseStore::lease_followers) of the lease: those that the batch had room for.
+    pub followers: Arc<[Follower]>,
 }
 
 impl Commit {
@@ -119,6 +135,35 @@ impl Commit {
             body_bytes: lease.event.body.len(),
             has_more: lease.has_more,
             read_ahead: lease.read_ahead.clone(),
+            followers: Arc::default(),
+        }
+    }
+
+    /// The followers that leave the lane with the head.
+    pub fn finished_followers(&self) -> &[Follower] {
+        if self.outcome == Outcome::Delivered { &self.followers } else { &[] }
+    }
+
+    /// The batch, if the request was one.
+    pub fn sent_batch(&self) -> Option<SentBatch> {
+        let events = self.row.batch?.events;
+        let sent = self.followers.iter().filter(|follower| follower.skip_reason(&self.config).is_none());
+        let bytes = self.body_bytes + sent.map(|follower| follower.event.body.len()).sum::<usize>();
+        Some(SentBatch {
+            verdict: BatchVerdict::of(self.outcome, self.row.status),
+            events,
+            bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
+            followers: u16::try_from(self.followers.len()).unwrap_or(u16::MAX),
+        })
+    }
+
+    /// The pool of the lane after this commit, if it was in `previous`.
+    pub fn pool_after(&self, previous: Pool) -> Pool {
+        match self.outcome {
+            Outcome::Delivered => Pool::Healthy,
+            Outcome::Skipped(_) => previous,
+            Outcome::Failed(FailureReason::Status) if self.row.is_split() => previous,
+            Outcome::Failed(_) => Pool::Suspect,
         }
     }
 }

@@ -29,6 +29,7 @@ impl Config {
             external_id: None,
             success: None,
             starts_disabled: false,
+            batch: None,
             contact_key: 0,
             created_ms: 0,
             updated_ms: 0,

@@ -160,6 +160,7 @@ impl RouterFixture {
                 connect_times: ConnectTimes::default(),
                 signed_ms: 0,
                 signed_by: SignedBy::default(),
+                batch: None,
                 resend: false,
                 config_version: 1,
             };

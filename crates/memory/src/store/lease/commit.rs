@@ -3,15 +3,16 @@
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::attempt::{FailureReason, Outcome};
 use recadero_core::decide::health::{FailureScope, Turn, failure_scope};
 use recadero_core::decide::notice::{DisableReason, DropReason, Notice, NoticeKind, WarningReason};
 use recadero_core::decide::policy::QuotaScope;
 use recadero_core::decide::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
 use recadero_core::decide::retry::AfterFailure;
-use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Pool, Token};
+use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Token};
 use recadero_core::store::records::{Attempt, AttemptRow};
 
+use super::followers;
 use crate::store::state::{
     Admission, EndpointState, ErrorQuota, Lane, LastCommit, Operation, WorkspaceState, is_wanted, number,
 };
@@ -48,9 +49,8 @@ fn is_same_attempt(one: &Commit, other: &Commit) -> bool {
 }
 
 fn is_current_attempt(lane: &Lane, commit: &Commit) -> bool {
-    let Some(current) = &lane.current else { return false };
-    let attempt = (current.seq, current.retry_cycle, current.attempt);
-    lane.is_leased_to(commit.token) && attempt == (commit.seq, commit.retry_cycle, commit.attempt)
+    let attempt = (commit.seq, commit.retry_cycle, commit.attempt);
+    lane.is_attempt(commit.token, attempt) && commit.followers.len() <= lane.followers()
 }
 
 /// Returns the result of the last commit again. If the worker got the next event, it requests the same lease again.
@@ -88,15 +88,15 @@ fn record(
     let is_same_epoch = commit.enable_epoch == endpoint.enable_epoch;
     // A disabled endpoint makes attempts only to find out whether it has recovered.
     let is_recovery = is_same_epoch && endpoint.disabled.is_some();
+    let is_split = commit.row.is_split();
     let counts = match commit.outcome {
         Outcome::Delivered | Outcome::Skipped(_) => false,
-        Outcome::Failed(_) => is_same_epoch && !is_recovery,
+        Outcome::Failed(_) => is_same_epoch && !is_recovery && !is_split,
     };
-    lane.pool = match commit.outcome {
-        Outcome::Delivered => Pool::Healthy,
-        Outcome::Skipped(_) => previous_pool,
-        Outcome::Failed(_) => Pool::Suspect,
-    };
+    lane.pool = commit.pool_after(previous_pool);
+    if let Some(batch) = commit.sent_batch() {
+        lane.batch_size.record(batch, operation.now_ms);
+    }
     let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
     // An event that will be skipped is not retried, and does not stop its endpoint.
     let has_changed = commit.config.version != endpoint.config.version || is_before_erasure;
@@ -125,6 +125,14 @@ fn record(
             current.was_attempted = true;
             lane.current = Some(current);
         }
+        (Outcome::Failed(reason), _) if is_split => {
+            if is_same_epoch && reason == FailureReason::Timeout {
+                endpoint.health.start_probing(number(&lane.id), 0);
+            }
+            current.retry_cycle += 1;
+            (current.was_attempted, current.retry_ms) = (true, None);
+            lane.current = Some(current);
+        }
         (Outcome::Failed(_), AfterFailure::Drop) => {
             endpoint.drop_event(current.seq, current.event, DropReason::Retries, operation);
             dropped = true;
@@ -141,6 +149,7 @@ fn record(
             lane.current = Some(current);
         }
     }
+    let follower_rows = followers::finish(endpoint, lane, commit, limits.log_payloads);
     endpoint.update_health(lane, commit.outcome, is_recovery, dropped, operation);
 
     let has_failed = matches!(commit.outcome, Outcome::Failed(_));
@@ -159,9 +168,12 @@ fn record(
     };
     let next_attempt_ms = next_attempt_ms.filter(|_| matches!(next_step, NextStep::Waiting { .. }));
     let row = if is_erased { commit.row.without_contact() } else { AttemptRow::clone(&commit.row) };
-    endpoint.attempts_log.push(Attempt { number: 0, seq: commit.seq, at_ms: ended_ms, next_attempt_ms, row }, limits);
-    if !commit.outcome.is_skip() {
-        endpoint.statistics.count_attempt(operation.now_ms, commit.row.duration_ms, has_failed, dropped);
+    let row = if is_before_erasure && row.shares_request() { row.summary() } else { row };
+    for (seq, row) in std::iter::once((commit.seq, row)).chain(follower_rows) {
+        if !row.outcome.is_skip() && !is_split {
+            endpoint.statistics.count_attempt(operation.now_ms, row.duration_ms, has_failed, dropped);
+        }
+        endpoint.attempts_log.push(Attempt { number: 0, seq, at_ms: ended_ms, next_attempt_ms, row }, limits);
     }
     let recovered = is_recovery && commit.outcome == Outcome::Delivered;
     CommitResult { next_step, disabled, exhausted, dropped, recovered }

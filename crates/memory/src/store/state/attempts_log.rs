@@ -116,8 +116,13 @@ impl AttemptsLog {
         self.attempt_before_skips.take_if(|attempt| is_expired(attempt));
     }
 
-    /// Removes what identifies a contact from its rows. Returns how many there are.
+    /// Removes what identifies a contact from its rows, and the responses to batches, which may quote any of their events.
+    /// Returns how many rows the contact has.
     pub fn erase_contact(&mut self, contact: ContactHash) -> u64 {
+        let complete = self.recent.iter_mut().chain(&mut self.older_failures).chain(&mut self.attempt_before_skips);
+        for attempt in complete.filter(|attempt| attempt.row.shares_request()) {
+            attempt.row = attempt.row.summary();
+        }
         let is_erased = |attempt: &&mut Attempt| attempt.row.contact == Some(contact);
         let erase = |attempt: &mut Attempt| attempt.row = attempt.row.without_contact();
         self.attempt_before_skips.iter_mut().filter(is_erased).for_each(erase);

@@ -232,9 +232,8 @@ impl EndpointState {
                 dropped.insert(current.seq, current.event);
                 lane.lease = None;
             }
-            while let Some(first) = lane.queue.first_entry().filter(|first| must_drop(first.get())) {
-                let (seq, event) = first.remove_entry();
-                dropped.insert(seq, event);
+            while let Some((seq, _)) = lane.first_unleased().filter(|(_, event)| must_drop(event)) {
+                dropped.extend(lane.queue.remove_entry(&seq));
             }
         }
         for (seq, event) in dropped {
@@ -243,12 +242,12 @@ impl EndpointState {
         self.end_empty_generations(operation);
     }
 
-    /// Drops the event with the lowest number in a queue. Returns `false` if there is none. Current events are never
-    /// dropped by this.
+    /// Drops the event with the lowest number in a queue. Returns `false` if there is none. Current events and their
+    /// followers are never dropped by this.
     pub fn drop_oldest(&mut self, reason: DropReason, operation: &mut Operation<'_>) -> bool {
-        let queues = self.lanes.values_mut().map(|lane| &mut lane.queue).filter(|queue| !queue.is_empty());
-        let oldest = queues.min_by_key(|queue| queue.first_key_value().map(|(seq, _)| *seq));
-        let Some((seq, event)) = oldest.and_then(NumberedEvents::pop_first) else { return false };
+        let firsts = self.lanes.values_mut().filter_map(|lane| Some((lane.first_unleased()?.0, lane)));
+        let oldest = firsts.min_by_key(|(seq, _)| *seq);
+        let Some((seq, event)) = oldest.and_then(|(seq, lane)| lane.queue.remove_entry(&seq)) else { return false };
         self.drop_event(seq, event, reason, operation);
         true
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use recadero_core::decide::batch::BatchSize;
 use recadero_core::decide::health::{Health, LaneNumber};
 use recadero_core::decide::ids::LaneId;
 use recadero_core::store::lease::{Commit, CommitResult, Lease, Pool, ReadAhead, Token};
@@ -45,6 +46,7 @@ pub struct Lane {
     pub kept_payloads: NumberedEvents,
     /// The number of the last event that was delivered, or 0.
     pub delivered_seq: u64,
+    pub batch_size: BatchSize,
 }
 
 /// The event that a lane's worker attempts or has attempted.
@@ -72,6 +74,8 @@ pub struct LaneLease {
     /// Whether events of the lane were erased since. Its holder may have read them, so it does not continue with the
     /// lane's next event.
     pub is_before_erasure: bool,
+    /// How many events at the front of the queue it covers as well.
+    pub followers: usize,
 }
 
 /// The last commit of a lane, which can be repeated.
@@ -96,6 +100,7 @@ impl Lane {
             last_commit: None,
             kept_payloads: NumberedEvents::new(),
             delivered_seq: 0,
+            batch_size: BatchSize::default(),
         }
     }
 
@@ -151,6 +156,22 @@ impl Lane {
         self.lease.as_ref().is_some_and(|lease| lease.token == token)
     }
 
+    /// Whether this token has the lease for this attempt: the event's number, the retry cycle and the attempt in it.
+    pub fn is_attempt(&self, token: Token, attempt: (u64, u32, u32)) -> bool {
+        let current = self.current.as_ref().map(|current| (current.seq, current.retry_cycle, current.attempt));
+        self.is_leased_to(token) && current == Some(attempt)
+    }
+
+    /// How many events behind the current one the last lease covers.
+    pub fn followers(&self) -> usize {
+        self.lease.as_ref().map_or(0, |lease| lease.followers)
+    }
+
+    /// The first event of the queue that no lease covers.
+    pub fn first_unleased(&self) -> Option<(u64, &Arc<QueuedEvent>)> {
+        self.queue.iter().nth(self.followers()).map(|(seq, event)| (*seq, event))
+    }
+
     /// Whether the lane is due later, for example to retry an event.
     pub fn is_waiting(&self, now_ms: u64) -> bool {
         self.due_ms().is_some_and(|due_ms| due_ms > now_ms) && !self.is_leased(now_ms)
@@ -204,7 +225,8 @@ impl Lane {
             }
         };
         self.enable_epoch = enable_epoch;
-        self.lease = Some(LaneLease { token, end_ms, is_before_erasure: false });
+        let followers = if self.is_leased_to(token) && !is_new_epoch { self.followers() } else { 0 };
+        self.lease = Some(LaneLease { token, end_ms, is_before_erasure: false, followers });
         self.due_ms = Some(end_ms);
         let current = self.current.insert(current);
         Lease {

@@ -43,6 +43,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         connect_times: ConnectTimes::default(),
         signed_ms: 1_800_000_000_000,
         signed_by: SignedBy::default(),
+        batch: None,
         resend: false,
         config_version: 1,
     };

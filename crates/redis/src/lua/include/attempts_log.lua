@@ -4,7 +4,7 @@
 -- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
 -- `old_rows`.
 --@include time policy
---@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ABSENT
+--@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ROW_BATCH_EVENTS ABSENT
 
 -- The list may have this many rows more than the limit.
 local LOG_SLACK = 256
@@ -19,6 +19,12 @@ local function contact_of(row) return string.match(row, ROW_CONTACT) end
 
 -- Returns what does not identify the contact: the summary without it.
 local function without_contact(row) return (string.gsub(row, ROW_AROUND_CONTACT, '%1' .. ABSENT .. '%2')) end
+
+-- Returns a row without its details.
+local function summary_of(row) return string.match(row, '^[^\n]*') end
+
+-- Whether the request of a row had further events. Its response may then be about any of them.
+local function shares_request(row) return (string.match(row, ROW_BATCH_EVENTS) or '1') ~= '1' end
 
 -- Returns the newest row as the record `numbered_row`, unless it is about a skipped event or a test event.
 local function newest_attempt(endpoint)

@@ -1,15 +1,15 @@
 -- Records the outcomes of attempts, and continues their lanes.
 --
--- `record_failure(lane, request)` and `record_recovery(lane, has_failed)` must be defined before. They are nil in the script
--- for groups without a failure.
---@include lease statistics attempts_log release delivered
---@records commit_request commit_result step outcome
+-- `record_failure(lane, request)`, `record_split(lane, request)` and `record_recovery(lane, has_failed)` must be defined
+-- before. They are nil in the script for groups without a failure.
+--@include lease statistics attempts_log release delivered batch_size followers
+--@records commit_request commit_result step outcome scope batch
 
--- The head is delivered or skipped. It stays in the list as a kept payload.
-local function finish_head(lane, body_bytes)
-  count_waiting(lane.endpoint, -1)
-  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - body_bytes)
-  lane.kept_events, lane.attempt, lane.is_tried = lane.kept_events + 1, NO_ATTEMPT, 0
+-- The head is delivered or skipped, and so are its followers. These events stay in the list as kept payloads.
+local function finish_events(lane, events, body_bytes)
+  count_waiting(lane.endpoint, -events)
+  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - events, math.max(0, lane.waiting_bytes - body_bytes)
+  lane.kept_events, lane.attempt, lane.is_tried = lane.kept_events + events, NO_ATTEMPT, 0
   if lane.kept_events > KEPT_MAX then
     delete_oldest(lane.endpoint, lane.queue, lane.kept_events - policy.log_payloads)
     lane.kept_events = policy.log_payloads
@@ -124,6 +124,9 @@ local function commit(lane, request, row)
     return LOST
   end
 
+  local batch = request.batch_at > 0 and read_batch(ARGV[request.batch_at])
+  if batch and batch.followers > lane.followers then return LOST end
+
   -- A disabled endpoint makes attempts only to find out whether it has recovered.
   local is_recovery = endpoint.is_enabled == 0 and request.enable_epoch == endpoint.enable_epoch
   if is_recovery and not record_recovery then return '' end
@@ -136,10 +139,21 @@ local function commit(lane, request, row)
     row, request.body_bytes = without_contact(row), 0
   end
   local is_disabled, is_dropped, retry_at_ms, waits = 0, 0, 0, false
-  local changes_pool = not is_skipped and set_pool(lane, has_failed and SUSPECT or HEALTHY)
-  if not has_failed then
+  local is_split, has_followers = batch and batch.is_split == 1, batch and batch.followers > 0 and not has_failed
+  if batch then record_batch(lane, batch) end
+  if is_before_erasure and shares_request(row) then row = summary_of(row) end
+  lane.followers = 0
+  local keeps_pool = is_skipped or is_split and request.scope == SCOPE_EVENT
+  local changes_pool = not keeps_pool and set_pool(lane, has_failed and SUSPECT or HEALTHY)
+  if has_followers then
+    if lane.state ~= LEASED then forget_erased_followers(lane, batch, request.batch_at + 1) end
+    lane.delivered_below = batch.last_seq + 1
+    finish_events(lane, 1 + batch.followers, request.body_bytes + batch.follower_bytes)
+  elseif not has_failed then
     lane.delivered_below = is_skipped and delivered_below(lane) or read_attempt(request.attempt).seq + 1
-    finish_head(lane, request.body_bytes)
+    finish_events(lane, 1, request.body_bytes)
+  elseif is_split then
+    record_split(lane, request)
   elseif not is_recovery then
     is_disabled, is_dropped, retry_at_ms, waits = record_failure(lane, request)
   end
@@ -167,7 +181,12 @@ local function commit(lane, request, row)
   lane.last_commit = request.attempt .. result
   local next_attempt_ms = waits and step == STEP_WAITING and retry_at_ms or 0
   local has_old_rows = log_attempt(endpoint, now - request.ended_ago_ms, next_attempt_ms, row, is_skipped)
-  if not is_skipped then count_attempt(lane, request.duration_bucket, has_failed, is_dropped == 1) end
+  if has_followers then
+    has_old_rows = log_followers(endpoint, batch, request.batch_at + 1, now - request.ended_ago_ms)
+    count_attempt(lane, request.duration_bucket, false, false, batch.events)
+  elseif not is_skipped and not is_split then
+    count_attempt(lane, request.duration_bucket, has_failed, is_dropped == 1)
+  end
   return step == STEP_NEXT and result .. lease_of(lane) or result, has_old_rows
 end
 

@@ -64,13 +64,20 @@ local function set_kept_aside(lane)
   if excess > 0 then delete_oldest(lane.endpoint, lane.kept, excess) end
 end
 
--- Takes the head out of a lane, or the first event behind it. Returns it, and the list of its metadata and body.
+-- Takes the event at a position out of a list. Returns the list of its metadata and body.
+local function remove_at(list, position)
+  local elements, marker = call('LRANGE', list, 2 * position, 2 * position + 1), 'removed'
+  call('LSET', list, 2 * position, marker)
+  call('LSET', list, 2 * position + 1, marker)
+  call('LREM', list, 2, marker)
+  return elements
+end
+
+-- Takes the head out of a lane, or the first event behind its followers. Returns it, and the list of its metadata and body.
 local function remove_event(lane, is_head)
   set_kept_aside(lane)
   local endpoint = lane.endpoint
-  local head = not is_head and call('LPOP', lane.queue, 2)
-  local dropped = call('LPOP', lane.queue, 2)
-  if head then call('LPUSH', lane.queue, head[2], head[1]) end
+  local dropped = is_head and call('LPOP', lane.queue, 2) or remove_at(lane.queue, 1 + lane.followers)
   local event = read_metadata(dropped[1])
   count_waiting(endpoint, -1)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
@@ -79,7 +86,7 @@ local function remove_event(lane, is_head)
   return event, dropped
 end
 
--- Drops the head of a lane, or the first event behind it. `keep` adds it to the dropped list.
+-- Drops the head of a lane, or the first event behind its followers. `keep` adds it to the dropped list.
 local function drop_event(lane, is_head, reason, keep)
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
@@ -96,11 +103,11 @@ local function drop_event(lane, is_head, reason, keep)
   return event
 end
 
--- Returns the first event of a lane that can be dropped, or nil. An event that was leased is passed over, unless
+-- Returns the first event of a lane that can be dropped, or nil. Events that were leased are passed over, unless
 -- `can_drop_leased` says otherwise.
 local function first_droppable(lane, can_drop_leased)
   local is_head = lane.attempt == NO_ATTEMPT or can_drop_leased(lane)
-  local metadata = waiting_metadata(lane, is_head and 0 or 1)
+  local metadata = waiting_metadata(lane, is_head and 0 or 1 + lane.followers)
   if not metadata then return nil end
   local event = read_metadata(metadata)
   event.is_head = is_head

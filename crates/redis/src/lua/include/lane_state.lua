@@ -35,6 +35,7 @@ end
 -- Ends a lease. The token can no longer commit.
 local function end_lease(lane)
   lane.attempt, lane.changed = NO_TOKEN .. string.sub(lane.attempt, TOKEN_BYTES + 1), true
+  lane.followers = 0
 end
 
 -- Whether the workspace's plan includes webhooks.

@@ -17,7 +17,9 @@ local function lease_head(lane, token, seq, continues)
       retry_cycle = previous.retry_cycle + 1
     end
   end
-  lane.attempt, lane.enable_epoch = make_attempt(token, seq, retry_cycle, number), endpoint.enable_epoch
+  local attempt = make_attempt(token, seq, retry_cycle, number)
+  if attempt ~= lane.attempt then lane.followers = 0 end
+  lane.attempt, lane.enable_epoch = attempt, endpoint.enable_epoch
   lane.failures_at_lease, lane.changed = endpoint.counted_failures, true
   if not continues or lane.due_ms < lease_end_ms - policy.lease_renewal_ms then set_state(lane, LEASED, lease_end_ms) end
 end

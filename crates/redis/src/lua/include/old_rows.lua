@@ -58,7 +58,7 @@ local function move_old_rows(endpoint)
   local rows, numbers = take_oldest_rows(endpoint, excess)
   for i = 1, #rows do
     rows[i] = policy.packs_summaries == 1 and packed_summary(endpoint, numbers[i], rows[i])
-      or make_numbered_row(numbers[i], string.match(rows[i], '^[^\n]*'))
+      or make_numbered_row(numbers[i], summary_of(rows[i]))
   end
   push_all(endpoint.log_summaries, rows)
   keep_newest(endpoint.log_failures, policy.log_attempts)

@@ -70,12 +70,13 @@ local function recount(lane)
   local waiting = events - kept
   count_waiting(endpoint, waiting - lane.waiting_events)
   lane.waiting_bytes = lane.waiting_events > 0 and math.floor(lane.waiting_bytes * waiting / lane.waiting_events) or 0
-  lane.kept_events, lane.waiting_events, lane.changed = kept, waiting, true
+  lane.kept_events, lane.waiting_events, lane.followers, lane.changed = kept, waiting, 0, true
 end
 
 -- The head has left the lane, and with it the lease.
 local function clear_head(lane)
   lane.attempt, lane.is_tried, lane.changed = NO_ATTEMPT, 0, true
+  lane.followers = 0
 end
 
 -- Whether the list has as many events as the lane's record says.

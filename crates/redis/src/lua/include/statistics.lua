@@ -32,13 +32,13 @@ local function save_hour(lane)
   call('HSET', lane.endpoint.key, field, sum)
 end
 
--- Counts an attempt.
-local function count_attempt(lane, duration_bucket, has_failed, is_dropped)
+-- Counts an attempt, or one for each of the `events` of a delivered batch.
+local function count_attempt(lane, duration_bucket, has_failed, is_dropped, events)
   if string.sub(lane.hour, 1, HOUR_FIELD_BYTES) ~= CURRENT_HOUR then
     if read_hour(lane.hour).hour > 0 then save_hour(lane) end
     lane.hour = CURRENT_HOUR .. string.rep('\0', HOUR_FIELD_BYTES * COUNTERS)
   end
-  lane.hour = add(lane.hour, duration_bucket, 1)
+  lane.hour = add(lane.hour, duration_bucket, events or 1)
   if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end
   if is_dropped then lane.hour = add(lane.hour, DROPPED_COUNTER, 1) end
 end

@@ -173,6 +173,7 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         success: None,
         external_id: None,
         starts_disabled: false,
+        batch: None,
         unverified: false,
         contact_key,
         created_ms,

@@ -67,6 +67,7 @@ fn convert_row(stored: &str, copy: &EndpointCopy<'_>, rows: &LogRows<'_>) -> Opt
         connect_times: ConnectTimes::default(),
         signed_ms: old.signed_ms,
         signed_by: signed_by(&copy.config.secrets, old.signed_ms),
+        batch: None,
         config_version: copy.config.version,
     };
     Some([format!("{ended_ms} {retry_at_ms} ").into_bytes(), rows.encode(&row, seq)].concat())

@@ -1,0 +1,44 @@
+//! The events that a lease covers in addition to the head of its lane.
+
+use std::sync::Arc;
+
+use crate::decide::attempt::Outcome;
+use crate::decide::subscription::{self, SkipReason};
+use crate::store::queued_event::QueuedEvent;
+use crate::store::records::{AttemptRow, Config};
+
+/// An event behind the head in a [batch](crate::decide::batch).
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Follower {
+    /// The number of the event at its endpoint.
+    pub seq: u64,
+    pub event: Arc<QueuedEvent>,
+}
+
+impl Follower {
+    /// Why it is left out of the request, if it is.
+    pub fn skip_reason(&self, config: &Config) -> Option<SkipReason> {
+        let event = &self.event;
+        subscription::skip_reason(&config.events, &event.event_type, event.resend, event.is_erased())
+    }
+
+    /// Its row in the attempts log when its batch is delivered. Only `head`, the row of the first event, has the request
+    /// and the response.
+    pub fn row(&self, head: &AttemptRow, config: &Config) -> AttemptRow {
+        let row = AttemptRow {
+            event_id: self.event.id.clone(),
+            event_type: self.event.event_type.clone(),
+            contact: self.event.contact.map(|contact| contact.keyed(config.contact_key)),
+            attempt: 1,
+            resend: self.event.resend,
+            ..head.summary()
+        };
+        match self.skip_reason(config) {
+            None => row,
+            Some(reason) => {
+                AttemptRow { outcome: Outcome::Skipped(reason), status: None, duration_ms: 0, batch: None, ..row }
+            }
+        }
+    }
+}

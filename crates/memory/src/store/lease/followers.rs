@@ -1,0 +1,49 @@
+//! Leases the followers of a batch, and records their delivery.
+
+use recadero_core::decide::batch::BatchLimits;
+use recadero_core::store::lease::{Commit, Follower, Lease};
+use recadero_core::store::records::AttemptRow;
+
+use crate::store::state::{EndpointState, Lane};
+
+/// Extends a lease. The rules are in the documentation of `LeaseStore::lease_followers`.
+pub fn lease(endpoint: &mut EndpointState, lease: &Lease, limits: BatchLimits, now_ms: u64) -> Vec<Follower> {
+    let is_unchanged = endpoint.disabled.is_none() && endpoint.config.version == lease.config.version;
+    let attempt = (lease.seq, lease.retry_cycle, lease.attempt);
+    let is_current = |lane: &&mut Lane| is_unchanged && lane.is_leased(now_ms) && lane.is_attempt(lease.token, attempt);
+    let Some(lane) = endpoint.lanes.get_mut(&lease.lane).filter(is_current) else { return Vec::new() };
+    let Some(held) = lane.lease.as_mut().filter(|held| !held.is_before_erasure) else { return Vec::new() };
+
+    let limits = lane.batch_size.restrict(limits, now_ms);
+    let (mut followers, mut bytes) = (Vec::new(), lease.event.body.len());
+    for (seq, event) in lane.queue.iter().take(usize::from(limits.max_events).saturating_sub(1)) {
+        bytes += event.body.len();
+        if bytes > limits.max_bytes as usize || event.resend != lease.event.resend {
+            break;
+        }
+        followers.push(Follower { seq: *seq, event: event.clone() });
+    }
+    held.followers = held.followers.max(followers.len());
+    followers
+}
+
+/// Moves the followers of a delivered batch to the kept payloads. Returns their numbers and rows.
+pub fn finish(
+    endpoint: &mut EndpointState,
+    lane: &mut Lane,
+    commit: &Commit,
+    payloads_max: u64,
+) -> Vec<(u64, AttemptRow)> {
+    let mut rows = Vec::new();
+    for follower in commit.finished_followers() {
+        let Some((seq, event)) = lane.queue.pop_first() else { break };
+        let row = follower.row(&commit.row, &commit.config);
+        if !row.outcome.is_skip() {
+            lane.delivered_seq = seq;
+        }
+        rows.push((seq, if event.is_erased() { row.without_contact() } else { row }));
+        endpoint.remove_from_backlog(&event);
+        lane.keep_payload(seq, event, payloads_max);
+    }
+    rows
+}

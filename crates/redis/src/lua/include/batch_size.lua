@@ -1,0 +1,35 @@
+-- What a lane has learned about the size of its batches. The rules are those of `BatchSize` in `decide::batch`.
+--
+-- The record `batch_size` is in the field `batch_size.<lane>` of the endpoint's hash, once a batch of the lane has failed.
+--@include time policy
+--@records batch_size verdict
+--@constants SPLITS_MAX CEILING_MS
+
+local function batch_size_field(lane_id) return 'batch_size.' .. lane_id end
+
+-- Lowers the limits on events and bytes to the stored record.
+local function restrict_batch(stored, events_max, bytes_max)
+  local size = read_batch_size(stored)
+  if size.events_max > 0 then events_max = math.min(events_max, size.events_max) end
+  if size.ceiling_until_ms > now then bytes_max = math.min(bytes_max, size.ceiling_bytes) end
+  return events_max, bytes_max
+end
+
+-- Learns from the record `batch`.
+local function record_batch(lane, batch)
+  local stored = call('HGET', lane.endpoint.key, batch_size_field(lane.id))
+  local is_refused = batch.verdict == VERDICT_CONTENT or batch.verdict == VERDICT_SIZE
+  if not stored and not is_refused then return end
+  local size, is_split = read_batch_size(stored), batch.is_split == 1
+  size.splits = is_split and math.min(size.splits + 1, SPLITS_MAX) or 0
+  if batch.verdict == VERDICT_ACCEPTED then
+    size.events_max = math.max(size.events_max, 2 * (batch.followers + 1))
+  elseif is_refused then
+    size.events_max = is_split and size.splits < SPLITS_MAX and math.floor(batch.events / 2) or 1
+  end
+  if batch.verdict == VERDICT_SIZE then
+    size.ceiling_bytes, size.ceiling_until_ms = math.floor(batch.bytes / 2), is_split and now + CEILING_MS or 0
+  end
+  local packed = pack_batch_size(size)
+  if packed ~= stored then call('HSET', lane.endpoint.key, batch_size_field(lane.id), packed) end
+end
