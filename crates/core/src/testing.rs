@@ -155,6 +155,18 @@ pub enum Bug {
     HistoryKept,
     /// The events of healthy endpoints are evicted too.
     EvictsHealthy,
+    /// The commit of a delivered batch leaves some of its events in the lane.
+    PartialBatchCommit,
+    /// The followers of a batch leave the lane with a head that is dropped.
+    DroppedBatch,
+    /// An event counts as delivered although it is missing from the body of its batch.
+    SkippedBatchMember,
+    /// A batch that is split uses an attempt of its first event.
+    SplitUsesAttempt,
+    /// The first event does not go alone after two splits.
+    NeverAlone,
+    /// A backlog limit drops events of a batch that is in flight.
+    LimitDropsFollowers,
 }
 
 #[cfg(feature = "testing")]
