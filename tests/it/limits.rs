@@ -32,7 +32,7 @@ async fn a_field_may_reach_its_limit_and_the_error_names_it() {
     let endpoint = service.connect("acme", "https://r.example/").await.path();
     let oauth2 = |n| json!({"auth": {"type": "oauth2", "token_url": "https://t.example/", "client_id": "a", "params": fields(n)}});
     type Body<'a> = &'a dyn Fn(usize) -> Value;
-    let of_endpoint: [(&str, Body); 16] = [
+    let of_endpoint: [(&str, Body); 18] = [
         ("`url`", &|n| json!({"url": format!("https://r.example/{}", text(n - 18))})),
         ("`events`", &|n| json!({"events": vec!["message.sent"; n]})),
         ("`description`", &|n| json!({"description": text(n)})),
@@ -52,6 +52,8 @@ async fn a_field_may_reach_its_limit_and_the_error_names_it() {
         ("`rate.events`", &|n| json!({"rate": {"events": n}})),
         ("`rate.per_seconds`", &|n| json!({"rate": {"events": 1, "per_seconds": n}})),
         ("`rate.burst`", &|n| json!({"rate": {"events": 1, "burst": n}})),
+        ("`batch.max_events`", &|n| json!({"batch": {"max_events": n}})),
+        ("`batch.max_bytes`", &|n| json!({"batch": {"max_bytes": n}})),
     ];
     let of_workspace: [(&str, Body); 4] = [
         ("`plan`", &|n| json!({"plan": text(n)})),

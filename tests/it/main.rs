@@ -10,6 +10,7 @@
 mod alarms;
 mod api;
 mod attack_fixture;
+mod batches;
 mod bench;
 mod caches;
 mod commands;

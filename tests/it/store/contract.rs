@@ -3,6 +3,7 @@
 mod admin;
 mod append;
 mod audit;
+mod batches;
 mod condition_counts;
 mod drop_warnings;
 mod ephemeral;

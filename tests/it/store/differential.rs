@@ -10,6 +10,7 @@
 //! steps in a round of maintenance.
 
 mod apply;
+mod batches;
 mod generate;
 mod lua_bugs;
 
@@ -111,8 +112,12 @@ async fn compare(
 }
 
 fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
-    let unseen: Vec<_> =
-        EXPECTED_RESULTS.iter().chain(HANDOVER_RESULTS).filter(|word| !seen.contains(**word)).collect();
+    let unseen: Vec<_> = EXPECTED_RESULTS
+        .iter()
+        .chain(HANDOVER_RESULTS)
+        .chain(BATCH_RESULTS)
+        .filter(|word| !seen.contains(**word))
+        .collect();
     seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
 }
 
@@ -185,6 +190,9 @@ const EXPECTED_RESULTS: &[&str] = &[
 /// The same for a run with [`HANDOVER_SEED`].
 const HANDOVER_RESULTS: &[&str] = &["handover Ok(More(", "handover Ok(Done(2", "handover Ok(Leased"];
 
+/// The same for a run with batches.
+const BATCH_RESULTS: &[&str] = &["}, Follower {", "), events: 4 })", "config_version: 0, batch: Some("];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -198,6 +206,15 @@ async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
     let missing: Vec<_> = EXPECTED_RESULTS.iter().filter(|word| !seen.contains(**word)).collect();
     println!("results that never occurred: {missing:?}");
     assert!((ops, seed) != (OPS, SEED) || missing.is_empty(), "the operations do not cover every result");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_batches() {
+    let seed = batches::FIRST_SEED;
+    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
+    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(BATCH_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

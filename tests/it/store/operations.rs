@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 
 use recadero::clock::Clock;
 use recadero::decide::audit::{ActorKind, AuditAction, AuditEntry};
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::ContactHash;
 use recadero::decide::memory_pressure::EvictionCandidate;
 use recadero::decide::memory_pressure::history::HistoryKind;
@@ -63,6 +64,7 @@ async fn every_store_operation_is_reported() {
     appender.persist().await.expect("persist");
     fixture.due(Pool::Healthy).await;
     let lease = fixture.lease(&lane("ep_a")).await;
+    store.lease_followers(&lease, BatchLimits::default()).await.expect("lease_followers");
     store.give_back(&lease.lane, lease.token).await.expect("give_back");
     let lease = fixture.lease(&lane("ep_a")).await;
     let dropped = lease.event.id.clone();

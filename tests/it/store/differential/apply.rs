@@ -3,6 +3,7 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero::decide::memory_pressure::EvictionCandidate;
 use recadero::decide::memory_pressure::history::HistoryKind;
@@ -15,7 +16,7 @@ use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool, Token};
+use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Token};
 use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
@@ -42,6 +43,7 @@ pub enum Op {
     Append(Vec<Append>, ReservedPermits),
     Due(Vec<Partition>, Pool),
     Claim(Vec<ClaimRequest>),
+    LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
     Maintain(Partition),
@@ -79,6 +81,7 @@ pub enum Op {
 #[derive(Default)]
 pub struct Observed {
     pub leases: Vec<Lease>,
+    pub followers: Option<(Lease, Vec<Follower>)>,
     pub pre_leases: Vec<PreLease>,
     pub dropped: Vec<(WorkspaceId, EndpointId, EventId)>,
     pub due: Vec<LaneId>,
@@ -147,6 +150,11 @@ impl Subject {
                         observed.leases.push((**lease).clone());
                     }
                 }
+                text(result)
+            }
+            Op::LeaseFollowers(lease, limits) => {
+                let result = store.lease_followers(lease, *limits).await;
+                observed.followers = result.clone().ok().map(|followers| (Lease::clone(lease), followers));
                 text(result)
             }
             Op::Commit(commits) => {

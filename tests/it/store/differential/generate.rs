@@ -30,6 +30,7 @@ use recadero::store::restore::RestoreRequest;
 use recadero::store::seek::Seek;
 
 use super::apply::{Observed, Op};
+use super::batches::{self, Batches};
 use crate::fixtures::client_certificate;
 use crate::store::backends::{ALL_PARTITIONS, PARTITIONS};
 
@@ -66,6 +67,8 @@ pub struct Generator {
     retries_early: bool,
     /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
     hands_over: bool,
+    /// Only some seeds have batches, because they make single events rare.
+    batches: Option<Batches>,
 }
 
 impl Generator {
@@ -91,6 +94,7 @@ impl Generator {
             last_number: 0,
             retries_early: seed % 5 == 4,
             hands_over: seed % 10 == 2,
+            batches: (seed >= batches::FIRST_SEED).then(Batches::default),
         }
     }
 
@@ -105,6 +109,10 @@ impl Generator {
 
     /// Records the result of an operation.
     pub fn observe(&mut self, observed: Observed) {
+        if let Some(batches) = &mut self.batches {
+            batches.observe(&observed);
+            observed.leases.iter().for_each(|lease| self.plan_batch(lease));
+        }
         let event = |lease: &Lease| (lease.lane.workspace.clone(), lease.lane.endpoint.clone(), lease.event.id.clone());
         remember(&mut self.leased_events, observed.leases.iter().map(event));
         remember(&mut self.leased_events, observed.dropped);
@@ -158,6 +166,25 @@ impl Generator {
         }
     }
 
+    /// Plans that the followers of a lease are leased, sometimes twice, with other operations before and after that.
+    fn plan_batch(&mut self, lease: &Lease) {
+        let LaneId { workspace, endpoint, .. } = lease.lane.clone();
+        for _ in 0..self.random.random_range(1..3) {
+            match self.random.random_range(0..12) {
+                0 => {
+                    let contact = ContactHash(self.random.random_range(0..6));
+                    self.planned.push(Op::EraseContact(workspace.clone(), endpoint.clone(), contact));
+                }
+                1..5 => {
+                    let events = (0..6).map(|_| self.event(workspace.clone())).collect();
+                    self.planned.push(Op::Append(events, ReservedPermits::NONE));
+                }
+                _ => {}
+            }
+            self.planned.push(batches::lease_followers(lease, &mut self.random));
+        }
+    }
+
     pub fn next(&mut self, now_ms: u64) -> Op {
         if let Some(op) = self.planned.pop() {
             return op;
@@ -169,6 +196,12 @@ impl Generator {
             let change = self.put_endpoint(workspace, endpoint, now_ms);
             self.planned.push(change);
             return append;
+        }
+        if self.batches.is_some()
+            && self.chance(6)
+            && let Some(lease) = self.leases.choose(&mut self.random)
+        {
+            return batches::lease_followers(lease, &mut self.random);
         }
         let workspace = self.pick_workspace();
         let partition = Partition::of(&workspace, PARTITIONS);
@@ -412,7 +445,10 @@ impl Generator {
                 }
             } else if let Some(next) = self.leases.iter().position(|it| !commits.contains_key(&endpoint(&it.lane))) {
                 let lease = self.leases.remove(next);
-                let commit = self.commit_of(&lease);
+                let mut commit = self.commit_of(&lease);
+                if let Some(batches) = &mut self.batches {
+                    commit = batches.apply(&lease, commit, &mut self.random);
+                }
                 if lease.event.resend && matches!(commit.outcome, Outcome::Failed(_)) {
                     // A resent event is retried even if its type is not subscribed any more.
                     let change = self.put_endpoint(lease.lane.workspace.clone(), lease.lane.endpoint.clone(), now_ms);
@@ -491,6 +527,7 @@ impl Generator {
             body_bytes: lease.event.body.len(),
             has_more: lease.has_more,
             read_ahead: lease.read_ahead.clone(),
+            followers: Arc::default(),
         }
     }
 

@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
-use super::MUTATION_SEEDS;
+use super::{MUTATION_SEEDS, batches};
 
 /// The seeds up to this one are tried for a bug that [`MUTATION_SEEDS`] miss. Any new operation changes what a seed finds.
 const SEEDS_MAX: u64 = 40;
@@ -69,7 +69,7 @@ const BUGS: &[(&str, &str)] = &[
     ("lane.waiting_bytes - body_bytes", "lane.waiting_bytes"),
     ("request.wants_next == 1 and not changes_pool", "request.wants_next == 1"),
     ("has_failed and SUSPECT or HEALTHY", "HEALTHY"),
-    ("if not is_skipped then count_attempt", "if true then count_attempt"),
+    ("elseif not is_skipped and not is_split then", "elseif not is_split then"),
     ("== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
     ("if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     ("if saved_hour == hour.hour then", "if false then"),
@@ -164,6 +164,36 @@ const BUGS: &[(&str, &str)] = &[
     ("summary.contact_high, summary.contact_low = 0, 0", ""),
 ];
 
+/// The same for the seeds with batches.
+const BATCH_BUGS: &[(&str, &str)] = &[
+    // a partial commit, a skipped member, and a split that counts as a failure of the head
+    ("finish_events(lane, 1 + batch.followers,", "finish_events(lane, batch.followers,"),
+    ("if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
+    ("elseif is_split then", "elseif false then"),
+    // dropped members
+    ("remove_at(lane.queue, 1 + lane.followers)", "remove_at(lane.queue, 1)"),
+    ("if #followers / 2 > lane.followers then", "if true then"),
+    // leases of followers
+    ("if resent ~= head_resent then return followers end", ""),
+    ("and lane.state == LEASED and lane.due_ms > now", "and lane.due_ms > now"),
+    ("and endpoint.config_version == request.config_version", ""),
+    // commits
+    ("request.body_bytes + batch.follower_bytes", "request.body_bytes"),
+    ("if lane.state ~= LEASED then forget_erased_followers", "if false then forget_erased_followers"),
+    ("if is_before_erasure and shares_request(row) then", "if false then"),
+    ("is_skipped or is_split and request.scope == SCOPE_EVENT", "is_skipped or is_split"),
+    ("then start_probing(lane, now, 0) end", "then end"),
+    ("attempt.retry_cycle = attempt.retry_cycle + 1", ""),
+    ("duration_bucket, events or 1)", "duration_bucket, 1)"),
+    // sizes
+    ("is_split and size.splits < SPLITS_MAX and", "is_split and size.splits < 1 and"),
+    ("2 * (batch.followers + 1)", "1"),
+    ("if size.ceiling_until_ms > now then", "if false then"),
+    // the log
+    ("elseif shares_request(row) and summary_of(row) ~= row then", "elseif false then"),
+    ("tonumber(low, 16), events)", "tonumber(low, 16), 1)"),
+];
+
 /// The number of times that the scripts contain a text.
 fn occurrences(text: &str) -> usize {
     let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src/lua");
@@ -190,7 +220,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (correct, _) in BUGS {
+    for (correct, _) in BUGS.iter().chain(BATCH_BUGS) {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -200,8 +230,18 @@ fn every_bug_in_a_script_can_be_inserted() {
 fn every_bug_in_a_script_is_found() {
     let seeds: Vec<u64> =
         MUTATION_SEEDS.into_iter().chain((1..=SEEDS_MAX).filter(|it| !MUTATION_SEEDS.contains(it))).collect();
+    assert_found(BUGS, &seeds);
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_in_batches() {
+    assert_found(BATCH_BUGS, &Vec::from_iter(batches::FIRST_SEED..batches::FIRST_SEED + SEEDS_MAX));
+}
+
+fn assert_found(bugs: &[(&'static str, &'static str)], seeds: &[u64]) {
     let checked: BTreeMap<u64, OnceLock<()>> = seeds.iter().map(|seed| (*seed, OnceLock::new())).collect();
-    let missed = in_parallel(BUGS, |bug| {
+    let missed = in_parallel(bugs, |bug| {
         let found = seeds.iter().find(|seed| !compare(Some(*bug), **seed).status.success());
         // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
         if let Some(seed) = found {
