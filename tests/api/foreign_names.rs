@@ -84,13 +84,14 @@ async fn a_workspace_id_with_punctuation_works_in_tokens_links_and_cookies(kind:
     let found = admin.get("/console/search?query=org%3Aa%7Cb%2Bc%40d%3D").await;
     let page = admin.get(location(&found)).await;
     assert!(page.text.contains("r.example"), "{page:?}");
-    location(&admin.send(&page, "/console/view", &[("workspace", WORKSPACE)]).await);
+    location(&admin.send(&page, "/console/view", &[("workspace", WORKSPACE), ("as", "customer")]).await);
     assert_eq!([admin.get(&settings).await.status, admin.get("/console/workspaces/acme").await.status], [200, 403]);
 }
 
 async fn the_console_checks_a_custom_signature_and_hides_it_from_readers(kind: StoreKind) {
     let signature = CustomSignature::preset("github").map(Arc::new);
     let service = Service::with_policy(kind, Policy { signature, ..Policy::default() }).await;
+    service.put("/v1/workspaces/acme", r#"{"plan":"advanced"}"#).await;
     let endpoint = service.endpoint().await;
     service.append_body(&endpoint, "a.b", "{}").await;
     service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
