@@ -60,8 +60,8 @@ async fn event_type_descriptions_appear_in_the_api_the_openapi_document_and_the_
     let webhooks = document["webhooks"].as_object().unwrap();
     assert_eq!(
         webhooks.len(),
-        KNOWN_EVENT_TYPES.len() + 2,
-        "with `order.refunded` and the challenge that verifies URLs"
+        KNOWN_EVENT_TYPES.len() + 3,
+        "with `order.refunded`, the batch, and the challenge that verifies URLs"
     );
     let challenge = &webhooks["endpoint.verification"]["post"]["requestBody"]["content"]["application/json"];
     assert_eq!(challenge["schema"]["required"], json!(["event_type", "event_id", "challenge"]));

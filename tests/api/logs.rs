@@ -34,6 +34,7 @@ async fn attempts_are_listed_newest_first_and_filtered(kind: StoreKind) {
         "duration_ms": 12, "outcome": "failed", "status": 500, "reason": "status", "response_excerpt": "oh",
         "detail": null, "reconnected": false, "response_headers": "", "dns_ms": null, "tcp_ms": null, "tls_ms": null,
         "next_attempt_at": "2026-01-01T00:00:30.000Z", "resend": false, "test": false,
+        "batch": null, "batch_events": null, "split": false,
         "explanation": {
             "what": "Your server answered 500: it had an error while it handled the event.",
             "cause": "Its code, or a service that it needs, probably failed.",

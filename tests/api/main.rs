@@ -28,6 +28,7 @@ macro_rules! promises {
 
 mod access;
 mod audit;
+mod batches;
 mod client_certificates;
 mod conditions;
 mod console;

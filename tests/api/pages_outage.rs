@@ -25,7 +25,7 @@ promises!(
 const WEBHOOKS: &str = "/console/workspaces/acme";
 const FAILED: Outcome = Outcome::Failed(FailureReason::Status);
 
-fn assert_shows(page: &str, texts: &[&str]) {
+pub fn assert_shows(page: &str, texts: &[&str]) {
     let page = without_links(page);
     for text in texts {
         assert!(page.contains(text), "{text}: {page}");

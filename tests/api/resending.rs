@@ -327,6 +327,7 @@ async fn test_events_are_signed_and_sent_outside_the_lanes(kind: StoreKind) {
             "detail": null, "reconnected": false, "sequence": null,
             "response_headers": "", "dns_ms": null, "tcp_ms": null, "tls_ms": null,
             "next_attempt_at": null, "resend": false, "test": true, "explanation": null,
+            "batch": null, "batch_events": null, "split": false,
         });
         assert_eq!(header("x-webhook-test"), "true");
         assert_eq!(service.get(&format!("{path}/attempts?limit=1")).await.body["data"], json!([shown]));

@@ -415,7 +415,7 @@ async fn listen(api: Arc<Api>, stop: &CancellationToken) -> (SocketAddr, JoinHan
     (address, tokio::spawn(serve::serve(listener, routes, options, stop.clone(), grace)))
 }
 
-fn lane(endpoint: &str, index: u16) -> LaneId {
+pub fn lane(endpoint: &str, index: u16) -> LaneId {
     let mut parts = endpoint.trim_start_matches("/v1/workspaces/").split("/endpoints/");
     let workspace = WorkspaceId::trusted(parts.next().unwrap());
     let endpoint = EndpointId::trusted(parts.next().unwrap());

@@ -8,7 +8,10 @@ const { after, before, describe } = require("node:test");
 
 const { launch } = require("./rig/browser");
 
-const FILES = ["story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview"];
+const FILES = [
+    "story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
+    "batches",
+];
 
 const shared = {};
 

@@ -85,6 +85,7 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
         ("PATCH", &endpoint, &post),
         ("PATCH", &endpoint, &json!({"external_id": "a"})),
         ("PATCH", &endpoint, &json!({"success": "2xx"})),
+        ("PATCH", &endpoint, &json!({"batch": {}})),
         ("PATCH", &endpoint, &json!({"secret": "any text"})),
         ("POST", list, &body),
         ("PATCH", &endpoint, &body),

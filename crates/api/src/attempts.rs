@@ -24,7 +24,8 @@ use crate::{Api, Problem};
 
 /// An attempt to deliver an event, or an event that was skipped.
 ///
-/// Of old deliveries, only a summary is left, without the response and the detail.
+/// Of old deliveries, only a summary is left, without the response and the detail. Of a batch, only the row of the
+/// first event has them.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Attempt)]
 pub struct AttemptView {
@@ -65,13 +66,19 @@ pub struct AttemptView {
     pub tcp_ms: Option<u64>,
     /// How long the TLS handshake took, in milliseconds. Null if there was none.
     pub tls_ms: Option<u64>,
-    /// When the next attempt is due. Null if there will be none.
+    /// When the next attempt is due. Null if there will be none, and after a split.
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
     /// Whether the event was resent or recovered.
     pub resend: bool,
     /// Whether this is a test event. It counts neither as a delivery nor as a failure of the endpoint.
     pub test: bool,
+    /// The id of the batch in which the event was sent, as in the header `webhook-id`. Null if the request was no batch.
+    pub batch: Option<String>,
+    /// The number of events in that batch. Null if the request was no batch.
+    pub batch_events: Option<u16>,
+    /// Whether the batch failed and a smaller one replaces it. This uses no attempt of the event and no error quota.
+    pub split: bool,
     /// The failure in plain words, for the owner of the endpoint. Null if the attempt has not failed.
     #[schema(required = true)]
     pub explanation: Option<ExplanationView>,
@@ -96,6 +103,9 @@ impl AttemptView {
         let explanation = Explanation::of_row(Locale::En, &row, policy);
         Self {
             test,
+            batch: row.batch.map(|batch| batch.id.to_string()),
+            batch_events: row.batch.map(|batch| batch.events),
+            split: row.is_split(),
             explanation: explanation.map(|Explanation { what, cause, action }| ExplanationView { what, cause, action }),
             response_excerpt: row.response().to_owned(),
             event_id: row.event_id,
@@ -181,6 +191,8 @@ impl From<LogReach> for ReachView {
             description = "Only return attempts for events of this type."),
         ("event_id" = Option<String>, Query, nullable = false,
             description = "Only return attempts for this event."),
+        ("batch" = Option<String>, Query, nullable = false,
+            description = "Only return the rows of the batch with this id."),
         ("contact_id" = Option<String>, Query, nullable = false,
             description = "Only return attempts for events of this contact."),
     ),

@@ -67,6 +67,7 @@ pub fn describe_change(before: &Config, after: &Config) {
         ("ed25519", before.signing_key.is_some() != after.signing_key.is_some()),
         ("rate", before.rate != after.rate),
         ("recover", before.recover != after.recover),
+        ("batch", before.batch != after.batch),
         ("on_exhausted", before.on_exhausted != after.on_exhausted),
         ("success", before.success != after.success),
         ("external_id", before.external_id != after.external_id),

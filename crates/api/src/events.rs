@@ -51,7 +51,7 @@ pub struct EventView {
     queue: Option<QueuePlaceView>,
     /// The headers of the newest attempt, by name. Null if there was no attempt, or only its summary is left. The values
     /// of custom headers are hidden, and so are signatures if the token is read-only. Signatures are missing if they can
-    /// no longer be computed.
+    /// no longer be computed. Of a batch with several events, only the first has the headers, without signatures.
     headers: Option<BTreeMap<String, String>>,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,

@@ -212,7 +212,7 @@ pub fn rate(rate: Rate) -> Result<Rate, Problem> {
 }
 
 /// Checks that a number is between 1 and a limit.
-fn number(field: &str, number: u32, limit: u32) -> Result<(), Problem> {
+pub(crate) fn number(field: &str, number: u32, limit: u32) -> Result<(), Problem> {
     match (1..=limit).contains(&number) {
         true => Ok(()),
         false => {

@@ -3,7 +3,7 @@
 use recadero_core::decide::policy::OnExhausted;
 use recadero_core::decide::receiver_auth::ReceiverAuth;
 use recadero_core::decide::subscription::wildcard_prefix;
-use recadero_core::store::format::{FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_WILDCARDS};
+use recadero_core::store::format::{FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_WILDCARDS};
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 use recadero_core::webhook::sign::Secret;
@@ -43,6 +43,9 @@ impl Api {
         // It would drop the events.
         if config.on_exhausted == Some(OnExhausted::Hold) {
             self.require_format(FORMAT_HOLDING, "on_exhausted", OnExhausted::Hold.as_str())?;
+        }
+        if config.batch.is_some() {
+            self.require_format(FORMAT_BATCHES, "batch", "sending batches")?;
         }
         if config.external_id.is_some() {
             self.require_format(FORMAT_IMPORTS, "external_id", "an external id")?;

@@ -57,6 +57,8 @@ pub mod audit_log;
 #[doc(hidden)]
 pub mod auth;
 #[doc(hidden)]
+pub mod batch;
+#[doc(hidden)]
 pub mod body;
 #[doc(hidden)]
 pub mod client_certificate;

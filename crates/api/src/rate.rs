@@ -11,7 +11,7 @@ use crate::{Problem, fields};
 #[derive(Serialize, ToSchema)]
 #[schema(as = Rate)]
 pub struct RateView {
-    /// The number of events that are sent in each period, at equal intervals.
+    /// The number of events that are sent in each period, at equal intervals. A batch counts as one.
     events: u32,
     /// The length of the period in seconds.
     per_seconds: u32,

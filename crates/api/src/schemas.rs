@@ -15,6 +15,7 @@ pub mod import;
 mod receiver_auth;
 mod token;
 
+use recadero_core::decide::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
 use recadero_core::decide::notice::DropReason;
@@ -187,6 +188,27 @@ pub fn rate() -> Object {
     rate_of("The highest rate at which events are sent to the endpoint. Null means that the workspace's rate applies.")
 }
 
+pub fn batch() -> Object {
+    let description = "Sends the events that wait in a lane in one request, in order. The body of every delivery is then \
+        `{\"events\": [{\"id\", \"type\", \"sequence\", \"payload\"}, …]}`, and receivers recognise repeats by each `id`. A \
+        limit that is left out has its default, also in an update. Null means that each event has a request of its own.";
+    let limit = |meaning: &str, default: u32, maximum: u32| {
+        let number = ObjectBuilder::new().schema_type(or_null(Type::Integer)).minimum(Some(1)).maximum(Some(maximum));
+        number.description(Some(format!("{meaning} Defaults to {default}."))).build()
+    };
+    let default = BatchLimits::default();
+    let events = "The maximum number of events in a request.";
+    let bytes = "The maximum size of a request's body in bytes. A larger event is sent alone.";
+    ObjectBuilder::new()
+        .schema_type(or_null(Type::Object))
+        .description(Some(description))
+        .property("max_events", limit(events, default.max_events.into(), BATCH_EVENTS_MAX.into()))
+        .property("max_bytes", limit(bytes, default.max_bytes, BATCH_BYTES_MAX))
+        .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
+        .examples([serde_json::json!(default)])
+        .build()
+}
+
 pub fn on_exhausted() -> Object {
     let description = "What follows when the last attempt of an event has failed. `drop` drops the event. `hold` keeps it \
         and disables the endpoint, so one bad event stops all others until it is skipped. Null means that the operator's \
@@ -220,7 +242,7 @@ fn rate_of(description: &str) -> Object {
         let number = ObjectBuilder::new().schema_type(of).description(Some(description));
         number.minimum(Some(1)).maximum(Some(maximum)).build()
     };
-    let events = "The number of events that are sent in each period, at equal intervals.";
+    let events = "The number of events that are sent in each period, at equal intervals. A batch counts as one.";
     let per_seconds = "The length of the period in seconds. Defaults to 1.";
     let burst = "How many events are sent without an interval after a pause. Defaults to 1.";
     ObjectBuilder::new()

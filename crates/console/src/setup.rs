@@ -1,6 +1,7 @@
 //! Adding and editing a webhook, and its secrets.
 
 mod after_last_attempt;
+mod batches;
 pub(crate) mod client_certificate;
 pub(crate) mod condition_trial;
 mod condition_warnings;

@@ -17,6 +17,7 @@ use recadero_core::webhook::sign::Mistake;
 pub use recadero_core::wording::Locale;
 
 mod audit;
+mod batches;
 mod enable;
 mod english;
 mod erasure;
@@ -33,6 +34,7 @@ mod spanish;
 mod webhook;
 
 use audit::Audit;
+use batches::Batches;
 use enable::Enable;
 use erasure::Erasure;
 use event_list::EventList;
@@ -85,6 +87,7 @@ pub struct Texts {
     pub queue: Queue,
     pub delay: Delay,
     pub rate: Rate,
+    pub batches: Batches,
     pub auth: Auth,
     pub certificate: Certificate,
     pub signing: Signing,

@@ -2,6 +2,7 @@
 
 pub(crate) mod actions;
 pub(crate) mod delay;
+mod distance;
 pub(crate) mod enable;
 pub(crate) mod endpoint;
 pub(crate) mod endpoint_head;

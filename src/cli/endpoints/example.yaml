@@ -19,6 +19,7 @@ workspaces:                       # workspaces that are not listed do not change
         client_certificate: {certificate: PEM, private_key: PEM}  # without the key, it keeps the current one
         ed25519: true                           # events are also signed with a private key; default: false
         rate: {events: 100, per_seconds: 60, burst: 10}
+        batch: {max_events: 100, max_bytes: 98304}  # several events per request, in another body; {} means these limits
         recover: true                           # may be enabled again automatically; default: false
         on_exhausted: hold                      # keep an event after its last attempt, and disable; or drop; default: the operator's
         success: [200, 302]                     # statuses that count as delivered; or 200, or 2xx; default: the operator's

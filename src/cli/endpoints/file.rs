@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
+use recadero_core::decide::batch::BatchLimits;
 use recadero_core::decide::conditions::PatternJson;
 use recadero_core::decide::ids::{WORKSPACE_RULE, WorkspaceId};
 use recadero_core::decide::input::typed::{clean, trim};
@@ -152,6 +153,9 @@ pub struct Endpoint {
     /// The highest rate at which events are sent.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub rate: Option<Rate>,
+    /// The limits of batches. Without it, each event has a request of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<Batch>,
     /// Whether the endpoint may be enabled automatically.
     #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
     pub recover: bool,
@@ -261,6 +265,21 @@ pub struct Rate {
     per_seconds: u32,
     #[serde(default = "one")]
     burst: u32,
+}
+
+/// The limits of batches. Missing ones have their defaults, so that they can be compared with a response.
+#[derive(Clone, Copy, PartialEq, Debug, Serialize, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Batch {
+    max_events: u32,
+    max_bytes: u32,
+}
+
+impl Default for Batch {
+    fn default() -> Self {
+        let BatchLimits { max_events, max_bytes } = BatchLimits::default();
+        Self { max_events: max_events.into(), max_bytes }
+    }
 }
 
 /// The custom headers of an endpoint.

@@ -152,6 +152,7 @@ fn change_endpoint(
             "rate": rate,
             "recover": recover,
             "on_exhausted": endpoint.own_on_exhausted(current),
+            "batch": endpoint.batch,
             "success": endpoint.success,
             "external_id": endpoint.external_id.as_ref().or(current.external_id.as_ref()),
         })
@@ -265,6 +266,7 @@ fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<
     let status = desired.status.as_ref().map(|status| clean(status).to_ascii_lowercase());
     let status = status.filter(|status| !["enabled", "paused"].contains(&status.as_str()));
     let optional = [
+        ("batch", json!(desired.batch)),
         ("success", json!(desired.success)),
         ("external_id", json!(desired.external_id)),
         ("status", json!(status)),

@@ -1,20 +1,25 @@
-// An HTTP receiver that records its requests. Tests set the status and the body of its responses.
+// An HTTP receiver that records its requests. Tests set the status, the body and the delay of its responses.
 "use strict";
 
 const http = require("node:http");
+const { setTimeout: sleep } = require("node:timers/promises");
 
 class Receiver {
     static async start() {
         const receiver = new Receiver();
         receiver.status = 200;
         receiver.responseBody = "thank you";
+        receiver.delayMs = 0;
+        receiver.bodyBytesMax = Infinity;
         receiver.requests = [];
         receiver.server = http.createServer(async (request, response) => {
             const chunks = [];
             for await (const chunk of request) chunks.push(chunk);
             const body = Buffer.concat(chunks).toString();
-            receiver.requests.push({ headers: request.headers, body, status: receiver.status });
-            response.writeHead(receiver.status, { "content-type": "text/plain" }).end(receiver.responseBody);
+            const status = Buffer.byteLength(body) > receiver.bodyBytesMax ? 413 : receiver.status;
+            receiver.requests.push({ headers: request.headers, body, status });
+            if (receiver.delayMs) await sleep(receiver.delayMs);
+            response.writeHead(status, { "content-type": "text/plain" }).end(receiver.responseBody);
         });
         await new Promise((resolve) => receiver.server.listen(0, "127.0.0.1", resolve));
         receiver.url = `http://127.0.0.1:${receiver.server.address().port}/hook`;

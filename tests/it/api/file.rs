@@ -303,3 +303,30 @@ async fn a_file_sets_and_removes_the_rule_for_exhausted_events() {
     assert_eq!(apply(&service, without, &[]).await.0, 0);
     assert_eq!(rule().await, json!(["drop", true]));
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_file_sets_and_removes_batches_and_changes_nothing_the_second_time() {
+    let service = Service::start(&[]).await;
+    let url = service.process.http();
+    let variables = [("RECADERO_API_URL", url.as_str()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+    let file = |batch: &str| {
+        let endpoint = format!("{{url: 'https://r.example/', events: ['*']{batch}}}");
+        format!("workspaces: [{{id: acme, plan: advanced, endpoints: [{endpoint}]}}]")
+    };
+    for (batch, expected) in [
+        (", batch: {max_events: 7}", json!({"max_events": 7, "max_bytes": 98_304})),
+        (", batch: {}", json!({"max_events": 100, "max_bytes": 98_304})),
+        ("", Value::Null),
+    ] {
+        assert_eq!(apply(&service, file(batch), &[]).await.0, 0, "{batch}");
+        assert_eq!(all_workspaces(&service).await["workspaces"][0]["endpoints"][0]["batch"], expected);
+        for same in [file(batch), run(&["endpoints", "export"], &variables).await.1] {
+            assert_eq!(apply(&service, &same, &[]).await, (0, "no changes\n".to_owned()), "{same}");
+        }
+    }
+    for invalid in ["{max_events: 1001}", "{max_wait: 1}", "[]", "false"] {
+        let (status, output) = apply(&service, file(&format!(", batch: {invalid}")), &[]).await;
+        assert!(status != 0 && output.contains("endpoints[0].batch"), "{invalid}: {output}");
+    }
+}

@@ -1,6 +1,7 @@
 //! Selects rows of an endpoint's log.
 
 use recadero_core::decide::attempt::FailureReason;
+use recadero_core::decide::batch::BatchId;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::ContactHash;
 use recadero_core::decide::subscription::SkipReason;
@@ -13,8 +14,8 @@ use crate::{Code, Problem, time};
 pub const OUTCOMES: [&str; 3] = ["delivered", "failed", "skipped"];
 
 /// The parameters that [`Filter::from_params`] reads.
-pub const FILTER_PARAMS: [&str; 8] =
-    ["outcome", "status", "reason", "event_type", "event_id", "contact_id", "since", "until"];
+pub const FILTER_PARAMS: [&str; 9] =
+    ["outcome", "status", "reason", "event_type", "event_id", "contact_id", "since", "until", "batch"];
 
 /// Selects rows of the log. A field that is `None` matches all rows.
 #[derive(Clone, Copy, Default)]
@@ -27,6 +28,8 @@ pub struct Filter<'a> {
     pub reason: Option<&'a str>,
     pub event_type: Option<&'a str>,
     pub event_id: Option<&'a str>,
+    /// The id of a batch.
+    pub batch: Option<&'a str>,
     /// The hash of a contact, as the endpoint's log has it.
     pub contact: Option<ContactHash>,
     /// Attempts that ended at or after this time, in Unix milliseconds.
@@ -84,6 +87,7 @@ impl<'a> Filter<'a> {
             reason: params.one_of("reason", reasons, |reason| reason)?,
             event_type: params.event_type(types),
             event_id: params.get("event_id"),
+            batch: params.get("batch"),
             contact: params.get("contact_id").map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
             since_ms,
             until_ms,
@@ -91,8 +95,8 @@ impl<'a> Filter<'a> {
     }
 
     pub(super) fn matches_all(&self) -> bool {
-        let Self { outcome, status, reason, event_type, event_id, contact, since_ms, until_ms } = self;
-        [outcome, reason, event_type, event_id].iter().all(|field| field.is_none())
+        let Self { outcome, status, reason, event_type, event_id, batch, contact, since_ms, until_ms } = self;
+        [outcome, reason, event_type, event_id, batch].iter().all(|field| field.is_none())
             && (status.is_none() && contact.is_none() && since_ms.is_none() && until_ms.is_none())
     }
 
@@ -105,6 +109,7 @@ impl<'a> Filter<'a> {
             && is(self.reason, row.outcome.reason().unwrap_or_default())
             && is(self.event_type, row.event_type.as_str())
             && is(self.event_id, row.event_id.as_str())
+            && self.batch.is_none_or(|id| row.batch.is_some_and(|batch| BatchId::parse(id) == Some(batch.id)))
             && self.contact.is_none_or(|contact| row.contact == Some(contact))
             && self.since_ms.is_none_or(|since_ms| attempt.at_ms >= since_ms)
             && self.until_ms.is_none_or(|until_ms| attempt.at_ms < until_ms)

@@ -20,6 +20,7 @@ use utoipa::ToSchema;
 use super::EndpointView;
 use super::import::{Import, InitialStatus, OlderSecret};
 use super::public_key::set_ed25519;
+use crate::batch::BatchChange;
 use crate::body::{Body, integer_or_null, null_as_default};
 use crate::client_certificate::CertificateChange;
 use crate::idempotency::IdempotencyKey;
@@ -73,6 +74,10 @@ pub struct Create {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schema(schema_with = schemas::rate, required = false)]
     pub rate: Option<RateChange>,
+    /// The limits of batches. Without it, each event has a request of its own.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schema(schema_with = schemas::batch, required = false)]
+    pub batch: Option<BatchChange>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it. The operator
     /// decides whether and when such endpoints are tried again. Defaults to false.
     #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "std::ops::Not::not")]
@@ -221,7 +226,7 @@ impl Api {
             unverified: import.status == InitialStatus::Unverified
                 || (self.policy.verify_urls && import.fields().is_empty()),
             starts_disabled: import.status == InitialStatus::Disabled,
-            batch: None,
+            batch: errors.check(create.batch.map(BatchChange::check).transpose()),
             success: errors.check(self.check_success(create.success, None)),
             recover: create.recover,
             on_exhausted: create.on_exhausted,

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::wording::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -56,7 +56,7 @@ impl Health {
             EndpointStatus::Enabled => HealthState::Paced,
         };
         let has_rate = health.pace.interval_us > 0 && events > 0;
-        let backlog_us = health.pace.interval_us.saturating_mul(events);
+        let backlog_us = health.pace.interval_us.saturating_mul(events.div_ceil(events_per_request(endpoint)));
         // All events that have arrived since the oldest one are still waiting. Their number shows how fast they arrive.
         let age_ms = endpoint.oldest_ms.map_or(0, |oldest_ms| now_ms.saturating_sub(oldest_ms));
         let is_sending = matches!(state, HealthState::Ok | HealthState::Paced);
@@ -82,6 +82,15 @@ impl Health {
             (HealthState::Ok | HealthState::Paced | HealthState::Stopped, _) => None,
         }
     }
+}
+
+/// An estimate of how many waiting events share a request, which is what the rate counts.
+fn events_per_request(endpoint: &Endpoint) -> u64 {
+    let Some(limits) = endpoint.config.batch else { return 1 };
+    // A batch that left older events behind had no room for more.
+    let was_full = |last: &&Attempt| endpoint.oldest_ms.is_some_and(|at_ms| at_ms + last.row.duration_ms < last.at_ms);
+    let full = endpoint.last_attempt.as_ref().filter(was_full).and_then(|last| last.row.batch);
+    full.map_or(limits.max_events, |batch| batch.events.min(limits.max_events)).max(1).into()
 }
 
 /// A time of so many seconds, in whole minutes from two minutes on, and in whole hours from two hours on.

@@ -17,6 +17,7 @@ use super::export::Export;
 use super::health::{Health, HealthView};
 use crate::Api;
 use crate::attempts::AttemptView;
+use crate::batch::BatchView;
 use crate::client_certificate::CertificateView;
 use crate::conditional::Tagged;
 use crate::rate::RateView;
@@ -57,6 +58,8 @@ pub struct EndpointView {
     ed25519: bool,
     /// The highest rate at which events are sent. Null if the rate of the workspace applies.
     rate: Option<RateView>,
+    /// The limits of batches. Null if each event has a request of its own.
+    batch: Option<BatchView>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it.
     recover: bool,
     /// What follows when the last attempt of an event has failed: `drop` drops the event, and `hold` keeps it and disables
@@ -188,6 +191,7 @@ impl EndpointView {
             client_certificate,
             signing_key,
             rate,
+            batch,
             recover,
             on_exhausted,
             created_ms,
@@ -208,6 +212,7 @@ impl EndpointView {
             client_certificate: client_certificate.map(CertificateView::from),
             ed25519: signing_key.is_some(),
             rate: rate.map(RateView::from),
+            batch: batch.map(BatchView::from),
             recover,
             on_exhausted: endpoint.on_exhausted,
             on_exhausted_is_default: on_exhausted.is_none(),

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 
 use super::import::{Import, OlderSecret};
 use super::{EndpointView, NewUrl, public_key};
+use crate::batch::BatchChange;
 use crate::body::{Body, integer_not_null, not_null, patch_or_default};
 use crate::client_certificate::CertificateChange;
 use crate::conditional::{IfMatch, Tagged};
@@ -69,6 +70,10 @@ pub struct Patch {
     #[serde(default, deserialize_with = "not_null")]
     #[schema(schema_with = schemas::rate)]
     pub rate: Option<Option<RateChange>>,
+    /// The limits of batches, which replace both current ones. Null turns batches off.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(schema_with = schemas::batch)]
+    pub batch: Option<Option<BatchChange>>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it.
     #[serde(default, deserialize_with = "not_null")]
     #[schema(nullable = false)]
@@ -189,6 +194,7 @@ impl Api {
         if let Some(Some(rate)) = patch.rate {
             errors.check(rate.apply(None).map(Some));
         }
+        errors.check(patch.batch.flatten().map(BatchChange::check).transpose());
         if let Some(Some(auth)) = patch.auth.clone() {
             errors.check(auth.apply(&self.guard, None).map(Some));
         }
@@ -250,6 +256,9 @@ impl Api {
         }
         if let Some(rate) = patch.rate {
             config.rate = rate.map(|rate| rate.apply(current.rate)).transpose()?;
+        }
+        if let Some(batch) = patch.batch {
+            config.batch = batch.map(BatchChange::check).transpose()?;
         }
         config.recover = patch.recover.unwrap_or(current.recover);
         config.on_exhausted = patch.on_exhausted.unwrap_or(current.on_exhausted);

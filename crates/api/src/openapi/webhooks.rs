@@ -1,24 +1,25 @@
-//! The webhooks of the OpenAPI document: the requests that endpoints receive, one for each event type of the catalogue, and
-//! the one that verifies a URL.
+//! The webhooks of the OpenAPI document: the requests that endpoints receive, one for each event type of the catalogue, a
+//! batch, and the one that verifies a URL.
 
 use recadero_core::decide::event_types::{Description, relocate_references};
-use recadero_core::webhook::challenge;
+use recadero_core::webhook::{batch, challenge};
 use serde_json::{Value, json};
 use utoipa::openapi::extensions::Extensions;
 use utoipa::openapi::path::{OperationBuilder, ParameterBuilder, ParameterIn, PathItem, Paths, PathsBuilder};
 use utoipa::openapi::request_body::RequestBodyBuilder;
 use utoipa::openapi::schema::SchemaType;
 use utoipa::openapi::{
-    Content, ContentBuilder, Deprecated, HttpMethod, ObjectBuilder, Ref, RefOr, Required, ResponseBuilder, Schema, Type,
+    ArrayBuilder, Content, ContentBuilder, Deprecated, HttpMethod, ObjectBuilder, Ref, RefOr, Required,
+    ResponseBuilder, Schema, Type,
 };
 
 /// The headers that a receiver needs. Section 3 of the contract has all of them.
 const HEADERS: [(&str, &str); 5] = [
-    ("webhook-id", "The id of the event. It stays the same when the event is sent again."),
+    ("webhook-id", "The id of the event or batch. That of an event stays the same when it is sent again."),
     ("webhook-timestamp", "When this attempt was made, in seconds since the Unix epoch."),
     ("webhook-signature", "The signatures of Standard Webhooks, separated by spaces."),
     ("X-Webhook-Signature", "The base64 of HMAC-SHA256 over the body, with the secret of the endpoint as the key."),
-    ("X-Webhook-Event", "The event type."),
+    ("X-Webhook-Event", "The event type, or `batch`."),
 ];
 
 /// The name of the schema of an event type's events. No other schema has a dot in its name.
@@ -43,12 +44,14 @@ pub fn event_schemas(descriptions: &[Description]) -> impl Iterator<Item = (Stri
     })
 }
 
-/// The webhooks of all event types, and the challenge.
+/// The webhooks of all event types, the batch, and the challenge.
 pub fn webhooks(descriptions: &[Description]) -> Paths {
     let add = |paths: PathsBuilder, description: &Description| {
         paths.path(description.event_type.as_str(), PathItem::new(HttpMethod::Post, event(description)))
     };
     let paths = PathsBuilder::new().path(challenge::EVENT_TYPE, PathItem::new(HttpMethod::Post, verification()));
+    // No event type has a space in its name.
+    let paths = paths.path("batch of events", PathItem::new(HttpMethod::Post, batch_of_events()));
     descriptions.iter().fold(paths, add).build()
 }
 
@@ -67,6 +70,32 @@ fn verification() -> OperationBuilder {
     receive(challenge::EVENT_TYPE, content, confirmed).summary(Some("URL Verification")).description(Some(
         "Sent to a new URL if the platform verifies URLs. Events follow once the receiver has returned the text.",
     ))
+}
+
+/// What an endpoint with batches gets instead of single events (contract, section 3, *Batches*).
+fn batch_of_events() -> OperationBuilder {
+    let value = |of: SchemaType, meaning: &str| ObjectBuilder::new().schema_type(of).description(Some(meaning)).build();
+    let fields = [
+        ("id", Type::String.into(), "The id of the event. Recognise repeats by it, not by `webhook-id`."),
+        ("type", Type::String.into(), "The event type."),
+        ("sequence", SchemaType::from_iter([Type::Integer, Type::Null]), "The number of the event. Null in a test."),
+        ("payload", SchemaType::AnyValue, "The body that the event has without batches."),
+    ];
+    let member = fields.into_iter().fold(ObjectBuilder::new(), |member, (name, of, meaning)| {
+        member.property(name, value(of, meaning)).required(name)
+    });
+    let events = ArrayBuilder::new().items(member.build()).min_items(Some(1)).build();
+    let schema = ObjectBuilder::new().property("events", events).required("events").build();
+    let sample = json!({"events": [{"id": "evt-1", "type": "message.sent", "sequence": 41, "payload": {}}]});
+    let content = ContentBuilder::new().schema(Some(schema)).example(Some(sample)).build();
+    let size = ParameterBuilder::new().name("X-Webhook-Batch").parameter_in(ParameterIn::Header);
+    let size = size.required(Required::True).description(Some("The number of events."));
+    receive(batch::EVENT_TYPE, content, ResponseBuilder::new().description("All of its events are delivered."))
+        // An event type can have the name `batch` too.
+        .operation_id(Some("accept_batch"))
+        .parameter(size.schema(Some(ObjectBuilder::new().schema_type(Type::Integer).build())))
+        .summary(Some("Batch of Events"))
+        .description(Some("Every delivery to an endpoint with `batch` has this body. Its events are in order."))
 }
 
 fn event(description: &Description) -> OperationBuilder {

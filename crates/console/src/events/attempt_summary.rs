@@ -22,6 +22,7 @@ pub struct AttemptSummary {
     pub attempt: String,
     pub is_test: bool,
     pub is_resend: bool,
+    pub is_split: bool,
     pub class: &'static str,
     pub result: String,
     pub duration: String,
@@ -41,6 +42,7 @@ impl Next {
         }
         Some(match attempt.next_attempt_ms {
             Some(at_ms) => Self { text: texts.log.retry_at, at: Some(Timestamp(at_ms)) },
+            None if attempt.row.is_split() => Self { text: texts.batches.after_split, at: None },
             None if attempt.row.attempt as usize >= attempts_max(api) => Self { text: texts.log.dropped, at: None },
             // The failure has disabled the webhook, and the event stays in the queue.
             None => Self { text: texts.log.on_hold, at: None },
@@ -66,12 +68,14 @@ impl AttemptSummary {
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
             contact: row.contact,
             attempt: match row.outcome {
+                Outcome::Failed(_) if row.is_split() => texts.batches.split.to_owned(),
                 Outcome::Failed(_) if !is_test => of_all(),
                 Outcome::Delivered if row.attempt > 1 => (texts.event_list.later_attempt)(row.attempt),
                 _ => String::new(),
             },
             is_test,
             is_resend: row.resend,
+            is_split: row.is_split(),
             class: row.outcome.as_str(),
             result: result::label(texts, &row, api.policy.timeout),
             duration: duration_ms(row.duration_ms),
@@ -84,7 +88,7 @@ impl AttemptSummary {
     /// or that the endpoint has stopped since.
     pub fn still_waits(&mut self, texts: &Texts, endpoint: &Endpoint) {
         let is_stopped = endpoint.paused || endpoint.disabled.is_some();
-        if let Some(next) = self.next.as_mut().filter(|next| is_stopped || next.at.is_none()) {
+        if let Some(next) = self.next.as_mut().filter(|next| is_stopped || next.at.is_none() && !self.is_split) {
             *next = Next { text: texts.log.on_hold, at: None };
         }
     }

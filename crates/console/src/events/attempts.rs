@@ -53,6 +53,7 @@ struct LogQuery {
     event_type: String,
     event_id: String,
     contact_id: String,
+    batch: String,
     since_ms: Option<u64>,
     until_ms: Option<u64>,
     sort: Sort<Column>,
@@ -75,6 +76,7 @@ impl LogQuery {
             event_type: text("event_type"),
             event_id: text("event_id"),
             contact_id: text("contact_id"),
+            batch: text("batch"),
             since_ms: time("since")?,
             until_ms: time("until")?,
             sort: Sort::of(params),
@@ -83,8 +85,8 @@ impl LogQuery {
     }
 
     fn filter(&self, config: &Config) -> Filter<'_> {
-        let [outcome, reason, event_type, event_id, contact] =
-            [&self.outcome, &self.reason, &self.event_type, &self.event_id, &self.contact_id]
+        let [outcome, reason, event_type, event_id, contact, batch] =
+            [&self.outcome, &self.reason, &self.event_type, &self.event_id, &self.contact_id, &self.batch]
                 .map(|text| Some(text.as_str()).filter(|it| !it.is_empty()));
         Filter {
             outcome,
@@ -92,6 +94,7 @@ impl LogQuery {
             reason,
             event_type,
             event_id,
+            batch,
             contact: contact.map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
             since_ms: self.since_ms,
             until_ms: self.until_ms,
@@ -99,7 +102,7 @@ impl LogQuery {
     }
 
     /// The filters with their names in a URL, the outcome first.
-    fn filters(&self) -> [(&'static str, String); 8] {
+    fn filters(&self) -> [(&'static str, String); 9] {
         let time = |at_ms: Option<u64>| at_ms.map(rfc3339).unwrap_or_default();
         [
             ("outcome", self.outcome.clone()),
@@ -108,6 +111,7 @@ impl LogQuery {
             ("status", self.status.clone()),
             ("reason", self.reason.clone()),
             ("contact_id", self.contact_id.clone()),
+            ("batch", self.batch.clone()),
             ("since", time(self.since_ms)),
             ("until", time(self.until_ms)),
         ]

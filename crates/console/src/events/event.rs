@@ -15,6 +15,7 @@ use recadero_api::{Api, Code, Problem, ProblemReason, audit};
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
+use recadero_core::webhook::batch::body_of_one;
 
 use self::elsewhere::Elsewhere;
 use self::event_state::EventState;
@@ -31,6 +32,7 @@ use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
 
+mod batch;
 mod elsewhere;
 mod event_state;
 pub mod exchange;
@@ -134,6 +136,11 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     if let Some(last) = attempts.first_mut().filter(|_| state.is_waiting()) {
         last.summary.still_waits(texts, &endpoint);
     }
+    if let Some(open) = attempts.iter_mut().find(|it| it.is_open && it.is_summary && it.shares_request)
+        && let Some(batch) = &mut open.batch
+    {
+        batch.find_first(&api, (&parent, &parent_path), open.summary.number).await?;
+    }
     let may_act = page.may_write() && !endpoint.paused;
     Ok(show(&EventPage {
         breadcrumbs: page.breadcrumbs(vec![
@@ -173,14 +180,16 @@ fn received(texts: &Texts, event: &QueuedEvent, attempts: &[Attempt]) -> (Text, 
     (if is_first_time { texts.terms.received } else { texts.event_list.queued_again }, Timestamp(event.at_ms))
 }
 
-/// The body as a file, byte for byte. It is an attachment, so that no browser shows it as a page.
-async fn download_body(at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+/// The body as a file, byte for byte. It is an attachment, so that no browser shows it as a page. With `sequence`, it is
+/// the body of a batch that has only this event.
+async fn download_body(at: EventPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
     let event = api.store.payload(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         (header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment; filename=\"event.json\"")),
     ];
-    Ok((headers, event.body).into_response())
+    let batch = params.get("sequence").and_then(|seq| seq.parse().ok()).map(|seq| body_of_one(seq, &event));
+    Ok((headers, batch.unwrap_or(event.body)).into_response())
 }
 
 async fn resend(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {

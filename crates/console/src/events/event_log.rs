@@ -180,7 +180,9 @@ impl EventLog {
             let mut summaries =
                 event.attempts.into_iter().map(|attempt| AttemptSummary::new(api, texts, endpoint_path, attempt));
             let mut latest = summaries.next()?;
-            if latest.number < self.complete_from && latest.next.as_ref().is_some_and(|next| next.at.is_some()) {
+            if latest.number < self.complete_from
+                && latest.next.as_ref().is_some_and(|next| next.at.is_some() || latest.is_split)
+            {
                 latest.next = Some(Next { text: texts.log.later_gone, at: None });
             }
             Some(LoggedEvent { latest, contact: None, earlier: summaries.collect(), is_open })
@@ -189,9 +191,9 @@ impl EventLog {
     }
 }
 
-/// A test event is neither a delivery nor a failure of the endpoint.
+/// Test events and split batches are neither deliveries nor failures of the endpoint.
 fn matches(filter: &Filter<'_>, attempt: &Attempt) -> bool {
-    filter.matches(attempt) && !(attempt.is_test() && filter.outcome.is_some())
+    filter.matches(attempt) && !((attempt.is_test() || attempt.row.is_split()) && filter.outcome.is_some())
 }
 
 #[cfg(test)]

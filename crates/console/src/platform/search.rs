@@ -15,6 +15,7 @@ use recadero_api::attempts::Filter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::{Api, Problem};
+use recadero_core::decide::batch::BatchId;
 use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::decide::search_text::SearchText;
 use recadero_core::store::records::Endpoint;
@@ -168,7 +169,7 @@ pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id:
     Ok(LogResults { webhooks: found.into_iter().flatten().collect(), searched })
 }
 
-/// The page of the event with this id, or the log of the contact with this id. The path is that below the webhook's.
+/// The page of the event with this id, or the log of the batch or contact with it. The path is that below the webhook's.
 async fn find_in_log(
     api: &Api,
     workspace: &WorkspaceId,
@@ -179,6 +180,12 @@ async fn find_in_log(
         && api.event(workspace, &endpoint.id, &event).await?.is_some()
     {
         return Ok(Some(format!("/events/{}", path_segment(&event))));
+    }
+    if BatchId::parse(id).is_some() {
+        let filter = Filter { batch: Some(id), ..Filter::default() };
+        if !api.attempts(workspace, &endpoint.id, &filter, None, 1).await?.is_empty() {
+            return Ok(Some(format!("/attempts?{}", url_query([("batch", id)]))));
+        }
     }
     let contact = ContactHash::of(id).keyed(endpoint.config.contact_key);
     let filter = Filter { contact: Some(contact), ..Filter::default() };

@@ -45,6 +45,8 @@ struct SettingsPage {
     header_names: String,
     /// The rate of the endpoint, or of its workspace.
     rate: Option<String>,
+    /// The limits of its batches.
+    batch: Option<String>,
     /// Whether endpoints can be enabled automatically.
     can_recover: bool,
     changed: Timestamp,
@@ -85,6 +87,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         signing: Signing::new(&api, &page, &at, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),
+        batch: endpoint.config.batch.map(|limits| (texts.batches.limits)(limits.max_events.into(), limits.max_bytes)),
         can_recover: !api.policy.recovery.is_empty(),
         changed: Timestamp(endpoint.config.updated_ms),
         endpoint,

@@ -3,6 +3,7 @@
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod batches;
 mod enable;
 mod erasure;
 mod event_list;
@@ -136,6 +137,7 @@ pub static TEXTS: Texts = Texts {
     queue: history::QUEUE,
     delay: history::DELAY,
     rate: history::RATE,
+    batches: batches::BATCHES,
     auth: receiver::AUTH,
     certificate: receiver::CERTIFICATE,
     signing: receiver::SIGNING,

@@ -5,6 +5,7 @@ use super::webhook::Webhooks;
 use super::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms, Texts, count};
 
 mod audit;
+mod batches;
 mod enable;
 mod erasure;
 mod event_list;
@@ -144,6 +145,7 @@ const SPANISH: Texts = Texts {
     queue: history::QUEUE,
     delay: history::DELAY,
     rate: history::RATE,
+    batches: batches::BATCHES,
     auth: receiver::AUTH,
     certificate: receiver::CERTIFICATE,
     signing: receiver::SIGNING,

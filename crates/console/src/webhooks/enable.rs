@@ -139,7 +139,7 @@ async fn enable(
     Ok(summary(&api, page.texts, &enabled, &first).redirect(&page, &back))
 }
 
-/// Waits for the first attempt that the endpoint did not have `before`.
+/// Waits for the first attempt that the endpoint did not have `before`. A split batch is none: its first event is sent again.
 async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> Result<FirstEvent, Problem> {
     let known = before.last_attempt.as_ref().map(|attempt| attempt.number);
     let is_new = |attempt: &Attempt| Some(attempt.number) > known;
@@ -149,8 +149,10 @@ async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> R
         if let Some(last) = endpoint.last_attempt.filter(is_new) {
             // Other attempts may have followed the first one since the last poll.
             let earlier = api.store.attempts(&at.workspace, &at.endpoint, Some(last.number), PAGE_ROWS_MAX).await?;
-            let first = earlier.into_iter().rfind(|it| is_new(it) && !it.is_test() && !it.row.outcome.is_skip());
-            return Ok(FirstEvent::Attempted(Box::new(first.unwrap_or(last).row)));
+            let counts = |it: &Attempt| is_new(it) && !it.is_test() && !it.row.outcome.is_skip() && !it.row.is_split();
+            if let Some(first) = std::iter::once(last).chain(earlier).rfind(counts) {
+                return Ok(FirstEvent::Attempted(Box::new(first.row)));
+            }
         }
         if endpoint.backlog_events == 0 {
             return Ok(FirstEvent::None);

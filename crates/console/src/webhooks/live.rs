@@ -22,6 +22,7 @@ use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 
 use super::delay::Delay;
+use super::distance::limiting_round_trip_ms;
 use super::endpoint_head::{EndpointHead, Tab};
 use super::figures::{Figures, Undelivered};
 use super::quota::Quota;
@@ -33,6 +34,7 @@ use crate::events::retries::{Retries, retries};
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::widgets::sort::{Column as _, Heading};
+use crate::widgets::timestamp::duration_ms;
 
 /// The number of events on the page: those with the latest attempts.
 const EVENTS: usize = 5;
@@ -49,6 +51,9 @@ pub struct Live {
     story: Story,
     figures: Figures,
     delay: Option<Delay>,
+    /// What would help if the receiver is far away.
+    suggestion: Option<String>,
+    may_write: bool,
     retries: Retries,
     quota: Option<Quota>,
     headings: [Heading; 2],
@@ -85,6 +90,9 @@ impl Live {
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         let state = State::find(api, workspace, endpoint).await?;
         let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
+        let health = Health::of(endpoint, api.now_ms());
+        let round_trip_ms =
+            limiting_round_trip_ms(endpoint, &health, &attempts, api.now_ms()).filter(|_| state != State::Retrying);
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
@@ -96,7 +104,9 @@ impl Live {
             state,
             story: Story::tell(api, page, workspace, endpoint, state).await?,
             figures: figures.with_attempts(&api.hours(workspace, &endpoint.id).await?),
-            delay: Delay::of(texts, &Health::of(endpoint, api.now_ms())),
+            delay: Delay::of(texts, &health),
+            suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
+            may_write: page.may_write(),
             retries: retries(api, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(api, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],

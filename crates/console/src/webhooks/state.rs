@@ -85,7 +85,7 @@ impl State {
             _ if endpoint.health.probe.is_some() => Self::Failing,
             (_, None, None) => Self::New,
             (_, None, Some(last)) if last.row.outcome == Outcome::Delivered => Self::Healthy,
-            (_, None, Some(last)) if last.next_attempt_ms.is_some() => Self::Retrying,
+            (_, None, Some(last)) if last.next_attempt_ms.is_some() || last.row.is_split() => Self::Retrying,
             (_, None, Some(_)) => Self::Failing,
         }
     }

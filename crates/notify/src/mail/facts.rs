@@ -65,9 +65,11 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),
         // The drops were days ago. What matters is whether a resend would fail as well.
-        Occasion::Expiring => {
-            last_attempt.filter(|last| FailureCause::of(last).is_some()).into_iter().cloned().collect()
-        }
+        Occasion::Expiring => last_attempt
+            .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
+            .into_iter()
+            .cloned()
+            .collect(),
         _ => {
             let latest_ms = last_attempt.filter(|_| worst.is_some()).map_or(0, |last| last.at_ms);
             recent_failures(store, policy, workspace, id, notice.at_ms.max(latest_ms)).await?

@@ -25,6 +25,8 @@ impl EventState {
         let queued_ms = stored.filter(|stored| stored.place.is_some()).map(|stored| stored.event.at_ms);
         // An event that was resent after its last attempt is in the queue again.
         let last = last.filter(|last| queued_ms.is_none_or(|queued_ms| queued_ms <= last.at_ms));
+        // A split uses no attempt, so an event that had none before has not failed.
+        let last = last.filter(|last| !last.row.is_split() || last.row.attempt > 1);
         match (last.map(|last| last.row.outcome), queued_ms) {
             (Some(Outcome::Delivered), _) => Self::Delivered,
             (Some(Outcome::Skipped(_)), _) => Self::Skipped,

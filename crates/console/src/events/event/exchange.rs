@@ -6,7 +6,9 @@ use recadero_core::decide::text::is_invisible;
 use recadero_core::failures::Explanation;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
+use recadero_core::webhook::reconstructed_headers;
 
+use super::batch::BatchDetails;
 use crate::events::attempt_summary::AttemptSummary;
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
@@ -51,6 +53,9 @@ pub struct AttemptDetails {
     pub was_sent: bool,
     /// Whether the log only has a summary, without headers and response.
     pub is_summary: bool,
+    pub batch: Option<BatchDetails>,
+    /// Whether the request had further events. Its body is then unknown.
+    pub shares_request: bool,
 }
 
 impl Body {
@@ -81,13 +86,17 @@ impl AttemptDetails {
         let headers =
             headers.iter().map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
         let headers: Vec<_> = headers.collect();
+        let sent_body = event.filter(|_| was_sent && is_open).and_then(|it| reconstructed_headers::body(&attempt, it));
+        let batch = BatchDetails::of(texts, endpoint_path, &attempt);
         let (summary, row) = (AttemptSummary::new(api, texts, endpoint_path, attempt.clone()), attempt.row);
         Self {
             summary,
             is_open,
             explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&api.policy)),
             error: body::format_text(&(texts.remarks)(&row.detail)).text,
-            curl: event.filter(|_| was_sent && is_open).map(|event| curl(&url, &headers, &event.body)),
+            curl: sent_body.map(|body| curl(&url, &headers, &body)),
+            batch,
+            shares_request: row.shares_request(),
             url,
             headers: if was_sent { headers.join("\n") } else { String::new() },
             status: row.status,

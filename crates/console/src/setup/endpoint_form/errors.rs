@@ -49,12 +49,14 @@ impl FormErrors {
 impl FieldError {
     /// Returns `None` if the form has no such field. `field` is its name in the problem.
     fn new(texts: &Texts, types: &EventTypes, field: &str, text: &str) -> Option<Self> {
-        let fields: [(&str, Text); 17] = [
+        let fields: [(&str, Text); 19] = [
             ("url", texts.endpoint_form.url),
             ("events", texts.terms.events),
             ("conditions", texts.conditions.title),
             ("description", texts.endpoint_form.description),
             ("lanes", texts.terms.lanes),
+            ("batch.max_events", texts.batches.max_events),
+            ("batch.max_bytes", texts.batches.max_bytes),
             ("rate.events", texts.rate.events),
             ("rate.per_seconds", texts.rate.per_seconds),
             ("rate.burst", texts.rate.burst),

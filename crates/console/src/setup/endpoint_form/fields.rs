@@ -16,6 +16,7 @@ use super::conditions::ConditionForm;
 use crate::access::form::FormData;
 use crate::frame::problem;
 use crate::setup::after_last_attempt::AfterLastAttempt;
+use crate::setup::batches::BatchValues;
 use crate::setup::client_certificate::CertificateValues;
 use crate::setup::receiver_auth::AuthValues;
 use crate::widgets::event_names::is_typed;
@@ -39,6 +40,7 @@ pub struct Fields {
     /// Whether events are also signed with Ed25519.
     pub ed25519: bool,
     pub rate: RateValues,
+    pub batch: BatchValues,
     /// Whether the endpoint may be enabled automatically.
     pub recover: bool,
     /// The endpoint's own rule.
@@ -70,6 +72,7 @@ impl Fields {
             certificate: CertificateValues::from_form(form),
             ed25519: !form.get("ed25519").is_empty(),
             rate: RateValues::from_form(form),
+            batch: BatchValues::from_form(form),
             recover: !form.get("recover").is_empty(),
             on_exhausted: AfterLastAttempt::from_form(form),
             success: form.get("success").parse().ok(),
@@ -86,6 +89,7 @@ impl Fields {
             auth: AuthValues::from_auth(config.auth.as_ref()),
             ed25519: config.signing_key.is_some(),
             rate: RateValues::from_rate(config.rate),
+            batch: BatchValues::from_limits(config.batch),
             recover: config.recover,
             on_exhausted: config.on_exhausted,
             success: config.success,
@@ -111,7 +115,7 @@ impl Fields {
 
     /// Whether the section with the advanced settings has to be open.
     pub fn has_advanced_settings(&self) -> bool {
-        let has_pace = self.lanes != "1" || !self.rate.is_empty();
+        let has_pace = self.lanes != "1" || !self.rate.is_empty() || self.batch.is_on;
         has_pace || self.recover || self.on_exhausted.is_some() || self.has_credentials()
     }
 
@@ -135,6 +139,7 @@ impl Fields {
             client_certificate: self.certificate.to_change().flatten(),
             ed25519: self.ed25519,
             rate: errors.check(self.rate.parse()).map(RateChange::from),
+            batch: self.batch.to_change(),
             recover: self.recover,
             on_exhausted: self.on_exhausted,
             ..Create::default()
@@ -156,6 +161,7 @@ impl Fields {
             client_certificate: self.certificate.to_change(),
             ed25519: Some(self.ed25519),
             rate: Some(errors.check(self.rate.parse()).map(RateChange::from)),
+            batch: Some(self.batch.to_change()),
             recover: has_recover.then_some(self.recover),
             on_exhausted: Some(self.on_exhausted),
             ..Patch::default()

@@ -27,6 +27,14 @@ func main() {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
+		var batch struct{ Events []struct{ ID, Type string } }
+		if r.Header.Get("X-Webhook-Batch") != "" && json.Unmarshal(body, &batch) == nil {
+			// Store each event. Ignore ids that you have; webhook-id only names the batch.
+			for _, member := range batch.Events {
+				log.Println(member.Type, member.ID)
+			}
+			return
+		}
 		log.Println(string(body)) // Store the event here. Ignore event ids that you already have.
 		var event struct{ Challenge string }
 		if r.Header.Get("X-Webhook-Event") == "endpoint.verification" && json.Unmarshal(body, &event) == nil {

@@ -15,6 +15,11 @@ createServer(async (request, response) => {
   const body = Buffer.concat(chunks); // Verify the raw bytes, not parsed JSON.
   if (!isGenuine(request.headers, body)) return response.writeHead(401).end();
   const event = JSON.parse(body);
+  if (request.headers["x-webhook-batch"]) {
+    // Store each event. Ignore ids that you have; webhook-id only names the batch.
+    for (const { type, id } of event.events) console.log(type, id);
+    return response.writeHead(200).end();
+  }
   console.log(event.event_type, event.event_id); // Store the event here. Ignore ids that you already have.
   // A new URL has to confirm that it wants events.
   response.writeHead(200).end(event.event_type === "endpoint.verification" ? event.challenge : "");

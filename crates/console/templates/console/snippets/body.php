@@ -13,6 +13,13 @@ if (!is_genuine($body)) {
     return;
 }
 $event = json_decode($body, true);
+if (isset($_SERVER['HTTP_X_WEBHOOK_BATCH'])) {
+    // Store each event. Ignore ids that you have; webhook-id only names the batch.
+    foreach ($event['events'] as $member) {
+        error_log($member['type'] . ' ' . $member['id']);
+    }
+    return;
+}
 error_log($event['event_type'] . ' ' . $event['event_id']); // Store the event here. Ignore ids that you already have.
 if ($event['event_type'] === 'endpoint.verification') {
     echo $event['challenge']; // Confirms that this URL wants events.

@@ -17,7 +17,11 @@ class Receiver(BaseHTTPRequestHandler):
     def do_POST(self):
         body = self.rfile.read(int(self.headers["Content-Length"]))  # Verify the raw bytes, not parsed JSON.
         genuine, answer = is_genuine(self.headers, body), b""
-        if genuine:
+        if genuine and "X-Webhook-Batch" in self.headers:
+            # Store each event. Ignore ids that you have; webhook-id only names the batch.
+            for member in json.loads(body)["events"]:
+                print(member["type"], member["id"], flush=True)
+        elif genuine:
             event = json.loads(body)
             print(event["event_type"], event["event_id"], flush=True)  # Store the event. Ignore ids that you have.
             if event["event_type"] == "endpoint.verification":

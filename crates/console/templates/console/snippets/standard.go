@@ -46,6 +46,14 @@ func main() {
 			w.WriteHeader(http.StatusUnauthorized)
 			return
 		}
+		var batch struct{ Events []struct{ ID, Type string } }
+		if r.Header.Get("X-Webhook-Batch") != "" && json.Unmarshal(body, &batch) == nil {
+			// Store each event. Ignore ids that you have; webhook-id only names the batch.
+			for _, member := range batch.Events {
+				log.Println(member.Type, member.ID)
+			}
+			return
+		}
 		log.Println(r.Header.Get("X-Webhook-Event"), r.Header.Get("webhook-id")) // Store the event here.
 		var event struct{ Challenge string }
 		if r.Header.Get("X-Webhook-Event") == "endpoint.verification" && json.Unmarshal(body, &event) == nil {

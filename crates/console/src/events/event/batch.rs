@@ -1,0 +1,54 @@
+//! The batch in which an event was sent.
+
+use recadero_api::attempts::Filter;
+use recadero_api::path::EndpointPath;
+use recadero_api::{Api, Problem};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::batch::BATCH_EVENTS_MAX;
+use recadero_core::store::records::Attempt;
+
+use crate::events::attempt_summary::path_segment;
+use crate::texts::Texts;
+
+pub struct BatchDetails {
+    pub id: String,
+    /// Says how many events it had.
+    pub label: String,
+    /// The list of its rows in the log.
+    pub path: String,
+    /// Where the body of a batch of one event can be downloaded.
+    pub body_path: Option<String>,
+    /// The page of its first event, once [`Self::find_first`] has found the request and the response there.
+    pub first_path: Option<String>,
+}
+
+impl BatchDetails {
+    /// `None` if the request was no batch. `endpoint_path` is the path of the endpoint's page.
+    pub fn of(texts: &Texts, endpoint_path: &str, attempt: &Attempt) -> Option<Self> {
+        let (batch, event) = (attempt.row.batch?, path_segment(&attempt.row.event_id));
+        let has_body = batch.events == 1 && !attempt.is_test();
+        Some(Self {
+            id: batch.id.to_string(),
+            label: (texts.batches.sent_in)(batch.events.into()),
+            path: format!("{endpoint_path}/attempts?batch={}", batch.id),
+            body_path: has_body.then(|| format!("{endpoint_path}/events/{event}/body?sequence={}", attempt.seq)),
+            first_path: None,
+        })
+    }
+
+    /// Looks for the complete row of the batch before the row with this number.
+    pub async fn find_first(
+        &mut self,
+        api: &Api,
+        (at, path): (&EndpointPath, &str),
+        number: u64,
+    ) -> Result<(), Problem> {
+        // Earlier requests with the same events have the same id, but they failed.
+        let filter = Filter { batch: Some(&self.id), outcome: Some(Outcome::Delivered.as_str()), ..Filter::default() };
+        let rows = api.attempts(&at.workspace, &at.endpoint, &filter, Some(number), BATCH_EVENTS_MAX.into()).await?;
+        let first = rows.iter().find(|attempt| !attempt.row.is_summary());
+        self.first_path =
+            first.map(|it| format!("{path}/events/{}?attempt={}", path_segment(&it.row.event_id), it.number));
+        Ok(())
+    }
+}
