@@ -85,8 +85,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::CommitWithoutToken,
         file: "crates/memory/src/store/lease/commit.rs",
-        correct: "lane.is_leased_to(commit.token)",
-        wrong: "true",
+        correct: "lane.is_attempt(commit.token, attempt)",
+        wrong: "lane.current.as_ref().is_some_and(|it| (it.seq, it.retry_cycle, it.attempt) == attempt)",
     },
     Patch {
         bug: Bug::CommitNotRepeated,
@@ -280,8 +280,8 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::SkipsAsFailure,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "Outcome::Skipped(_) => «previous_pool»",
+        file: "crates/core/src/store/lease/commit.rs",
+        correct: "Outcome::Skipped(_) => «previous»",
         wrong: "Pool::Suspect",
     },
     Patch {
@@ -296,9 +296,10 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::PostponedAsFailure,
         file: "crates/delivery/src/worker.rs",
-        correct: "context.endpoints.send(lease, signed_at, begin_by).await?",
+        correct: "context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?",
         wrong: "use recadero_core::decide::attempt::{AttemptResult, FailureReason};
-                context.endpoints.send(lease, signed_at, begin_by).await.unwrap_or_else(|Postponed(shortage)| {
+                let sent = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await;
+                sent.unwrap_or_else(|Postponed(shortage)| {
                     let (reason, detail) = (FailureReason::Timeout, shortage.as_str().to_owned());
                     FinishedAttempt::new(AttemptResult::Failed { reason, detail }, Duration::ZERO)
                 })",
@@ -496,6 +497,45 @@ const PATCHES: &[Patch] = &[
         file: "crates/memory/src/store/state/footprint.rs",
         correct: "self.disabled.is_some() || self.health.probe.is_some() || is_suspect",
         wrong: "true",
+    },
+    Patch {
+        bug: Bug::PartialBatchCommit,
+        file: "crates/memory/src/store/lease/followers.rs",
+        correct: "commit.finished_followers()",
+        wrong: "&commit.finished_followers()[..commit.finished_followers().len().min(2)]",
+    },
+    Patch {
+        bug: Bug::DroppedBatch,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "dropped = true",
+        wrong: "for (seq, event) in commit.followers.iter().filter_map(|it| lane.queue.remove_entry(&it.seq)) {
+                    endpoint.drop_event(seq, event, DropReason::Retries, operation);
+                }
+                dropped = true",
+    },
+    Patch {
+        bug: Bug::SkippedBatchMember,
+        file: "crates/core/src/webhook/batch.rs",
+        correct: "follower.skip_reason(&lease.config).is_none()",
+        wrong: "follower.skip_reason(&lease.config).is_none() && fitting != 1",
+    },
+    Patch {
+        bug: Bug::SplitUsesAttempt,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "current.retry_cycle += 1",
+        wrong: "current.attempt += 1",
+    },
+    Patch {
+        bug: Bug::NeverAlone,
+        file: "crates/core/src/decide/batch.rs",
+        correct: "self.splits < SPLITS_MAX",
+        wrong: "true",
+    },
+    Patch {
+        bug: Bug::LimitDropsFollowers,
+        file: "crates/memory/src/store/state/lane.rs",
+        correct: "nth(«self.followers()»)",
+        wrong: "0",
     },
 ];
 

@@ -4,12 +4,14 @@
 //! - [`model`] follows the trace entry by entry, and reports a violation where it happens.
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
 //!   possible, and [`quota`] counts failures.
+//! - [`batches`] follows the events that share a request with the head of their lane.
 //! - [`memory`] follows the memory of the store.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
 
 mod at_end;
 mod attempts;
+mod batches;
 mod handover;
 mod health;
 mod memory;
@@ -62,7 +64,8 @@ pub enum Invariant {
     /// reason, before it is acknowledged. No other message is rejected.
     Rejections,
     /// Section 3, *Order*: events are sent one at a time, each after its predecessor was delivered, dropped or skipped.
-    /// If the endpoint has several lanes, this holds per contact.
+    /// If the endpoint has several lanes, this holds per contact. The predecessor of an event can also be ahead of it in its
+    /// batch.
     Order,
     /// Section 3, *Order*, and section 4: an attempt is made only under a current lease, to the current URL, and while
     /// the endpoint is enabled and the workspace's plan includes webhooks.
@@ -79,6 +82,12 @@ pub enum Invariant {
     /// Section 3, *Pace*: an endpoint gets no more requests than its rate allows. After it was enabled, the number of
     /// attempts in progress grows from one.
     Pace,
+    /// Section 3, *Batches*: a batch has the wanted events at the front of a lane, within the endpoint's limits, and its id
+    /// follows from them. Success delivers all of them in one commit, each with its row. Only the first can be dropped.
+    Batches,
+    /// Section 3, *Batches*: after a failure that content or size may have caused, a smaller batch follows, and no attempt
+    /// or quota is used. After two of these in a row, the first event goes alone.
+    Splits,
     /// Section 3, *Changed subscriptions*: an event is skipped if, and only if, its endpoint is not subscribed to its
     /// type when its turn comes.
     Subscriptions,

@@ -13,6 +13,8 @@
 //! - [`process`]: crashes, pauses, graceful stops, delays and wrong clocks
 //! - [`workload`]: published events, including invalid and duplicate ones, and changes through the API
 //!
+//! Endpoints have batches in the scenarios of [`BATCH_SEEDS`]. Their receivers can also refuse one event, or large bodies.
+//!
 //! # What is checked
 //!
 //! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
@@ -34,6 +36,7 @@
 // Tests may panic.
 #![allow(clippy::unwrap_used)]
 
+mod batches;
 mod broker;
 mod bugs;
 mod check;
@@ -55,7 +58,7 @@ mod workload;
 use std::ops::Range;
 
 use check::{QuotaSettings, Settings, Violation};
-use scenario::Scenario;
+use scenario::{BATCH_SEEDS, Scenario};
 use trace::Entry;
 
 /// Runs a scenario. Returns its trace and the violations in it.
@@ -104,7 +107,7 @@ fn check_seeds(seeds: impl Iterator<Item = u64>) {
 
 #[test]
 fn the_same_seed_gives_the_same_trace() {
-    for seed in 0..20 {
+    for seed in (0..20).chain(BATCH_SEEDS.take(5)) {
         let scenario = Scenario::from_seed(seed);
         let (first, second) = (simulation::run(&scenario), simulation::run(&scenario));
         assert_eq!(trace::format(&first), trace::format(&second), "seed {seed}");
@@ -113,11 +116,11 @@ fn the_same_seed_gives_the_same_trace() {
 
 /// Divides the seeds among several tests, which run in parallel.
 macro_rules! shards {
-    ($($name:ident $shard:literal),+ $(,)?) => {
+    ($seeds:expr; $($name:ident $shard:literal),+ $(,)?) => {
         $(
             #[test]
             fn $name() {
-                check_seeds((0..1_000).skip($shard).step_by(8));
+                check_seeds(Iterator::skip($seeds, $shard).step_by(8));
             }
         )+
     };
@@ -126,7 +129,13 @@ macro_rules! shards {
 mod a_thousand_seeds_violate_no_invariant {
     use super::check_seeds;
 
-    shards!(shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!(0..1_000; shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_batches_violate_no_invariant {
+    use super::{BATCH_SEEDS, check_seeds};
+
+    shards!(BATCH_SEEDS.take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 #[test]

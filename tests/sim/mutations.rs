@@ -3,17 +3,18 @@
 
 use recadero::testing::{self, Bug};
 
-use crate::scenario::Scenario;
+use crate::scenario::{BATCH_SEEDS, Scenario, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
 
 /// Runs seeds with a bug until one violates an invariant. It starts with `first_seed`, which is known to do so, only to
-/// save time: if scenarios change, the others are tried.
+/// save time: if scenarios change, the others are tried. They have batches if it has.
 fn assert_found(bug: Bug, first_seed: u64) {
     bugs::assert_applied(bug);
     let violation = |scenario: &Scenario| run(scenario).1.into_iter().next();
-    let others = std::iter::once(first_seed).chain(0..SEEDS).map(Scenario::from_seed);
+    let start = if has_batches(first_seed) { BATCH_SEEDS.start } else { 0 };
+    let others = std::iter::once(first_seed).chain(start..start + SEEDS).map(Scenario::from_seed);
     let mut scenarios = std::iter::once(Scenario::without_stories(first_seed)).chain(others);
     let find = || scenarios.find_map(|scenario| violation(&scenario).map(|found| (scenario, found)));
     let found = testing::with_bug(bug, find);
@@ -123,4 +124,10 @@ bugs! {
     evicts_before_history EvictsBeforeHistory 23,
     history_kept HistoryKept 30,
     evicts_healthy EvictsHealthy 36,
+    partial_batch_commit PartialBatchCommit 16_000,
+    dropped_batch DroppedBatch 16_000,
+    skipped_batch_member SkippedBatchMember 16_000,
+    split_uses_attempt SplitUsesAttempt 16_000,
+    never_alone NeverAlone 16_000,
+    limit_drops_followers LimitDropsFollowers 16_000,
 }

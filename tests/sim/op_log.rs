@@ -6,6 +6,7 @@
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero::decide::memory_pressure::EvictionCandidate;
 use recadero::decide::memory_pressure::history::HistoryKind;
@@ -13,7 +14,7 @@ use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::hand_over::HandoverRequest;
-use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Token};
+use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Token};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
@@ -30,6 +31,7 @@ pub enum Op {
     Append(Vec<Append>, ReservedPermits),
     Due(Vec<DueQuery>),
     Claim(Vec<ClaimRequest>),
+    LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
     Maintain(Partition),
@@ -111,6 +113,7 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::Append(events, permits) => format_appended(&appender.append(events, *permits).await),
         Op::Due(queries) => format_due(&store.due(queries).await),
         Op::Claim(requests) => format_reply(&store.claim(requests).await),
+        Op::LeaseFollowers(lease, limits) => format_reply(&store.lease_followers(lease, *limits).await),
         Op::Commit(commits) => format_reply(&store.commit(commits).await),
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),

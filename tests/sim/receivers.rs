@@ -13,10 +13,11 @@ use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, P
 use recadero::decide::client_certificate::ClientCertificate;
 use recadero::webhook::client_certificate::CertificateProblem;
 use recadero::webhook::{Request, Sender};
+use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::process::Process;
-use crate::trace::{Trace, TraceEvent};
+use crate::trace::{Batch, BatchLabel, Member, Trace, TraceEvent};
 
 /// How a receiver responds to requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -36,6 +37,15 @@ pub enum Behaviour {
     Unavailable(u64),
     /// Alternates between status 503 and healthy, each for this many milliseconds.
     Flaps(u64),
+    /// This status for requests with one event, which is given by its position among the published ones.
+    RefusesEvent {
+        event: usize,
+        status: u16,
+    },
+    /// Status 413 for bodies of more than this many bytes.
+    RefusesAbove(usize),
+    /// No status line for such bodies.
+    HangsAbove(usize),
 }
 
 /// All receivers. Each is identified by the endpoint id in the URL's path.
@@ -64,12 +74,18 @@ impl Receivers {
         Client { receivers: self.clone(), process }
     }
 
-    fn behaviour(&self, url: &str) -> Behaviour {
+    /// What a receiver does now with a body of this size and with these events.
+    fn behaviour(&self, url: &str, bytes: usize, events: &[String]) -> Behaviour {
         let endpoint = url.rsplit('/').nth(1).unwrap_or_default();
         let behaviour = self.behaviours.lock().unwrap().get(endpoint).copied().unwrap_or(Behaviour::Healthy);
         match behaviour {
             Behaviour::Flaps(span_ms) if (self.trace.now_ms() / span_ms).is_multiple_of(2) => Behaviour::Status(503),
             Behaviour::Flaps(_) => Behaviour::Healthy,
+            Behaviour::RefusesEvent { event, status } if events.contains(&format!("e{event}")) => {
+                Behaviour::Status(status)
+            }
+            Behaviour::RefusesAbove(max) if bytes > max => Behaviour::Status(413),
+            Behaviour::HangsAbove(max) if bytes > max => Behaviour::Hangs,
             steady => steady,
         }
     }
@@ -96,13 +112,20 @@ impl Sender for Client {
         let (timeout, trace) = (self.receivers.timeout, &self.receivers.trace);
         let (start, started_ms, process) = (Instant::now(), trace.now_ms(), &self.process);
         let header = |name: &str| request.headers.get(name).and_then(|it| it.to_str().ok()).unwrap_or_default();
-        let (url, event) = (request.url.to_string(), header("webhook-id").to_owned());
+        let id = header("webhook-id").to_owned();
+        let label = header("x-webhook-batch").parse().ok().map(|events| BatchLabel { id: id.clone(), events });
+        let batch = label.clone().map(|label| read_batch(label, &request.body));
+        let events = match &batch {
+            Some(batch) => batch.members.iter().map(|member| member.event.clone()).collect(),
+            None => vec![id],
+        };
+        let (url, event) = (request.url.to_string(), events[0].clone());
         if self.postpones(&event) {
             tokio::time::sleep(POSTPONED_AFTER).await;
             return Err(Postponed(Shortage::Descriptors));
         }
         process.step().await;
-        let behaviour = self.receivers.behaviour(&url);
+        let behaviour = self.receivers.behaviour(&url, request.body.len(), &events);
         let received = start.elapsed() < timeout && behaviour != Behaviour::RefusesConnections;
         let status = if received {
             trace.record(TraceEvent::RequestReceived {
@@ -112,6 +135,7 @@ impl Sender for Client {
                 attempt: header("x-webhook-attempt").parse().unwrap(),
                 resend: header("x-webhook-resend") == "true",
                 timestamp: header("webhook-timestamp").parse().unwrap(),
+                batch,
             });
             let (status, delay) = response(behaviour, process);
             let remaining = timeout.saturating_sub(start.elapsed());
@@ -135,6 +159,8 @@ impl Sender for Client {
             received,
             status,
             retry_after_s,
+            timed_out: status.is_none() && behaviour != Behaviour::RefusesConnections,
+            batch: label,
         });
         let answer = match status {
             Some(status) => AttemptResult::Response { status, excerpt: String::new() },
@@ -162,6 +188,17 @@ impl Client {
     }
 }
 
+fn read_batch(label: BatchLabel, body: &[u8]) -> Batch {
+    let json: Value = serde_json::from_slice(body).expect("a batch is JSON");
+    let member = |member: &Value| Member {
+        event: member["id"].as_str().unwrap().to_owned(),
+        event_type: member["type"].as_str().unwrap().to_owned(),
+        sequence: member["sequence"].as_u64().unwrap(),
+        contact: member["payload"]["contact"]["id"].as_u64(),
+    };
+    Batch { label, bytes: body.len(), members: json["events"].as_array().unwrap().iter().map(member).collect() }
+}
+
 /// Selects events without drawing a random number.
 fn byte_sum(event: &str) -> usize {
     event.bytes().map(usize::from).sum()
@@ -176,6 +213,11 @@ fn response(behaviour: Behaviour, process: &Process) -> (Option<u16>, Duration) 
         Behaviour::Unavailable(_) => (Some(503), quick),
         Behaviour::Hangs => (None, Duration::MAX),
         Behaviour::TooLate => (Some(200), Duration::from_millis(5_000 + process.random(3_000))),
-        Behaviour::Healthy | Behaviour::Flaps(_) | Behaviour::RefusesConnections => (Some(200), quick),
+        Behaviour::Healthy
+        | Behaviour::Flaps(_)
+        | Behaviour::RefusesConnections
+        | Behaviour::RefusesEvent { .. }
+        | Behaviour::RefusesAbove(_)
+        | Behaviour::HangsAbove(_) => (Some(200), quick),
     }
 }

@@ -9,7 +9,7 @@ use crate::scenario::{Action, Role, Scenario};
 use crate::{assert_no_violation, check_seeds};
 
 /// One endpoint, one process and no actions.
-fn empty_scenario() -> Scenario {
+pub fn empty_scenario() -> Scenario {
     Scenario {
         seed: 0,
         partitions: 2,

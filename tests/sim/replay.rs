@@ -17,7 +17,7 @@ use recadero::testing::{self, Bug};
 
 use crate::op_log::{LoggedOp, apply};
 use crate::rig::redis::Redis;
-use crate::scenario::Scenario;
+use crate::scenario::{BATCH_SEEDS, Scenario};
 use crate::simulation;
 use crate::trace::START_UNIX_MS;
 
@@ -73,14 +73,14 @@ async fn replay(redis: &Redis, seed: u64, ops: &[LoggedOp]) -> Result<(), String
 
 /// Divides the seeds among several tests, which run in parallel.
 macro_rules! shards {
-    ($($name:ident $shard:literal),+ $(,)?) => {
+    ($seeds:expr; $($name:ident $shard:literal),+ $(,)?) => {
         $(
             #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
             #[tokio::test]
             async fn $name() {
                 let redis = Redis::start(Default::default()).await;
                 let mut op_count = 0;
-                for seed in (0..200).skip($shard).step_by(4) {
+                for seed in Iterator::skip($seeds, $shard).step_by(4) {
                     let ops = log_ops(seed, None);
                     replay(&redis, seed, &ops).await.unwrap_or_else(|difference| panic!("{difference}"));
                     op_count += ops.len();
@@ -94,7 +94,8 @@ macro_rules! shards {
 mod redis_replies_like_the_memory_store {
     use super::*;
 
-    shards!(shard_1 0, shard_2 1, shard_3 2, shard_4 3);
+    shards!(0..200; shard_1 0, shard_2 1, shard_3 2, shard_4 3);
+    shards!(BATCH_SEEDS.take(100); batches_1 0, batches_2 1, batches_3 2, batches_4 3);
 }
 
 /// Shows that the comparison finds bugs. They are switched on for the memory store alone.

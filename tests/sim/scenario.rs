@@ -2,15 +2,18 @@
 //!
 //! A scenario is plain data, so [`shrink`](crate::shrink) can reduce a failing one by removing parts.
 
+mod batches;
+
 use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
 
+pub use self::batches::{BATCH_SEEDS, has_batches};
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
-use crate::trace::Rate;
+use crate::trace::{BatchLimits, Rate};
 
 /// A slot runs one process at a time. When that process has ended, the slot starts a new one.
 const SLOTS_MAX: usize = 3;
@@ -125,6 +128,11 @@ pub enum Action {
     ChangeRate {
         endpoint: usize,
         rate: Option<Rate>,
+    },
+    /// Without limits, batches are switched off.
+    ChangeBatches {
+        endpoint: usize,
+        limits: Option<BatchLimits>,
     },
     /// Changes the rate of endpoints that have none of their own.
     ChangeDefaultRate {
@@ -315,6 +323,9 @@ impl Scenario {
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
         }
+        if has_batches(seed) {
+            Generator(StdRng::seed_from_u64(seed | 1 << 53)).add_batches(&mut scenario);
+        }
         Generator(StdRng::seed_from_u64(seed | 1 << 60)).add_erasures(&mut scenario);
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 54)).add_handover(&mut scenario);
@@ -332,6 +343,12 @@ impl Scenario {
     pub fn has_backlog_limits(&self) -> bool {
         let has_low_limit = self.backlog_events < 1_000 || self.backlog_bytes < 1_000 || self.backlog_age_s < 3_600;
         has_low_limit || self.memory_max.is_some()
+    }
+
+    /// The trace does not show which erased events are discarded or dropped by limits, so scenarios with these have none.
+    fn allows_erasures(&self) -> bool {
+        let discards = |(_, action): &(u64, Action)| matches!(action, Action::Enable { discard: true, .. });
+        !self.has_backlog_limits() && !self.actions.iter().any(discards)
     }
 
     /// Formats the scenario for reading, one action per line.
@@ -530,11 +547,9 @@ impl Generator {
         scenario.actions.sort_by_key(|(at_ms, _)| *at_ms);
     }
 
-    /// Erasures, most of them soon after events of the contact were published. The trace does not show which erased events
-    /// are discarded or dropped by limits, so scenarios with these have none.
+    /// Erasures, most of them soon after events of the contact were published.
     fn add_erasures(&mut self, scenario: &mut Scenario) {
-        let discards = |(_, action): &(u64, Action)| matches!(action, Action::Enable { discard: true, .. });
-        if scenario.has_backlog_limits() || scenario.actions.iter().any(discards) || !self.chance(3) {
+        if !scenario.allows_erasures() || !self.chance(3) {
             return;
         }
         for _ in 0..self.range(1, 3) {

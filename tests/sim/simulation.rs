@@ -207,6 +207,9 @@ impl Simulation {
                 self.change_endpoint(*endpoint, EndpointChange::Lanes(*lanes)).await;
             }
             Action::ChangeRate { endpoint, rate } => self.change_endpoint(*endpoint, EndpointChange::Rate(*rate)).await,
+            Action::ChangeBatches { endpoint, limits } => {
+                self.change_endpoint(*endpoint, EndpointChange::Batches(*limits)).await;
+            }
             Action::ChangeDefaultRate { workspace, rate } => self.change_default_rate(*workspace, *rate).await,
             Action::ChangeRecovery { endpoint, recover } => {
                 self.change_endpoint(*endpoint, EndpointChange::Recovery(*recover)).await;

@@ -12,6 +12,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero::decide::attempt::Outcome;
 use recadero::decide::audit::AuditEntry;
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero::decide::memory_pressure::EvictionCandidate;
 use recadero::decide::memory_pressure::history::HistoryKind;
@@ -23,7 +24,9 @@ use recadero::store::audit::AuditRow;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::history::{EventState, History, PastEvent};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Lease, NextStep, Token};
+use recadero::store::lease::{
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Token,
+};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
 use recadero::store::notice_urls::{NoticeUrl, NoticeUrls};
@@ -48,7 +51,7 @@ use tokio::sync::mpsc;
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
 use crate::process::Process;
 use crate::scenario::Scenario;
-use crate::trace::{Trace, TraceEvent};
+use crate::trace::{BatchLabel, BatchRow, Trace, TraceEvent};
 
 /// The store. Clones share one state.
 #[derive(Clone)]
@@ -73,6 +76,10 @@ type DroppedEntry = (EndpointId, u64, String, String);
 /// configuration.
 type LeaseKey = (LaneId, u64, u64, u32, u32, u64);
 
+fn lease_key(Lease { lane, token, seq, retry_cycle, attempt, config, .. }: &Lease) -> LeaseKey {
+    (lane.clone(), token.0, *seq, *retry_cycle, *attempt, config.version)
+}
+
 impl SimStore {
     pub fn new(memory: MemoryStore, trace: Trace, op_log: OpLog, scenario: &Scenario) -> Self {
         Self {
@@ -93,10 +100,10 @@ impl SimStore {
     }
 
     fn trace_claim(&self, process: &str, lease: &Lease) {
-        let Lease { lane, token, seq, retry_cycle, attempt, config, .. } = lease;
+        let Lease { lane, attempt, .. } = lease;
         let mut leases = self.leases.lock().unwrap();
         let number = leases.len() as u64;
-        match leases.entry((lane.clone(), token.0, *seq, *retry_cycle, *attempt, config.version)) {
+        match leases.entry(lease_key(lease)) {
             Entry::Vacant(entry) => entry.insert(number),
             // A repeated claim returns the same lease.
             Entry::Occupied(entry) => return self.trace.record(TraceEvent::LeaseRenewed { lease: *entry.get() }),
@@ -112,7 +119,8 @@ impl SimStore {
         });
     }
 
-    fn trace_commit(&self, commit: &Commit, result: &CommitResult) {
+    /// `row_before` and `backlog_before` describe the endpoint before the commit.
+    async fn trace_commit(&self, commit: &Commit, result: &CommitResult, row_before: u64, backlog_before: Option<u64>) {
         let Commit { lane, token, seq, retry_cycle, attempt, config, outcome, .. } = commit;
         let key = (lane.clone(), token.0, *seq, *retry_cycle, *attempt, config.version);
         let lease = self.leases.lock().unwrap().get(&key).copied();
@@ -133,6 +141,10 @@ impl SimStore {
                 }
             }
         });
+        if let Some((before, after)) = backlog_before.zip(self.backlog_of_batch(commit).await) {
+            let (rows, removed) = (self.rows_after(lane, row_before).await, usize::try_from(before - after).unwrap());
+            self.trace.record(TraceEvent::BatchRecorded { lease, rows, removed, dropped });
+        }
     }
 
     async fn append(&self, process: &str, events: Vec<Append>, permits: ReservedPermits) -> Result<Appended> {
@@ -164,6 +176,17 @@ impl SimStore {
         reply
     }
 
+    async fn lease_followers(&self, lease: Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
+        let reply = self.memory.lease_followers(&lease, limits).await;
+        let events: Vec<_> = reply.iter().flatten().map(|it| (it.event.id.to_string(), it.event.resend)).collect();
+        if !events.is_empty() {
+            let lease = self.leases.lock().unwrap()[&lease_key(&lease)];
+            self.trace.record(TraceEvent::FollowersLeased { lease, events });
+        }
+        self.op_log.record(|| (Op::LeaseFollowers(Box::new(lease), limits), format_reply(&reply)));
+        reply
+    }
+
     async fn commit(&self, process: &str, commits: Vec<Commit>) -> Result<Vec<CommitResult>> {
         // The commits are applied one by one, which shows whether each of them adds a row to the log. One that does
         // not, such as a repeated commit, has no effect and is left out of the trace.
@@ -172,9 +195,10 @@ impl SimStore {
         let mut results = BTreeMap::new();
         for &(position, commit) in &by_lane {
             let row_before = self.newest_log_row(&commit.lane).await;
+            let backlog_before = self.backlog_of_batch(commit).await;
             let result = self.memory.commit(std::slice::from_ref(commit)).await?.remove(0);
             if self.newest_log_row(&commit.lane).await > row_before {
-                self.trace_commit(commit, &result);
+                self.trace_commit(commit, &result, row_before, backlog_before).await;
             }
             if let NextStep::Next(lease) = &result.next_step {
                 self.trace_claim(process, lease);
@@ -269,6 +293,25 @@ impl SimStore {
         entries
     }
 
+    /// The number of events that wait for the endpoint, if the commit is for an attempt of one with batches.
+    async fn backlog_of_batch(&self, Commit { lane, config, outcome, .. }: &Commit) -> Option<u64> {
+        if config.batch.is_none() || outcome.is_skip() {
+            return None;
+        }
+        Some(self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?.backlog_events)
+    }
+
+    /// The rows with higher numbers in the attempt log of a lane's endpoint, oldest first.
+    async fn rows_after(&self, lane: &LaneId, number: u64) -> Vec<BatchRow> {
+        let attempts = self.memory.attempts(&lane.workspace, &lane.endpoint, None, ALL).await.unwrap();
+        let row = |Attempt { row, .. }| BatchRow {
+            event: row.event_id.to_string(),
+            outcome: row.outcome.as_str(),
+            batch: row.batch.map(|batch| BatchLabel { id: batch.id.to_string(), events: batch.events.into() }),
+        };
+        attempts.into_iter().rev().filter(|attempt| attempt.number > number).map(row).collect()
+    }
+
     /// The number of the newest row in the attempt log of a lane's endpoint, or 0.
     async fn newest_log_row(&self, lane: &LaneId) -> u64 {
         let newest = self.memory.attempts(&lane.workspace, &lane.endpoint, None, 1).await.unwrap();
@@ -342,6 +385,12 @@ impl LeaseStore for Connection {
         let (store, name, requests) = (self.store.clone(), self.process.name.clone(), requests.to_vec());
         let effect = async move { store.claim(&name, requests).await };
         self.process.call_with_faults("claim", effect).await
+    }
+
+    async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
+        let (store, lease) = (self.store.clone(), lease.clone());
+        let effect = async move { store.lease_followers(lease, limits).await };
+        self.process.call_with_faults("lease followers", effect).await
     }
 
     async fn commit(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {

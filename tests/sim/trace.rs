@@ -20,6 +20,45 @@ pub struct Rate {
     pub burst: u32,
 }
 
+/// The most events in a batch, and the largest body.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct BatchLimits {
+    pub max_events: u16,
+    pub max_bytes: u32,
+}
+
+/// How headers and log rows name a batch.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct BatchLabel {
+    pub id: String,
+    pub events: usize,
+}
+
+/// A batch as its receiver reads it.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Batch {
+    pub label: BatchLabel,
+    pub bytes: usize,
+    pub members: Vec<Member>,
+}
+
+/// An event in the body of a batch. `contact` is from its payload.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Member {
+    pub event: String,
+    pub event_type: String,
+    pub sequence: u64,
+    pub contact: Option<u64>,
+}
+
+/// A row that the outcome of a batch adds to the log.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct BatchRow {
+    pub event: String,
+    pub outcome: &'static str,
+    pub batch: Option<BatchLabel>,
+}
+
 /// Something that happened. `event` is always the id of a webhook event.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TraceEvent {
@@ -89,6 +128,11 @@ pub enum TraceEvent {
     RateChanged {
         endpoint: String,
         rate: Option<Rate>,
+    },
+    /// Without limits, the endpoint gets no batches.
+    BatchesChanged {
+        endpoint: String,
+        limits: Option<BatchLimits>,
     },
     /// Whether the endpoint may recover after the error quota has disabled it.
     RecoveryChanged {
@@ -188,7 +232,12 @@ pub enum TraceEvent {
     LeaseRenewed {
         lease: u64,
     },
-    /// A receiver got a complete request. `timestamp` is its `webhook-timestamp` header.
+    /// The store extended a lease to these events, each with whether it was resent.
+    FollowersLeased {
+        lease: u64,
+        events: Vec<(String, bool)>,
+    },
+    /// A receiver got a complete request. `timestamp` is its `webhook-timestamp` header. `event` is the first of a batch.
     RequestReceived {
         process: String,
         url: String,
@@ -196,6 +245,7 @@ pub enum TraceEvent {
         attempt: u32,
         resend: bool,
         timestamp: u64,
+        batch: Option<Batch>,
     },
     /// An attempt ended for the process that made it. `received` says whether the receiver got its request. There is no
     /// status if no status line arrived in time. `retry_after_s` is the response's `Retry-After` header.
@@ -207,6 +257,16 @@ pub enum TraceEvent {
         received: bool,
         status: Option<u16>,
         retry_after_s: Option<u64>,
+        timed_out: bool,
+        batch: Option<BatchLabel>,
+    },
+    /// The outcome of a batch added these rows to the log, and took `removed` events out of the backlog. This follows
+    /// `AttemptRecorded` for its first event.
+    BatchRecorded {
+        lease: u64,
+        rows: Vec<BatchRow>,
+        removed: usize,
+        dropped: bool,
     },
     /// The store recorded the outcome of an attempt. `exhausted` says whether this disabled the endpoint because the event
     /// is held, and `recovered` whether it enabled the endpoint.

@@ -9,9 +9,9 @@ use recadero::decide::attempt::Outcome;
 use recadero::decide::conditions::{Conditions, Pattern};
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero::decide::notice::DropReason;
-use recadero::decide::pace;
 use recadero::decide::policy::OnExhausted;
 use recadero::decide::signing::Secrets;
+use recadero::decide::{batch, pace};
 use recadero::publisher::OutgoingMessage;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::EventState;
@@ -25,7 +25,7 @@ use crate::op_log::{ALL, Op, format_reply};
 use crate::receivers::Behaviour;
 use crate::scenario::{Poison, Scenario};
 use crate::simulation::Simulation;
-use crate::trace::{Rate, TraceEvent};
+use crate::trace::{BatchLimits, Rate, TraceEvent};
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
 
@@ -41,6 +41,7 @@ pub enum EndpointChange {
     /// Only events of this contact, or those of all.
     Condition(Option<u64>),
     Rate(Option<Rate>),
+    Batches(Option<BatchLimits>),
     /// Whether it may recover after the error quota has disabled it.
     Recovery(bool),
 }
@@ -107,6 +108,12 @@ impl From<Rate> for pace::Rate {
 impl From<pace::Rate> for Rate {
     fn from(pace::Rate { events, per_seconds, burst }: pace::Rate) -> Self {
         Self { events, per_seconds, burst }
+    }
+}
+
+impl From<BatchLimits> for batch::BatchLimits {
+    fn from(BatchLimits { max_events, max_bytes }: BatchLimits) -> Self {
+        Self { max_events, max_bytes }
     }
 }
 
@@ -228,6 +235,7 @@ impl Simulation {
             EndpointChange::Subscription(events) => config.events = vec![EventType::trusted(events)],
             EndpointChange::Condition(contact) => config.conditions = conditions(contact),
             EndpointChange::Rate(rate) => config.rate = rate.map(pace::Rate::from),
+            EndpointChange::Batches(limits) => config.batch = limits.map(batch::BatchLimits::from),
             EndpointChange::Recovery(recover) => config.recover = recover,
         }
         let reply =
@@ -239,6 +247,7 @@ impl Simulation {
         let endpoint = endpoint.id.to_string();
         self.trace.record(match change {
             EndpointChange::Rate(_) => return self.trace_rates(),
+            EndpointChange::Batches(limits) => TraceEvent::BatchesChanged { endpoint, limits },
             EndpointChange::Recovery(recover) => TraceEvent::RecoveryChanged { endpoint, recover },
             EndpointChange::Lanes(lanes) => TraceEvent::LanesChanged { endpoint, lanes },
             EndpointChange::Url => TraceEvent::UrlChanged { endpoint, url: config.url },

@@ -34,14 +34,18 @@ const ROWS_FLOOR: usize = 5;
 
 type Problems = Vec<(Invariant, String)>;
 
-/// An event is first sent after its predecessors are finished.
+/// An event is first sent after its predecessors are finished, or behind them in a batch.
 pub fn check_order(model: &Model, endpoint: &str, problems: &mut Problems) {
     let endpoint = &model.endpoints[endpoint];
     for (later_key, later) in &endpoint.deliveries {
-        let Some(first_request) = later.first_request else { continue };
+        if later.first_request.is_none() && later.followed.is_empty() {
+            continue;
+        }
         for (earlier_key, earlier) in &endpoint.deliveries {
             let has_same_contact = model.events[&earlier_key.0].contact == model.events[&later_key.0].contact;
-            let is_finished = earlier.finished.is_some_and(|finished| finished < first_request);
+            let batches = later.followed.iter().filter(|(_, ahead)| !ahead.contains(earlier_key));
+            let mut requests = batches.map(|(at, _)| *at).chain(later.first_request);
+            let is_finished = requests.all(|request| earlier.finished.is_some_and(|finished| finished < request));
             if (endpoint.has_total_order() || has_same_contact)
                 && earlier.is_certain()
                 && !is_finished

@@ -3,7 +3,7 @@
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
 use super::{Invariant, RETRY_DELAYS_MS, TIMEOUT_MS};
-use crate::trace::START_UNIX_MS;
+use crate::trace::{Batch, START_UNIX_MS};
 
 /// The latest time after a claim at which a request may reach the receiver. If one arrives by then, its attempt is over
 /// before another process can lease the lane.
@@ -19,6 +19,15 @@ const STATUS_GONE: u16 = 410;
 const TIMESTAMP_AGE_MS: i64 = 7_000;
 
 impl Model {
+    /// The copy of an event that is leased, and whether its endpoint wants it.
+    pub fn leased_copy(&self, endpoint: &str, event: &str, resend: bool) -> (DeliveryKey, bool) {
+        let endpoint = &self.endpoints[endpoint];
+        let key = (event.to_owned(), if resend { endpoint.resend_count(event) } else { 0 });
+        let is_erased = endpoint.deliveries.get(&key).is_some_and(|delivery| delivery.was_erased);
+        // Resent events are only skipped if they were erased.
+        (key, !is_erased && (resend || endpoint.is_subscribed(&self.events[event].event_type)))
+    }
+
     pub fn apply_claim(&mut self, number: u64, lease: Lease) {
         assert_eq!(number, self.leases.len() as u64, "leases are numbered in order");
         let (entitled, _) = self.plans.get(&self.endpoints[&lease.endpoint].workspace).copied().unwrap_or_default();
@@ -73,7 +82,15 @@ impl Model {
         })
     }
 
-    pub fn apply_request(&mut self, process: &str, url: &str, event: &str, attempt: u32, resend: bool) {
+    pub fn apply_request(
+        &mut self,
+        process: &str,
+        url: &str,
+        event: &str,
+        attempt: u32,
+        resend: bool,
+        batch: Option<&Batch>,
+    ) {
         let (at, now_ms) = (self.at, self.now_ms);
         let matches = |lease: &Lease| lease.attempt == attempt && (lease.delivery.1 > 0) == resend;
         let Some(number) = self.find_lease(process, url, event, matches) else {
@@ -111,6 +128,7 @@ impl Model {
         if self.on_schedule && is_scheduled && now_ms > latest_ms {
             self.violation(Invariant::Retries, format!("{event} is sent to {url} {} ms late", now_ms - due_ms));
         }
+        self.apply_batch(number, batch);
         self.check_one_at_a_time(number, &endpoint_id, &key);
         self.check_pace(number);
     }
@@ -125,13 +143,13 @@ impl Model {
     /// contact.
     fn check_one_at_a_time(&mut self, number: usize, endpoint: &str, key: &DeliveryKey) {
         let contact = |model: &Self, key: &DeliveryKey| model.events[&key.0].contact;
-        let own_contact = contact(self, key);
+        let own_contacts: Vec<_> = self.leases[number].members().map(|key| contact(self, key)).collect();
         let has_total_order = self.endpoints[endpoint].has_total_order();
         let in_progress = |lease: &Lease| lease.endpoint == endpoint && self.is_in_progress(lease);
         let others = self.leases.iter().enumerate().filter(|(other, lease)| *other != number && in_progress(lease));
         let conflict = others
             .map(|(_, lease)| lease)
-            .find(|lease| has_total_order || contact(self, &lease.delivery) == own_contact);
+            .find(|lease| has_total_order || lease.members().any(|key| own_contacts.contains(&contact(self, key))));
         if let Some(conflict) = conflict {
             let text = format!("{} is sent to {endpoint} while {conflict:?} is in progress", key.0);
             self.violation(Invariant::Order, text);
@@ -206,13 +224,19 @@ impl Model {
         if is_repeated {
             self.violation(Invariant::AttemptLog, format!("{attempt} is recorded twice"));
         }
-        let Some(EndedAttempt { at_ms: ended_ms, status, retry_after_s }) = lease.ended else {
+        let Some(EndedAttempt { at_ms: ended_ms, status, retry_after_s, .. }) = lease.ended else {
             self.violation(Invariant::AttemptLog, format!("{attempt} is recorded before its end"));
             return;
         };
         if delivered != (status == Some(200)) {
             let text = format!("{attempt} ended with {status:?} and is recorded with delivered = {delivered}");
             self.violation(Invariant::AttemptLog, text);
+        }
+        if let Some(events) = lease.ended.as_ref().and_then(EndedAttempt::split_events) {
+            if disabled || exhausted || dropped || recovered {
+                self.violation(Invariant::Splits, format!("{attempt} is split, but changes its event or endpoint"));
+            }
+            return self.apply_split(&lease, events, ended_ms, status);
         }
         let endpoint = self.endpoint(&lease.endpoint);
         let is_current = endpoint.enable_epoch == lease.enable_epoch;
@@ -251,6 +275,7 @@ impl Model {
         let outcome = if delivered { "delivered" } else { "failed" };
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, outcome));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
+        delivery.splits = None;
         if delivered || dropped {
             delivery.state = if delivered { DeliveryState::Delivered } else { DeliveryState::RetriesExhausted };
             delivery.finished = Some(at);

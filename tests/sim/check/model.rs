@@ -140,6 +140,7 @@ impl Model {
                 endpoint.lanes_max = endpoint.lanes_max.max(*lanes);
             }
             TraceEvent::RateChanged { endpoint, rate } => self.endpoint(endpoint).health.change_rate(*rate),
+            TraceEvent::BatchesChanged { endpoint, limits } => self.endpoint(endpoint).batch_limits = *limits,
             TraceEvent::RecoveryChanged { endpoint, recover } => {
                 let settings = self.settings.clone();
                 self.endpoint(endpoint).change_recovery(*recover, &settings, entry.at_ms);
@@ -169,18 +170,17 @@ impl Model {
             TraceEvent::EventResent { endpoint, event } => self.apply_resend(endpoint, event),
 
             TraceEvent::LaneClaimed { lease, process, endpoint, event, attempt, resend, url } => {
-                let event_type = self.event(event).event_type.clone();
+                let (delivery, subscribed) = self.leased_copy(endpoint, event, *resend);
                 let known = self.endpoint(endpoint);
-                let delivery = (event.clone(), if *resend { known.resend_count(event) } else { 0 });
-                let is_erased = known.deliveries.get(&delivery).is_some_and(|delivery| delivery.was_erased);
                 let claimed = Lease {
                     process: process.clone(),
                     endpoint: endpoint.clone(),
                     delivery,
                     attempt: *attempt,
                     url: url.clone(),
-                    // Resent events are only skipped if they were erased.
-                    subscribed: !is_erased && (*resend || known.is_subscribed(&event_type)),
+                    subscribed,
+                    batch_limits: known.batch_limits,
+                    followers: Vec::new(),
                     enable_epoch: known.enable_epoch,
                     at,
                     at_ms: entry.at_ms,
@@ -196,13 +196,33 @@ impl Model {
                 let lease = &mut self.leases[usize::try_from(*lease).unwrap()];
                 (lease.granted, lease.granted_ms) = (at, entry.at_ms);
             }
-            TraceEvent::RequestReceived { process, url, event, attempt, resend, timestamp } => {
+            TraceEvent::FollowersLeased { lease, events } => self.apply_followers(*lease, events),
+            TraceEvent::RequestReceived { process, url, event, attempt, resend, timestamp, batch } => {
                 self.check_timestamp(process, *timestamp);
-                self.apply_request(process, url, event, *attempt, *resend);
+                self.apply_request(process, url, event, *attempt, *resend, batch.as_ref());
             }
-            TraceEvent::AttemptEnded { process, url, event, started_ms, received, status, retry_after_s } => {
-                let ended = EndedAttempt { at_ms: entry.at_ms, status: *status, retry_after_s: *retry_after_s };
+            TraceEvent::AttemptEnded {
+                process,
+                url,
+                event,
+                started_ms,
+                received,
+                status,
+                retry_after_s,
+                timed_out,
+                batch,
+            } => {
+                let ended = EndedAttempt {
+                    at_ms: entry.at_ms,
+                    status: *status,
+                    retry_after_s: *retry_after_s,
+                    timed_out: *timed_out,
+                    batch: batch.clone(),
+                };
                 self.apply_attempt_end(process, url, event, *started_ms, *received, ended);
+            }
+            TraceEvent::BatchRecorded { lease, rows, removed, dropped } => {
+                self.apply_batch_outcome(*lease, rows, *removed, *dropped);
             }
             TraceEvent::AttemptRecorded { lease, delivered, disabled, exhausted, dropped, recovered } => {
                 self.apply_outcome(*lease, *delivered, *disabled, *exhausted, *dropped, *recovered);
@@ -390,6 +410,7 @@ impl Model {
             }),
             _ => leases.next().is_some(),
         };
+        self.check_not_in_flight(endpoint_id, &key);
         if reason == "backlog_age" {
             self.check_age_drop(endpoint_id, event);
         }

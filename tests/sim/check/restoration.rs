@@ -42,6 +42,7 @@ impl Model {
         delivery.was_in_lane = true;
         for delivery in endpoint.deliveries.values_mut().filter(|it| it.state != DeliveryState::Delivered) {
             delivery.was_in_lane |= delivery.first_request.take().is_some();
+            (delivery.followed, delivery.splits) = (Vec::new(), None);
         }
     }
 

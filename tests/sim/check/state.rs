@@ -3,7 +3,9 @@
 
 use std::collections::BTreeMap;
 
+use super::batches::{Follower, Splits};
 use super::health::Health;
+use crate::trace::{Batch, BatchLabel, BatchLimits};
 
 /// The part of a lease that remains even if its attempt starts as late as possible and takes its full time limit.
 const LEASE_SPARE_MS: u64 = 5_000;
@@ -38,6 +40,9 @@ pub struct Endpoint {
     /// The only contact whose events it wants, or `None` for all, and since when.
     pub condition: (Option<u64>, usize),
     pub lanes_max: u16,
+    pub batch_limits: Option<BatchLimits>,
+    /// The batches that its receiver got.
+    pub batches: Vec<Batch>,
     pub created: usize,
     /// When a change last stopped some or all new events: a new subscription or
     /// condition, the loss of the plan, or the deletion.
@@ -101,9 +106,13 @@ pub struct Delivery {
     pub due_ms: u64,
     /// When these two were determined.
     pub due_since: usize,
-    /// The first request since events of the endpoint were last restored.
+    /// The first request that began with it since events of the endpoint were last restored.
     pub first_request: Option<usize>,
-    /// Whether it was seen at the endpoint before that.
+    /// The batches in which it has followed other events since then: when each was sent, and these events.
+    pub followed: Vec<(usize, Vec<DeliveryKey>)>,
+    /// Set if the last batch that began with it was split.
+    pub splits: Option<Splits>,
+    /// Whether it was seen at the endpoint before that, or as a follower.
     pub was_in_lane: bool,
     /// When the delivery left the state `Pending`.
     pub finished: Option<usize>,
@@ -127,6 +136,8 @@ pub struct Lease {
     pub url: String,
     /// Whether the endpoint was subscribed to the event at the time of the claim, and the event was not erased.
     pub subscribed: bool,
+    pub batch_limits: Option<BatchLimits>,
+    pub followers: Vec<Follower>,
     pub enable_epoch: u32,
     pub at: usize,
     pub at_ms: u64,
@@ -139,12 +150,14 @@ pub struct Lease {
 }
 
 /// How an attempt ended for its process.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Debug)]
 pub struct EndedAttempt {
     pub at_ms: u64,
     pub status: Option<u16>,
     /// The receiver's `Retry-After`.
     pub retry_after_s: Option<u64>,
+    pub timed_out: bool,
+    pub batch: Option<BatchLabel>,
 }
 
 /// The faults of a process.
@@ -186,6 +199,8 @@ impl Delivery {
             due_ms: 0,
             due_since: 0,
             first_request: None,
+            followed: Vec::new(),
+            splits: None,
             was_in_lane: false,
             finished: None,
             added_by_resend: None,
@@ -209,6 +224,8 @@ impl Endpoint {
             subscription: ("*".to_owned(), at),
             condition: (None, at),
             lanes_max: lanes,
+            batch_limits: None,
+            batches: Vec::new(),
             created: at,
             routing_ended: None,
             deleted: false,
