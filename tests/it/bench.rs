@@ -3,10 +3,11 @@
 
 use std::time::Duration;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
+use crate::rig::ports::Port;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::run_within;
+use crate::rig::recadero::{run, run_within};
 use crate::rig::redis::{Aof, Options, Redis};
 
 /// The time limit for one run. A busy machine needs a large part of it.
@@ -95,4 +96,48 @@ async fn with_limit_the_service_is_compared_with_a_plain_forwarder() {
     let ratio = comparison["ratio"]["median"].as_f64().unwrap();
     assert!((ratio - rate("service") / rate("forwarder")).abs() < 1e-9, "{comparison}");
     assert_eq!(comparison["forwarder"][0]["deliveries"], 3_000);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn batches_reach_a_distant_receiver_over_https_in_order() {
+    let lane = ["--endpoints", "1", "--events", "300", "--tls", "--receiver-delay", "100ms", "--content", "messages"];
+    let report = bench(&[&lane[..], &["--batch", "50,64KiB"]].concat()).await;
+    assert_eq!((&report["order"]["right"], &report["deliveries"]), (&true.into(), &300.into()));
+    assert_eq!(report["load"]["batch"], json!({"max_events": 50, "max_bytes": 65_536}));
+    let figure = |name: &str| report[name].as_f64().unwrap();
+    assert!((2.0..=50.0).contains(&figure("events_per_request")), "{report}");
+    assert!(figure("seconds") >= 0.1 * figure("requests"), "each request takes the delay: {report}");
+    assert!((1.0..figure("requests")).contains(&figure("connections_opened")), "{report}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_first_round_of_a_sparse_load_opens_a_connection_to_each_host_and_is_not_measured() {
+    let load = ["--sparse", "--endpoints", "20", "--workspaces", "2", "--events", "40", "--rate", "40"];
+    let report = bench(&[&load[..], &["--program", env!("CARGO_BIN_EXE_recadero")]].concat()).await;
+    assert_eq!((&report["order"]["right"], &report["load"]["tls"]), (&true.into(), &true.into()));
+    let figures = ["deliveries", "requests", "connections_opened_in_warm_up", "connections_opened"];
+    assert_eq!(figures.map(|name| report[name].as_u64().unwrap()), [40, 40, 20, 0]);
+}
+
+#[tokio::test]
+async fn a_load_that_cannot_be_measured_is_refused_with_the_reason() {
+    let closed = Port::take();
+    let [redis, amqp] = ["redis", "amqp"].map(|scheme| format!("{scheme}://127.0.0.1:{}", closed.number()));
+    let servers = [("RECADERO_REDIS_URL", redis.as_str()), ("RECADERO_AMQP_URL", amqp.as_str())];
+    for (arguments, reason) in [
+        ("bench --batch 0", "1 to 1000 events"),
+        ("bench --batch 1001", "1 to 1000 events"),
+        ("bench --batch 10,769KiB", "up to 768KiB"),
+        ("bench --batch --store-format 3", "--batch needs --store-format 4"),
+        ("bench --receiver-delay 100", "such as 100ms"),
+        ("bench --receiver-delay 5s", "shorter than --timeout"),
+        ("bench --sparse --rate 0", "--sparse needs a --rate"),
+        ("bench --tls --limit", "cannot be used with"),
+        ("bench --program /nonexistent", "--program /nonexistent"),
+    ] {
+        let (status, printed) = run(&arguments.split(' ').collect::<Vec<_>>(), &servers).await;
+        assert!(status != 0 && printed.contains(reason), "{arguments}: {printed}");
+    }
 }

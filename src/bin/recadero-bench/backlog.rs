@@ -4,12 +4,11 @@
 //! written directly to the store, because publishing a million events through RabbitMQ would take longer than the
 //! measurement.
 
-use std::net::SocketAddr;
-
 use anyhow::ensure;
 
 use super::endpoint_config::configuration;
 use super::plan::{Event, Plan};
+use super::receiver::Receivers;
 use recadero::decide::ids::{ContactHash, EndpointId, EventType, LaneId};
 use recadero::store::append::{Append, AppendOutcome, Part, ReservedPermits};
 use recadero::store::redis::RedisStore;
@@ -29,7 +28,7 @@ pub async fn add_backlog(
     store: &RedisStore,
     plan: Plan,
     events: u64,
-    receivers: SocketAddr,
+    receivers: &Receivers,
     now_ms: u64,
 ) -> anyhow::Result<()> {
     if events == 0 {
@@ -40,7 +39,7 @@ pub async fn add_backlog(
         let workspace = plan.workspace(number % plan.workspaces());
         let endpoint = EndpointId::trusted(format!("ep_waiting{number}"));
         let event_type = EventType::trusted("bench.waiting");
-        let config = configuration(receivers, number, event_type.clone(), 1, now_ms);
+        let config = configuration(receivers.url(number), event_type.clone(), 1, now_ms);
         store.put_endpoint(&workspace, &endpoint, &config).await?;
         ensure!(store.disable(&workspace, &endpoint).await?, "cannot disable {endpoint}");
         let routing_version = store.routing(&workspace).await?.version;

@@ -77,8 +77,10 @@ impl fmt::Display for Comparison {
         }
         let [(subject, measured), (other, base)] = self.sides();
         writeln!(f, "{:<24}{:>32}{:>32}", "median (range)", subject.to_string(), other.to_string())?;
-        let figures: [(&str, Figure); 6] = [
+        let figures: [(&str, Figure); 8] = [
             ("deliveries per second", |report| Some(report.rate())),
+            ("events per request", |report| Some(report.events_per_request())),
+            ("connections opened", |report| Some(report.connections_opened() as f64)),
             ("latency p50, ms", Report::latency_p50),
             ("latency p99, ms", Report::latency_p99),
             ("CPU per delivery, µs", Report::service_cpu),

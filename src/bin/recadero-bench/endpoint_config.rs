@@ -1,19 +1,17 @@
 //! The configuration of the run's endpoints.
 
-use std::net::SocketAddr;
-
 use recadero::decide::conditions::Conditions;
 use recadero::decide::ids::EventType;
 use recadero::decide::signing::Secrets;
 use recadero::store::records::Config;
 use recadero::webhook::sign::Secret;
 
-/// The configuration of an endpoint whose URL is a path on the receivers' server.
-pub fn configuration(receivers: SocketAddr, path: u64, event_type: EventType, lanes: u16, now_ms: u64) -> Config {
+/// The configuration of an endpoint that subscribes to one event type.
+pub fn configuration(url: String, event_type: EventType, lanes: u16, now_ms: u64) -> Config {
     let text = Secret::from_random(rand::random()).expose().to_owned();
     Config {
         version: 1,
-        url: format!("http://{receivers}/{path}"),
+        url,
         events: vec![event_type],
         description: String::new(),
         lanes,

@@ -7,6 +7,7 @@
 //! - `plan`, `content`: the events and the endpoints that receive them
 //! - `load`, `receiver`, `tally`: publish events, receive them, and verify them
 //! - `run`: a single run, either of the `service` or of the `forwarder` that it is compared with
+//! - `authority`: the certificates of the receivers
 //! - `source`: a foreign exchange and its mapping
 //! - `added_process`: a service process that starts during the run
 //! - `console_users`: users of the console during the run
@@ -17,6 +18,7 @@
 //! their costs could not be separated.
 
 mod added_process;
+mod authority;
 mod backlog;
 mod comparison;
 mod console_users;
@@ -33,9 +35,12 @@ mod source;
 mod subject;
 mod tally;
 mod usage;
+mod values;
 
 use std::fmt;
+use std::path::PathBuf;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{bail, ensure};
 use clap::{Parser, Subcommand};
@@ -47,6 +52,7 @@ use self::plan::Plan;
 use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
+use recadero::decide::batch::BatchLimits;
 use recadero::store::format::FORMAT_NEWEST;
 
 /// The same allocator as in `recadero`, for a fair comparison with the forwarder.
@@ -58,7 +64,10 @@ Examples:
   recadero bench               Measure the throughput
   recadero bench --rate 1000   Measure the latency at 1,000 events per second
   recadero bench --limit       Compare with a minimal program that guarantees nothing
-  recadero bench --mapping     Compare with the same events from a source";
+  recadero bench --mapping     Compare with the same events from a source
+  recadero bench --sparse      Measure the cost of rare events to many HTTPS hosts
+  recadero bench --tls --receiver-delay 100ms --endpoints 1 --batch
+                               Measure one lane with batches to a distant receiver";
 
 /// Measure this installation of Recadero end to end
 ///
@@ -104,6 +113,10 @@ struct Options {
     /// Runs of each program with --limit or --mapping
     #[arg(long, default_value_t = 3, requires = "comparison", value_parser = clap::value_parser!(u32).range(1..=100), help_heading = "Load")]
     turns: u32,
+    /// The `recadero` to measure, such as another release; it must know the storage format [default: the one next to
+    /// this program]
+    #[arg(long, value_name = "PATH", help_heading = "Load")]
+    program: Option<PathBuf>,
     /// Process id of RabbitMQ on this machine, to measure its CPU time
     #[arg(long, value_name = "PID", help_heading = "Load")]
     rabbitmq_pid: Option<u32>,
@@ -116,12 +129,14 @@ struct Options {
 pub struct Load {
     /// Number of endpoints
     #[arg(long, default_value_t = Self::default().endpoints, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    #[arg(default_value_if("sparse", "true", "2000"))]
     endpoints: u64,
     /// Endpoints that receive events; the others are only configured [default: all]
     #[arg(long, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
     active: Option<u64>,
     /// Number of events
     #[arg(long, default_value_t = Self::default().events, value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
+    #[arg(default_value_if("sparse", "true", "2000"))]
     events: u64,
     /// Size of an event
     #[arg(long, default_value_t = Self::default().payload, value_name = "BYTES")]
@@ -140,9 +155,11 @@ pub struct Load {
     fan_out: u64,
     /// Workspaces that the endpoints are distributed over
     #[arg(long, default_value_t = Self::default().workspaces, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
+    #[arg(default_value_if("sparse", "true", "100"))]
     workspaces: u64,
     /// Events per second, to measure the latency; 0 measures the throughput with a queue that was filled before
     #[arg(long, default_value_t = Self::default().rate)]
+    #[arg(default_value_if("sparse", "true", "100"))]
     rate: u32,
     /// Events that wait for disabled endpoints in the same workspaces; also measures how much memory Redis needs for
     /// each
@@ -167,6 +184,22 @@ pub struct Load {
     /// Users who have an endpoint's page open in the console, which refreshes every two seconds; requires a rate
     #[arg(long, default_value_t = Self::default().readers, requires = "rate", conflicts_with = "processes", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     readers: u32,
+    /// Deliver over HTTPS
+    #[arg(long, default_value_if("sparse", "true", "true"), conflicts_with = "limit")]
+    tls: bool,
+    /// Time from the arrival of a request to its response, such as 100ms; the latency ends with the arrival
+    #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = values::duration)]
+    #[serde(rename = "receiver_delay_ms", serialize_with = "values::as_millis")]
+    receiver_delay: Duration,
+    /// Deliver in batches. Without a value, they have the default limits; otherwise `max` for the largest, a number of
+    /// events, or events and size, such as 500,256KiB
+    #[arg(long, value_name = "LIMITS", num_args = 0..=1, default_missing_value = "default", value_parser = values::batch_limits)]
+    batch: Option<BatchLimits>,
+    /// Give each endpoint its own HTTPS host in 127.0.0.0/8. A first round at the same rate opens the connections and is
+    /// not measured. The defaults become --endpoints 2000 --workspaces 100 --rate 100 --events 2000: one event for each
+    /// endpoint in 20 s
+    #[arg(long, conflicts_with_all = ["limit", "joins_after"])]
+    sparse: bool,
 }
 
 impl Default for Load {
@@ -190,6 +223,10 @@ impl Default for Load {
             failing: 0.0,
             conditions: 0.0,
             readers: 0,
+            tls: false,
+            receiver_delay: Duration::ZERO,
+            batch: None,
+            sparse: false,
         }
     }
 }
@@ -211,6 +248,18 @@ impl fmt::Display for Load {
             "{events} events of {payload} bytes, each to {fan_out} of {endpoints} endpoints with {lanes} lanes in "
         )?;
         write!(f, "{workspaces} workspaces; share of hanging endpoints {hanging}, of failing ones {failing}; ")?;
+        if self.tls {
+            write!(f, "HTTPS; ")?;
+        }
+        if self.sparse {
+            write!(f, "a host for each endpoint; ")?;
+        }
+        if !self.receiver_delay.is_zero() {
+            write!(f, "responses after {}; ", humantime::format_duration(self.receiver_delay))?;
+        }
+        if let Some(BatchLimits { max_events, max_bytes }) = self.batch {
+            write!(f, "batches of up to {max_events} events and {max_bytes} bytes; ")?;
+        }
         if *conditions > 0.0 {
             write!(f, "share of endpoints with a condition {conditions}; ")?;
         }
@@ -262,6 +311,7 @@ async fn bench(options: Options) -> anyhow::Result<()> {
     let run = Run {
         load: options.load,
         plan,
+        program: service::program(options.program)?,
         options: options.serve,
         rabbitmq_pid: options.rabbitmq_pid,
         forwarder_concurrency: options.limit_at_once,

@@ -10,8 +10,10 @@ use anyhow::{Context, ensure};
 use bytes::Bytes;
 
 use super::content::{self, Content};
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::conditions::{Conditions, Pattern};
 use recadero::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero::store::format::FORMAT_BATCHES;
 
 /// The number of contacts per lane. With several, the lanes of an endpoint get about the same number of events.
 const CONTACTS_PER_LANE: u64 = 8;
@@ -41,7 +43,7 @@ static FILLER: LazyLock<Vec<u8>> = LazyLock::new(|| {
 const CONDITION: &str = r#"{"contact":{"id":[{"prefix":"c"}]}}"#;
 
 /// The maximum size of an event that the service can be configured to accept.
-const PAYLOAD_BYTES_MAX: usize = 16 << 20;
+pub const PAYLOAD_BYTES_MAX: usize = 16 << 20;
 
 /// The endpoints and events of a run.
 #[derive(Clone, Copy, Debug)]
@@ -57,6 +59,7 @@ pub struct Plan {
     conditional: u64,
     payload: usize,
     content: Content,
+    batch: Option<BatchLimits>,
 }
 
 /// How an endpoint responds.
@@ -83,7 +86,12 @@ impl Plan {
     /// Creates a plan. Fails if the numbers do not fit together.
     pub fn new(options: &super::Load) -> anyhow::Result<Self> {
         let super::Load { endpoints, active, workspaces, fan_out, lanes, payload, .. } = *options;
-        let super::Load { hanging, failing, conditions, content, .. } = *options;
+        let super::Load { hanging, failing, conditions, content, batch, .. } = *options;
+        ensure!(
+            batch.is_none() || options.store_format >= FORMAT_BATCHES,
+            "--batch needs --store-format {FORMAT_BATCHES} or later"
+        );
+        ensure!(!options.sparse || options.rate > 0, "--sparse needs a --rate above 0");
         ensure!(
             endpoints.is_multiple_of(workspaces * fan_out),
             "--endpoints must be a multiple of --workspaces × --fan-out"
@@ -101,8 +109,19 @@ impl Plan {
         let count = |share: f64| (endpoints as f64 * share).round() as u64;
         let (hanging, failing, conditional) = (count(hanging), count(failing), count(conditions));
         ensure!(hanging + failing < endpoints, "--hanging and --failing leave no endpoint to measure");
-        let plan =
-            Self { endpoints, active, workspaces, fan_out, lanes, hanging, failing, conditional, payload, content };
+        let plan = Self {
+            endpoints,
+            active,
+            workspaces,
+            fan_out,
+            lanes,
+            hanging,
+            failing,
+            conditional,
+            payload,
+            content,
+            batch,
+        };
         ensure!(
             plan.groups() / workspaces <= GROUPS_MAX,
             "more than {GROUPS_MAX} groups of endpoints per workspace; increase --workspaces or --fan-out"
@@ -116,6 +135,10 @@ impl Plan {
 
     pub fn lanes(&self) -> u16 {
         self.lanes
+    }
+
+    pub fn batch(&self) -> Option<BatchLimits> {
+        self.batch
     }
 
     /// The number of groups in all workspaces.

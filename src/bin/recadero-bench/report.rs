@@ -9,13 +9,14 @@ use serde::Serialize;
 use super::Load;
 use super::added_process::Joined;
 use super::subject::Subject;
-use super::tally::Counts;
+use super::tally::{Counts, Traffic};
 use super::usage::{Memory, Scripts};
 
 /// Counters at a point in time. A report shows the difference between two snapshots.
 #[derive(Clone, Copy, Default, Debug)]
 pub struct Snapshot {
     pub deliveries: u64,
+    pub traffic: Traffic,
     /// CPU time of the measured program.
     pub service_cpu: Option<Duration>,
     pub redis_cpu: Option<Duration>,
@@ -40,6 +41,11 @@ pub struct Report {
     /// The rate in the first and the last tenth of the deliveries from a filled queue.
     first_tenth_per_second: Option<f64>,
     last_tenth_per_second: Option<f64>,
+    requests: u64,
+    events_per_request: f64,
+    /// Connections that were opened during the measurement, and in the round before it.
+    connections_opened: u64,
+    connections_opened_in_warm_up: u64,
     latency_ms: Option<Latency>,
     /// With `--hanging`: the latency in the first second, which `latency_ms` then excludes.
     latency_first_second_ms: Option<Latency>,
@@ -96,7 +102,9 @@ impl Report {
     pub fn new(load: Load, subject: Subject, counts: &Counts, from: &Snapshot, to: &Snapshot, memory: Memory) -> Self {
         let deliveries = to.deliveries - from.deliveries;
         let divisor = deliveries.max(1) as f64;
-        let seconds = counts.span.as_secs_f64();
+        // The time ends with the last response. Otherwise, the last batch would take none.
+        let seconds = (counts.span + load.receiver_delay).as_secs_f64();
+        let requests = to.traffic.requests - from.traffic.requests;
         let cost = |from: Option<Duration>, to: Option<Duration>| {
             Some((to?.saturating_sub(from?)).as_secs_f64() * 1e6 / divisor)
         };
@@ -109,6 +117,10 @@ impl Report {
             deliveries_per_second: deliveries as f64 / seconds.max(1e-6),
             first_tenth_per_second: counts.first_tenth_per_second,
             last_tenth_per_second: counts.last_tenth_per_second,
+            requests,
+            events_per_request: deliveries as f64 / requests.max(1) as f64,
+            connections_opened: to.traffic.connections - from.traffic.connections,
+            connections_opened_in_warm_up: from.traffic.connections,
             latency_ms: Latency::of(&counts.latencies),
             latency_first_second_ms: Latency::of(&counts.first_second_latencies),
             cpu_us_per_delivery: Cpu {
@@ -147,6 +159,14 @@ impl Report {
     /// Deliveries per second.
     pub fn rate(&self) -> f64 {
         self.deliveries_per_second
+    }
+
+    pub fn events_per_request(&self) -> f64 {
+        self.events_per_request
+    }
+
+    pub fn connections_opened(&self) -> u64 {
+        self.connections_opened
     }
 
     /// The median latency in milliseconds.
@@ -209,6 +229,11 @@ impl fmt::Display for Report {
         writeln!(f, "  total                 {} in {:.2} s", self.deliveries, self.seconds)?;
         if let (Some(first), Some(last)) = (self.first_tenth_per_second, self.last_tenth_per_second) {
             writeln!(f, "  first, last tenth     {first:.0}, {last:.0} per second")?;
+        }
+        writeln!(f, "events per request      {:.1} in {} requests", self.events_per_request, self.requests)?;
+        writeln!(f, "connections opened      {}", self.connections_opened)?;
+        if load.rate > 0 {
+            writeln!(f, "  in the warm-up        {} more", self.connections_opened_in_warm_up)?;
         }
         let latencies = [("latency", &self.latency_ms), ("  first second", &self.latency_first_second_ms)];
         for (name, Latency { p50, p90, p99, max }) in

@@ -1,18 +1,20 @@
 //! A single run of the service or the forwarder.
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use anyhow::{Context, bail};
+use anyhow::{Context, bail, ensure};
 use tokio_util::sync::CancellationToken;
 
 use super::Load;
 use super::added_process::{self, Sampler};
+use super::authority::Authority;
 use super::console_users::{Console, Readers};
 use super::load::Publisher;
 use super::plan::Plan;
-use super::receiver;
+use super::receiver::Receivers;
 use super::report::{Report, Snapshot};
 use super::service::{self, Environment, Processes};
 use super::source::Source;
@@ -35,6 +37,8 @@ const HISTORIES_MAX: u64 = 1_000;
 pub struct Run {
     pub load: Load,
     pub plan: Plan,
+    /// The binary of the service.
+    pub program: PathBuf,
     /// The options of the service.
     pub options: ServeOptions,
     /// The process id of RabbitMQ.
@@ -56,7 +60,12 @@ impl Run {
         if let Some(source) = &source {
             options = options.with([("sources-file", &*source.file.to_string_lossy())]);
         }
+        let authority = self.load.tls.then(Authority::new).transpose()?;
+        if let Some(authority) = &authority {
+            options = options.with([("ca-file", &*authority.file().to_string_lossy())]);
+        }
         let settings = options.check()?;
+        ensure!(self.load.receiver_delay < settings.policy.timeout, "--receiver-delay must be shorter than --timeout");
         let [redis_url] = settings.store.urls.as_slice() else {
             bail!(ConfigError::new("redis-url", "must name a single server; a Cluster is not supported"));
         };
@@ -69,6 +78,7 @@ impl Run {
             options,
             name,
             source,
+            authority,
             clock: Clock::system(),
             rabbitmq: self.rabbitmq_pid.map(Process),
             ops: service::ANY_PORT,
@@ -97,6 +107,7 @@ struct Measurement<'a> {
     /// The name of the exchange and the prefix of the keys.
     name: String,
     source: Option<Source>,
+    authority: Option<Authority>,
     clock: Clock,
     rabbitmq: Option<Process>,
     /// The address for metrics of the first process.
@@ -117,8 +128,8 @@ impl Measurement<'_> {
         let warm_up = if self.run.load.rate == 0 { 0 } else { self.run.plan.active_groups() };
         let events = warm_up + self.run.load.events;
         let tally = Arc::new(Tally::new(&self.run.load, self.run.plan, events, self.clock.clone())?);
-        let receivers =
-            receiver::start(self.run.plan, Arc::clone(&tally)).await.context("cannot start the receivers")?;
+        let receivers = Receivers::start(&self.run.load, self.run.plan, Arc::clone(&tally), self.authority.as_ref());
+        let receivers = &receivers.await.context("cannot start the receivers")?;
         let mut redis = Redis::connect(redis_url).await?;
         let mut memory = self.prepare(environment, receivers, &mut redis).await?;
         let mut publisher = Publisher::connect(amqp_url, &self.name, self.run.plan).await?;
@@ -141,8 +152,7 @@ impl Measurement<'_> {
             Snapshot { service_cpu: Some(Duration::ZERO), ..from }
         } else {
             self.processes = Some(self.start(environment, receivers, amqp_url)?);
-            publisher.publish_all(0..warm_up).await?;
-            self.wait_for(&tally, self.run.plan.deliveries(warm_up)?).await?;
+            self.warm_up(&publisher, &tally, warm_up).await?;
             if let Some(console) = &self.console {
                 let Load { endpoints, readers, .. } = self.run.load;
                 self.readers = Some(Readers::start(console, self.run.plan, endpoints, readers).await?);
@@ -155,8 +165,15 @@ impl Measurement<'_> {
             self.wait_for(&tally, self.run.plan.deliveries(events)?).await?;
             from
         };
-        tokio::time::sleep(SETTLE_TIME).await;
+        tokio::time::sleep(self.run.load.receiver_delay + SETTLE_TIME).await;
         let to = self.snapshot(&tally, &mut redis).await?;
+        ensure!(
+            self.run.load.batch.is_none()
+                || self.subject == Subject::Forwarder
+                || to.traffic.batches == to.traffic.requests,
+            "{} does not send batches; measure it without --batch",
+            self.run.program.display()
+        );
         let Load { active, endpoints, waiting, fan_out, .. } = self.run.load;
         let active = active.unwrap_or(endpoints);
         if self.subject == Subject::Service && waiting == 0 && fan_out == 1 && active <= HISTORIES_MAX {
@@ -165,11 +182,26 @@ impl Measurement<'_> {
         Ok(Report::new(self.run.load, self.subject, &tally.counts(), &from, &to, memory).with_joined(joined))
     }
 
+    /// Publishes the events that are not measured, and waits for their responses.
+    async fn warm_up(&mut self, publisher: &Publisher, tally: &Tally, events: u64) -> anyhow::Result<()> {
+        let Load { sparse, rate, receiver_delay, .. } = self.run.load;
+        if sparse {
+            // Each connection is then idle for a whole round before its first measured event.
+            let schedule = Schedule { first: 0, start: self.clock.monotonic(), rate };
+            publisher.publish_at_rate(schedule, events, &self.clock).await?;
+        } else {
+            publisher.publish_all(0..events).await?;
+        }
+        self.wait_for(tally, self.run.plan.deliveries(events)?).await?;
+        tokio::time::sleep(receiver_delay).await;
+        Ok(())
+    }
+
     /// Creates the endpoints and the backlog, and measures how much memory Redis needs for them.
     async fn prepare(
         &self,
         environment: &Environment,
-        receivers: SocketAddr,
+        receivers: &Receivers,
         redis: &mut Redis,
     ) -> anyhow::Result<Memory> {
         let empty = redis.used_memory().await?;
@@ -192,7 +224,7 @@ impl Measurement<'_> {
     fn start(
         &mut self,
         environment: &Environment,
-        receivers: SocketAddr,
+        receivers: &Receivers,
         amqp_url: &AmqpUrl,
     ) -> anyhow::Result<Processes> {
         let load = &self.run.load;
@@ -201,12 +233,12 @@ impl Measurement<'_> {
                 if load.joins_after.is_some() {
                     self.ops = added_process::free_address()?;
                 }
-                Processes::start_service(&self.options, self.ops, load.processes)
+                Processes::start_service(&self.run.program, &self.options, self.ops, load.processes)
             }
             Subject::Forwarder => {
                 let endpoints = load.active.unwrap_or(load.endpoints);
-                let concurrency = self.run.forwarder_concurrency;
-                Processes::start_forwarder(amqp_url.reveal(), &environment.queue(), receivers, endpoints, concurrency)
+                let (address, concurrency) = (receivers.address(0), self.run.forwarder_concurrency);
+                Processes::start_forwarder(amqp_url.reveal(), &environment.queue(), address, endpoints, concurrency)
             }
         }
     }
@@ -216,7 +248,7 @@ impl Measurement<'_> {
         let (Some(processes), Some(after)) = (&mut self.processes, self.run.load.joins_after) else { return Ok(None) };
         let second = added_process::free_address()?;
         tokio::time::sleep(Duration::from_secs(after.into())).await;
-        processes.add_service(&self.options, second)?;
+        processes.add_service(&self.run.program, &self.options, second)?;
         Sampler::start([self.ops, second], self.clock.clone()).map(Some)
     }
 
@@ -226,7 +258,7 @@ impl Measurement<'_> {
         tokio::select! {
             biased;
             status = processes.wait() => bail!("{} exited unexpectedly: {}", self.subject, status?),
-            () = tally.wait(deliveries, IDLE_MAX) => Ok(()),
+            () = tally.wait(deliveries, IDLE_MAX + self.run.load.receiver_delay) => Ok(()),
         }
     }
 
@@ -236,6 +268,7 @@ impl Measurement<'_> {
         Ok(Snapshot {
             pages,
             deliveries: tally.delivered(),
+            traffic: tally.traffic(),
             service_cpu: processes.and_then(|processes| processes.sum(Process::cpu)),
             resident: processes.and_then(|processes| processes.sum(Process::resident)),
             resident_max: processes.and_then(|processes| processes.sum(Process::resident_max)),

@@ -12,6 +12,7 @@ use super::backlog;
 use super::console_users::Console;
 use super::endpoint_config::configuration;
 use super::plan::Plan;
+use super::receiver::Receivers;
 use super::usage::Process;
 use recadero::cli::serve::store_options;
 use recadero::clock::Clock;
@@ -87,7 +88,7 @@ impl Environment {
     }
 
     /// Declares the queue and creates the workspaces and endpoints.
-    pub async fn set_up(&self, plan: Plan, receivers: SocketAddr, clock: &Clock) -> anyhow::Result<()> {
+    pub async fn set_up(&self, plan: Plan, receivers: &Receivers, clock: &Clock) -> anyhow::Result<()> {
         amqp::prepare(&self.url, &self.topology, true).await?;
         let now_ms = clock.unix_ms();
         let mut tasks = tokio::task::JoinSet::new();
@@ -97,7 +98,7 @@ impl Environment {
             }
             let plans = &self.settings.policy.plans.entitled;
             let entitled = plans.first().context("--entitled-plans is empty")?.clone();
-            tasks.spawn(create_workspace(self.store.clone(), plan, number, entitled, receivers, now_ms));
+            tasks.spawn(create_workspace(self.store.clone(), plan, number, entitled, receivers.clone(), now_ms));
         }
         while let Some(result) = tasks.join_next().await {
             result??;
@@ -110,7 +111,7 @@ impl Environment {
         &self,
         plan: Plan,
         events: u64,
-        receivers: SocketAddr,
+        receivers: &Receivers,
         clock: &Clock,
     ) -> anyhow::Result<()> {
         backlog::add_backlog(&self.store, plan, events, receivers, clock.unix_ms()).await
@@ -134,7 +135,7 @@ async fn create_workspace(
     plan: Plan,
     number: u64,
     entitled: String,
-    receivers: SocketAddr,
+    receivers: Receivers,
     now_ms: u64,
 ) -> anyhow::Result<()> {
     let workspace = plan.workspace(number);
@@ -142,8 +143,8 @@ async fn create_workspace(
     store.put_workspace(&workspace, &record).await?;
     for index in plan.endpoints_of(number) {
         let (_, endpoint, event_type) = plan.endpoint(index);
-        let config = configuration(receivers, index, event_type, plan.lanes(), now_ms);
-        let config = Config { conditions: plan.conditions(index), ..config };
+        let config = configuration(receivers.url(index), event_type, plan.lanes(), now_ms);
+        let config = Config { conditions: plan.conditions(index), batch: plan.batch(), ..config };
         let put = store.put_endpoint(&workspace, &endpoint, &config).await?;
         ensure!(put == PutResult::Done, "cannot create the endpoint {endpoint}: {put:?}");
     }
@@ -163,18 +164,18 @@ pub struct Processes {
 
 impl Processes {
     /// Starts `count` processes of the service. The first has its metrics at the address `ops`.
-    pub fn start_service(options: &ServeOptions, ops: SocketAddr, count: u16) -> anyhow::Result<Self> {
+    pub fn start_service(program: &Path, options: &ServeOptions, ops: SocketAddr, count: u16) -> anyhow::Result<Self> {
         let mut processes = Self { children: Vec::new(), processes: Vec::new() };
-        processes.add_service(options, ops)?;
+        processes.add_service(program, options, ops)?;
         for _ in 1..count {
-            processes.add_service(options, ANY_PORT)?;
+            processes.add_service(program, options, ANY_PORT)?;
         }
         Ok(processes)
     }
 
     /// Starts another process of the service with its metrics at the address `ops`.
-    pub fn add_service(&mut self, options: &ServeOptions, ops: SocketAddr) -> anyhow::Result<()> {
-        self.add(start(&service_program()?, "serve", [], with_ops_addr(options, ops).environment())?)
+    pub fn add_service(&mut self, program: &Path, options: &ServeOptions, ops: SocketAddr) -> anyhow::Result<()> {
+        self.add(start(program, "serve", [], with_ops_addr(options, ops).environment())?)
     }
 
     /// Starts the bare forwarder.
@@ -223,8 +224,11 @@ impl Processes {
     }
 }
 
-/// The path of `recadero`, which is installed next to this program.
-fn service_program() -> anyhow::Result<PathBuf> {
+/// The path of `recadero`, which is installed next to this program unless another one is chosen.
+pub fn program(chosen: Option<PathBuf>) -> anyhow::Result<PathBuf> {
+    if let Some(path) = chosen {
+        return path.canonicalize().with_context(|| format!("--program {}", path.display()));
+    }
     let program = std::env::current_exe()?.with_file_name("recadero");
     ensure!(program.exists(), "{} does not exist; install recadero next to recadero-bench", program.display());
     Ok(program)

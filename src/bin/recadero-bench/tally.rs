@@ -34,6 +34,9 @@ pub struct Tally {
     repeated: AtomicU64,
     out_of_order: AtomicU64,
     unknown: AtomicU64,
+    connections: AtomicU64,
+    requests: AtomicU64,
+    batches: AtomicU64,
     first_us: AtomicU64,
     last_us: AtomicU64,
     /// The times at which each tenth of the expected deliveries was complete.
@@ -74,6 +77,15 @@ impl Schedule {
     }
 }
 
+/// What has carried the deliveries.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Traffic {
+    pub connections: u64,
+    /// Requests to endpoints that answer, and how many of them were batches.
+    pub requests: u64,
+    pub batches: u64,
+}
+
 /// The results of a run.
 #[derive(Clone, Debug)]
 pub struct Counts {
@@ -103,6 +115,9 @@ impl Tally {
             repeated: AtomicU64::new(0),
             out_of_order: AtomicU64::new(0),
             unknown: AtomicU64::new(0),
+            connections: AtomicU64::new(0),
+            requests: AtomicU64::new(0),
+            batches: AtomicU64::new(0),
             first_us: AtomicU64::new(0),
             last_us: AtomicU64::new(0),
             tenths_us: Default::default(),
@@ -155,6 +170,23 @@ impl Tally {
         if count == self.expected {
             self.progress.notify_waiters();
         }
+    }
+
+    /// Records a new connection.
+    pub fn record_connection(&self) {
+        self.connections.fetch_add(1, Ordering::Relaxed);
+    }
+
+    /// Records a request to an endpoint that answers.
+    pub fn record_request(&self, is_batch: bool) {
+        self.requests.fetch_add(1, Ordering::Relaxed);
+        self.batches.fetch_add(is_batch.into(), Ordering::Relaxed);
+    }
+
+    /// The connections and requests so far.
+    pub fn traffic(&self) -> Traffic {
+        let load = |count: &AtomicU64| count.load(Ordering::Relaxed);
+        Traffic { connections: load(&self.connections), requests: load(&self.requests), batches: load(&self.batches) }
     }
 
     /// The number of deliveries without repeats.
