@@ -1,5 +1,6 @@
 //! `recadero listen`: a receiver for development that verifies signatures, prints events and passes them on.
 
+mod batch;
 mod forward;
 mod output;
 
@@ -27,8 +28,8 @@ use crate::command::{Style, UsageError};
 use crate::config::{parse_duration, parse_signature};
 use crate::input::flags::{self, Cleaned};
 
-/// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`.
-const BODY_BYTES_MAX: usize = 16 << 20;
+/// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`, in the envelope of a batch.
+const BODY_BYTES_MAX: usize = (16 << 20) + 4096;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -49,7 +50,7 @@ pub struct Options {
     /// Address to listen on
     #[arg(long, default_value = "127.0.0.1:3000", value_parser = flags::address)]
     addr: SocketAddr,
-    /// Print one line of JSON for each request
+    /// Print one line of JSON for each request, or for each event of a batch
     #[arg(long)]
     json: bool,
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified

@@ -1,5 +1,5 @@
-//! The demo's output on the terminal: a line for each failure, each change of an endpoint's state, and each e-mail.
-//! Successes that follow each other are only counted, so that they do not hide the rest.
+//! The demo's output on the terminal: a line for each failure, each batch of several events, each change of an
+//! endpoint's state, and each e-mail. Successes that follow each other are only counted, so that they do not hide the rest.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -36,6 +36,8 @@ pub struct TerminalSink {
 enum Line {
     /// A message about a receiver.
     Message { receiver: &'static str, text: String },
+    /// A request with several events. They are reported like others.
+    Batch { receiver: &'static str, text: String },
     /// A delivered event.
     Success { receiver: &'static str, text: String },
     /// A failed attempt. The printer adds the state of the error quota.
@@ -95,6 +97,12 @@ impl Sink for TerminalSink {
                     _ => Line::Success { receiver, text },
                 });
             }
+            TelemetryEvent::BatchSent { lane, batch, split, status, .. } if batch.events > 1 => {
+                let result = status.map_or("no response".to_owned(), |status| format!("HTTP {status}"));
+                let next = if split.is_some() { "; a smaller batch follows, and no attempt is used" } else { "" };
+                let text = format!("batch of {} events: {result}{next}", batch.events);
+                self.queue(Line::Batch { receiver: self.receiver(&lane.endpoint), text });
+            }
             TelemetryEvent::Skipped { lane, event_type, .. } => {
                 let text = format!("{:<26} skipped: no longer subscribed", event_type.as_str());
                 self.queue(Line::Message { receiver: self.receiver(&lane.endpoint), text });
@@ -143,6 +151,7 @@ impl Printer {
             };
             let Some(line) = line else { return };
             match line {
+                Line::Batch { receiver, text } => output.print(receiver, &text),
                 Line::Success { receiver, text } => {
                     if successes.is_first(receiver) {
                         output.print(receiver, &text);

@@ -428,6 +428,27 @@ async fn dev_disables_only_a_receiver_that_was_broken_within_a_minute_and_its_cu
 }
 
 #[tokio::test]
+async fn the_demo_takes_batches_and_says_when_one_is_split() {
+    let port = Port::take();
+    let dev = Process::start(&["dev", "--fast", "--http-addr", &format!("127.0.0.1:{}", port.number())], &[]);
+    let until_printed = async |text: &str| until(text, TIMEOUT, async || dev.log().contains(text)).await;
+    until_printed(": delivered after ").await;
+    let call = async |path: &str, options: &str| {
+        let curl = printed(&dev, "list the endpoints:").replace("/endpoints", &format!("/endpoints/ep_crm{path}"));
+        serde_json::from_str::<Value>(&paste(&format!("{curl} {options}")).await.1).unwrap()
+    };
+    let endpoint = call("", r#"-X PATCH -H 'Content-Type: application/json' -d '{"batch":{"max_events":2}}'"#).await;
+    assert_eq!(endpoint["batch"]["max_events"], 2, "{endpoint}");
+    call("/disable", "-X POST").await;
+    until("events wait", TIMEOUT, async || call("", "").await["backlog"]["events"].as_u64() >= Some(3)).await;
+    assert!(paste(&printed(&dev, "break a receiver:")).await.0);
+    call("/enable", "-X POST").await;
+    until_printed("crm  batch of 2 events: HTTP 500; a smaller batch follows").await;
+    assert!(paste(&printed(&dev, "repair it:")).await.0);
+    until_printed("crm  batch of 2 events: HTTP 200\n").await;
+}
+
+#[tokio::test]
 async fn completions_and_man_pages_cover_every_command_and_option() {
     for shell in ["bash", "zsh", "fish", "elvish", "powershell"] {
         let (status, script) = run(&["completions", shell], &[]).await;

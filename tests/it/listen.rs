@@ -1,4 +1,4 @@
-//! `recadero listen` in front of another receiver, without a service.
+//! `recadero listen` in front of another receiver.
 
 use recadero::clock::Clock;
 use recadero::webhook::sign::Secret;
@@ -8,7 +8,7 @@ use crate::rig::ports::Port;
 use crate::rig::recadero::{Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
-use crate::service::TIMEOUT;
+use crate::service::{Service, TIMEOUT};
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
 const BODY: &str = r#"{"event_type":"message.sent","event_id":"e1"}"#;
@@ -28,13 +28,17 @@ impl Listener {
         Self { process, port }
     }
 
+    fn url(&self) -> String {
+        format!("http://127.0.0.1:{}/", self.port.number())
+    }
+
     /// Sends a body with the signatures of `signed`. Returns the status and the body of the response.
     async fn post(&self, body: &str, signed: &str) -> (u16, String) {
         let _ = rustls::crypto::ring::default_provider().install_default();
         let (secret, at) = (Secret::parse(SECRET).unwrap(), Clock::system().unix().as_secs().to_string());
         let signature = secret.sign_standard("e1", &at, signed.as_bytes()).unwrap();
         let request = reqwest::Client::new()
-            .post(format!("http://127.0.0.1:{}/", self.port.number()))
+            .post(self.url())
             .header("webhook-id", "e1")
             .header("webhook-timestamp", at)
             .header("webhook-signature", format!("v1,{}", signature.as_str()))
@@ -126,5 +130,52 @@ async fn a_secret_without_the_prefix_verifies_the_contracts_test_vector() {
             .post(format!("http://127.0.0.1:{}/", listener.port.number()))
             .header("X-Webhook-Signature", "UtAE5LaeNjrL33PUEQfh69YKw7UhrrkOL9tQN0+xIrI=");
         assert_eq!(request.body(body).send().await.unwrap().status().as_u16(), status, "{body}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_batch_is_verified_and_forwarded_as_a_whole_and_printed_by_member() {
+    let service = Service::start(&[("RECADERO_GENTLE_ENABLE", "false")]).await;
+    let receiver = Receiver::with_responses(vec![Response::status(422), Response::ok(), Response::ok()]).await;
+    let text = Listener::start(&["--secret", SECRET, "--forward", &receiver.url()]).await;
+    let lines = Listener::start(&["--secret", SECRET, "--forward", &text.url(), "--json"]).await;
+    let fields = json!({"url": lines.url(), "events": ["*"], "batch": {}, "secret": SECRET, "status": "disabled"});
+    let endpoint = service.connect_with("acme", fields).await;
+    service.publisher.event("message.sent", "acme", "e1", b"{}").await;
+    service.publisher.event("comment.created", "acme", "e2", b"{}").await;
+    service.until_endpoint(&endpoint, "both events wait", |shown| shown["backlog"]["events"] == 2).await;
+    service.call_endpoint(&endpoint, "POST", "/enable", Value::Null).await;
+    service.until_idle(&endpoint).await;
+
+    let requests = receiver.requests();
+    let ids: Vec<_> = requests.iter().map(|request| request.header("webhook-id").unwrap()).collect();
+    let heading = "batch of 2  attempt 1  X-Webhook-Signature ok, webhook-signature ok  answered 422";
+    let members = format!("  e1  message.sent  sequence 1\n  {BODY}\n  e2  comment.created  sequence 2\n");
+    text.until_printed(&format!("{}  {heading}\n{members}", ids[0])).await;
+
+    let log = lines.until_printed(ids[2]).await;
+    let lines = log.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+    let summary =
+        |it: Value| json!([it["batch"], it["event_id"], it["event_type"], it["sequence"], it["body"]["event_id"]]);
+    let expected = json!([
+        [ids[0], "e1", "message.sent", 1, "e1"],
+        [ids[0], "e2", "comment.created", 2, "e2"],
+        [ids[1], "e1", "message.sent", 1, "e1"],
+        [ids[2], "e2", "comment.created", 2, "e2"],
+    ]);
+    assert_eq!(lines.map(summary).collect::<Value>(), expected);
+}
+
+#[tokio::test]
+async fn only_valid_batches_are_printed_by_member_and_without_control_characters() {
+    let listener = Listener::start(&[]).await;
+    let batch = r#"{"events":[{"id":"a\u001b","type":"t\n","sequence":null,"payload":[1.0]}]}"#;
+    listener.post(batch, batch).await;
+    listener.until_printed(batch).await;
+    let empty = r#"{"events":[]}"#;
+    for (body, printed) in [(batch, "  a\u{fffd}  t\u{fffd}\n  [1.0]\n"), (empty, empty), ("no JSON", "no JSON")] {
+        reqwest::Client::new().post(listener.url()).header("X-Webhook-Batch", "1").body(body).send().await.unwrap();
+        listener.until_printed(printed).await;
     }
 }

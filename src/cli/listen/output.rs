@@ -9,18 +9,21 @@ use recadero_core::clock::{millis, rfc3339};
 use recadero_core::decide::custom_signature::{Content, CustomSignature};
 use recadero_core::decide::json::compact;
 use recadero_core::decide::text::escape_invisible;
-use recadero_core::webhook::header_names::{WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID};
+use recadero_core::webhook::header_names::{
+    WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SEQUENCE,
+};
 use recadero_core::webhook::sign::{Diagnosis, Verdict};
 use serde::Serialize;
 use serde_json::value::RawValue;
 
+use super::batch::{self, Member};
 use crate::command::{Colour, Style};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Format {
     /// For people.
     Text(Style),
-    /// One line of JSON.
+    /// One line of JSON for each event.
     Json,
 }
 
@@ -48,6 +51,9 @@ struct Line<'a> {
     received_at: String,
     event_id: Option<&'a str>,
     event_type: Option<&'a str>,
+    sequence: Option<u64>,
+    /// The id of the batch that the event came in.
+    batch: Option<&'a str>,
     attempt: Option<u32>,
     signatures: Option<SignatureCheck>,
     answer: Option<u16>,
@@ -58,9 +64,15 @@ struct Line<'a> {
 impl Received<'_> {
     /// The text to print, with a line break at its end.
     pub fn write(&self, format: Format) -> String {
-        match format {
-            Format::Json => self.json() + "\n",
-            Format::Text(style) => self.text(style),
+        match (format, batch::members(self.headers, self.body)) {
+            (Format::Json, None) => self.json(None) + "\n",
+            (Format::Json, Some(members)) => members.iter().map(|member| self.json(Some(member)) + "\n").collect(),
+            (Format::Text(style), None) => self.heading(self.event_type(), style) + &printable(self.body) + "\n",
+            (Format::Text(style), Some(members)) => {
+                let mut text = self.heading(Some(&format!("batch of {}", members.len())), style);
+                text.extend(members.iter().map(|member| describe_member(member, style)));
+                text
+            }
         }
     }
 
@@ -80,9 +92,10 @@ impl Received<'_> {
         self.custom_header(Content::Type).or(self.header(X_WEBHOOK_EVENT))
     }
 
-    fn text(&self, style: Style) -> String {
+    /// The lines about the request itself.
+    fn heading(&self, event_type: Option<&str>, style: Style) -> String {
         let [id, event_type, attempt] =
-            [self.event_id(), self.event_type(), self.header(X_WEBHOOK_ATTEMPT)].map(|value| value.unwrap_or("-"));
+            [self.event_id(), event_type, self.header(X_WEBHOOK_ATTEMPT)].map(|value| value.unwrap_or("-"));
         let (time, id) = (style.time_of_day(&rfc3339(self.at_ms())), style.paint(Colour::Bold, id));
         let mut text = format!("{time}{id}  {event_type}  attempt {attempt}  ");
         let mut mistakes = String::new();
@@ -108,7 +121,7 @@ impl Received<'_> {
         if let Some(problem) = self.problem {
             text += &format!(": {problem}");
         }
-        text + "\n" + &mistakes + &printable(self.body) + "\n"
+        text + "\n" + &mistakes
     }
 
     /// With several secrets, the text names those that made the signature, by their position.
@@ -121,16 +134,19 @@ impl Received<'_> {
         }
     }
 
-    fn json(&self) -> String {
+    fn json(&self, member: Option<&Member<'_>>) -> String {
+        let body = member.map_or(self.body, Member::payload);
         // A compact body has no line breaks.
-        let body = match compact(self.body) {
+        let body = match compact(body) {
             Ok(document) => document.as_str().to_owned(),
-            Err(_) => serde_json::Value::from(String::from_utf8_lossy(self.body)).to_string(),
+            Err(_) => serde_json::Value::from(String::from_utf8_lossy(body)).to_string(),
         };
         let line = Line {
             received_at: rfc3339(self.at_ms()),
-            event_id: self.event_id(),
-            event_type: self.event_type(),
+            event_id: member.map(|member| &*member.id).or(self.event_id()),
+            event_type: member.map(|member| &*member.event_type).or(self.event_type()),
+            sequence: member.map_or_else(|| self.header(X_WEBHOOK_SEQUENCE)?.parse().ok(), |member| member.sequence),
+            batch: member.and(self.event_id()),
             attempt: self.header(X_WEBHOOK_ATTEMPT).and_then(|attempt| attempt.parse().ok()),
             signatures: self.diagnosis.map(SignatureCheck::from),
             answer: self.answer.map(|status| status.as_u16()),
@@ -143,6 +159,14 @@ impl Received<'_> {
     fn at_ms(&self) -> u64 {
         millis(self.at)
     }
+}
+
+/// A line that names an event of a batch, and one with its payload.
+fn describe_member(member: &Member<'_>, style: Style) -> String {
+    let [id, event_type, payload] =
+        [member.id.as_bytes(), member.event_type.as_bytes(), member.payload()].map(printable);
+    let sequence = member.sequence.map(|number| format!("  sequence {number}")).unwrap_or_default();
+    format!("  {}  {event_type}{sequence}\n  {payload}\n", style.paint(Colour::Bold, &id))
 }
 
 /// A line for each signature that does not verify, or one for all if they have the same mistake.
