@@ -61,8 +61,19 @@ func sign(key []byte, parts ...[]byte) string {
 }
 
 type event struct {
-	id   string
-	body []byte
+	ID      string
+	Payload json.RawMessage
+}
+
+// eventsOf returns the events of a request, in order, and false if it is not a valid batch.
+func eventsOf(header http.Header, body []byte) ([]event, bool) {
+	if header.Get("X-Webhook-Batch") == "" {
+		return []event{{header.Get("webhook-id"), body}}, true
+	}
+	// An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
+	var batch struct{ Events []event }
+	err := json.Unmarshal(body, &batch)
+	return batch.Events, err == nil && batch.Events != nil
 }
 
 func main() {
@@ -91,7 +102,7 @@ func main() {
 	work := make(chan event, 1000)
 	go func() {
 		for event := range work {
-			fmt.Println("handled", event.id, len(event.body))
+			fmt.Println("handled", event.ID, len(event.Payload))
 		}
 	}()
 
@@ -114,9 +125,15 @@ func main() {
 			}
 			return
 		}
-		id := r.Header.Get("webhook-id")
-		if _, known := seen.LoadOrStore(id, true); !known {
-			work <- event{id, body}
+		events, ok := eventsOf(r.Header, body)
+		if !ok {
+			w.WriteHeader(http.StatusBadRequest)
+			return
+		}
+		for _, event := range events {
+			if _, known := seen.LoadOrStore(event.ID, true); !known {
+				work <- event
+			}
 		}
 		// Respond immediately, also to a duplicate.
 		w.WriteHeader(http.StatusOK)

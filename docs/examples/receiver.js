@@ -37,6 +37,17 @@ function isEqual(signature, expected) {
   return a.length === b.length && timingSafeEqual(a, b);
 }
 
+// Returns the id and the JSON of each event in a request, in order, or null if it is not a valid batch.
+function eventsOf(headers, body) {
+  if (!("x-webhook-batch" in headers)) return [[headers["webhook-id"], body]];
+  try {
+    // An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
+    return JSON.parse(body).events.map((member) => [member.id, Buffer.from(JSON.stringify(member.payload))]);
+  } catch {
+    return null;
+  }
+}
+
 const verify = process.env.WEBHOOK_SCHEME === "body" ? verifyBody : verifyStandard;
 
 // The ids of all events received so far. In production, use a unique column, and write it in the transaction that
@@ -63,10 +74,12 @@ const server = createServer(async (request, response) => {
   if (!verified) return response.writeHead(401).end();
   // A new URL has to confirm that it wants events.
   if (request.headers["x-webhook-event"] === "endpoint.verification") return response.end(JSON.parse(body).challenge);
-  const id = request.headers["webhook-id"];
-  if (!seen.has(id)) {
+  const events = eventsOf(request.headers, body);
+  if (events === null) return response.writeHead(400).end();
+  for (const [id, payload] of events) {
+    if (seen.has(id)) continue;
     seen.add(id);
-    setImmediate(handle, id, body);
+    setImmediate(handle, id, payload);
   }
   // Respond immediately, also to a duplicate.
   response.writeHead(200).end();

@@ -33,6 +33,20 @@ function verify_body(string $secret, string $body): bool
     return hash_equals($expected, $_SERVER['HTTP_X_WEBHOOK_SIGNATURE'] ?? '');
 }
 
+// Returns the id and the JSON of each event in a request, in order, or null if it is not a valid batch.
+function events_of(string $body): ?array
+{
+    if (!isset($_SERVER['HTTP_X_WEBHOOK_BATCH'])) {
+        return [[$_SERVER['HTTP_WEBHOOK_ID'], $body]];
+    }
+    // A text can end in half an emoji, for which json_decode would refuse the whole batch.
+    $escapes = '/\\\\(?:ud[89ab]..\\\\ud[c-f]..|(ud[89a-f]..)|.)/i';
+    $body = preg_replace_callback($escapes, fn ($match) => isset($match[1]) ? '\ufffd' : $match[0], $body);
+    $members = json_decode($body)->events ?? null;
+    // An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
+    return is_array($members) ? array_map(fn ($member) => [$member->id, json_encode($member->payload)], $members) : null;
+}
+
 // Returns whether an event id is new, and remembers it. Here, each id is a file that can be created only once. In
 // production, use a unique column, and write it in the transaction that stores the event.
 function is_new(string $id): bool
@@ -59,10 +73,17 @@ if (($_SERVER['HTTP_X_WEBHOOK_EVENT'] ?? '') === 'endpoint.verification') {
     echo json_decode($body, true)['challenge'];
     return;
 }
-$id = $_SERVER['HTTP_WEBHOOK_ID'];
-if (is_new($id)) {
+$events = events_of($body);
+if ($events === null) {
+    http_response_code(400);
+    return;
+}
+foreach ($events as [$id, $payload]) {
+    if (!is_new($id)) {
+        continue;
+    }
     // Add the event to a queue here and process it in a worker: the response must not wait for that.
-    error_log("handled $id " . strlen($body));
+    error_log("handled $id " . strlen($payload));
 }
 // Respond with 200 to a duplicate, too.
 http_response_code(200);

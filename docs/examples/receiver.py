@@ -41,6 +41,15 @@ def verify_body(secret, headers, body):
     return hmac.compare_digest(expected, headers.get("X-Webhook-Signature", "").encode())
 
 
+def events_of(headers, body):
+    """The id and the JSON of each event in a request, in order."""
+    if "X-Webhook-Batch" not in headers:
+        return [(headers["webhook-id"], body)]
+    # An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
+    members = json.loads(body)["events"]
+    return [(member["id"], json.dumps(member["payload"], separators=(",", ":")).encode()) for member in members]
+
+
 verify = verify_body if SCHEME == "body" else verify_standard
 
 # The ids of all events received so far. In production, use a unique column, and write it in the transaction that
@@ -64,10 +73,14 @@ class Receiver(BaseHTTPRequestHandler):
         # A new URL has to confirm that it wants events.
         if self.headers.get("X-Webhook-Event") == "endpoint.verification":
             return self.respond(200, json.loads(body)["challenge"].encode())
-        event = self.headers["webhook-id"]
-        if event not in seen:
-            seen.add(event)
-            work.put((event, body))
+        try:
+            events = events_of(self.headers, body)
+        except (KeyError, TypeError, ValueError):
+            return self.respond(400)
+        for event, payload in events:
+            if event not in seen:
+                seen.add(event)
+                work.put((event, payload))
         # Respond immediately, also to a duplicate.
         self.respond(200)
 

@@ -1,4 +1,4 @@
-//! Receives webhooks. Needs axum, hmac, sha2, base64 and serde_json.
+//! Receives webhooks. Needs axum, hmac, sha2, base64, serde, and serde_json with the feature `raw_value`.
 //!
 //! ```sh
 //! WEBHOOK_SECRET=whsec_... PORT=3000 cargo run --example receiver
@@ -19,6 +19,8 @@ use axum::routing::post;
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use hmac::{Hmac, Mac};
+use serde::Deserialize;
+use serde_json::value::RawValue;
 use sha2::Sha256;
 use tokio::sync::mpsc;
 
@@ -52,6 +54,27 @@ fn matches(key: &[u8], signed: &[u8], signature: &str) -> bool {
     STANDARD.decode(signature).is_ok_and(|signature| mac.verify_slice(&signature).is_ok())
 }
 
+#[derive(Deserialize)]
+struct Batch {
+    events: Vec<Member>,
+}
+
+#[derive(Deserialize)]
+struct Member {
+    id: String,
+    payload: Box<RawValue>,
+}
+
+/// The id and the JSON of each event in a request, in order.
+fn events_of(webhook_id: &str, headers: &HeaderMap, body: Bytes) -> serde_json::Result<Vec<(String, Bytes)>> {
+    if !headers.contains_key("x-webhook-batch") {
+        return Ok(vec![(webhook_id.to_owned(), body)]);
+    }
+    // An event can arrive again in a batch with another webhook-id, so recognise repeats by the id of each member.
+    let batch: Batch = serde_json::from_slice(&body)?;
+    Ok(batch.events.into_iter().map(|member| (member.id, member.payload.to_string().into())).collect())
+}
+
 struct Receiver {
     secrets: Vec<String>,
     only_body: bool,
@@ -76,9 +99,11 @@ async fn receive(State(receiver): State<Arc<Receiver>>, headers: HeaderMap, body
         let event: serde_json::Value = serde_json::from_slice(&body).map_err(|_| StatusCode::BAD_REQUEST)?;
         return Ok(event["challenge"].as_str().unwrap_or_default().to_owned());
     }
-    let new = receiver.seen.lock().expect("no thread panics while it holds the lock").insert(id.to_owned());
-    if new && receiver.work.send((id.to_owned(), body)).await.is_err() {
-        return Err(StatusCode::SERVICE_UNAVAILABLE);
+    for (id, payload) in events_of(id, &headers, body).map_err(|_| StatusCode::BAD_REQUEST)? {
+        let new = receiver.seen.lock().expect("no thread panics while it holds the lock").insert(id.clone());
+        if new && receiver.work.send((id, payload)).await.is_err() {
+            return Err(StatusCode::SERVICE_UNAVAILABLE);
+        }
     }
     // Respond immediately, also to a duplicate.
     Ok(String::new())

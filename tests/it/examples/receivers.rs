@@ -5,7 +5,7 @@ use std::process::Command;
 use std::time::UNIX_EPOCH;
 
 use recadero::webhook::sign::Secret;
-use serde_json::json;
+use serde_json::{Value, json};
 use tempfile::TempDir;
 
 use super::{build_go, build_rust_example, example, is_installed};
@@ -13,7 +13,7 @@ use crate::delivery::hmac;
 use crate::rig::guard::{self, Guarded};
 use crate::rig::ports::Port;
 use crate::rig::python::python;
-use crate::rig::receiver::Receiver;
+use crate::rig::receiver::{Receiver, Request, Response};
 use crate::rig::{STARTUP_TIMEOUT, until};
 use crate::service::{Service, TIMEOUT};
 
@@ -26,6 +26,12 @@ struct SignedRequest {
 }
 
 impl SignedRequest {
+    fn of(request: &Request) -> Self {
+        let mut headers = request.headers.clone();
+        headers.retain(|(name, _)| !["host", "content-length"].contains(&name.to_ascii_lowercase().as_str()));
+        Self { id: request.header("webhook-id").unwrap().to_owned(), headers, body: request.body.clone() }
+    }
+
     fn header(&self, name: &str) -> &str {
         &self.headers.iter().find(|(header, _)| header.eq_ignore_ascii_case(name)).expect(name).1
     }
@@ -60,9 +66,29 @@ async fn signed_request() -> (SignedRequest, String) {
     service.publisher.event("message.sent", "acme", "greeting-1", body.as_bytes()).await;
     receiver.wait_for(1, TIMEOUT).await;
     let request = receiver.requests().remove(0);
-    let mut headers = request.headers.clone();
-    headers.retain(|(name, _)| !["host", "content-length"].contains(&name.to_ascii_lowercase().as_str()));
-    (SignedRequest { id: "greeting-1".to_owned(), headers, body: request.body.clone() }, endpoint.secret)
+    (SignedRequest::of(&request), endpoint.secret)
+}
+
+/// The payload of an event in [`overlapping_batches`]. Its text ends in half an emoji.
+fn payload(id: &str) -> String {
+    format!(r#"{{"tags":{{}},"text":"cut \ud83d","event_type":"message.sent","event_id":"{id}"}}"#)
+}
+
+/// The requests of a real service for these events, and their secret. The first has all events and is split, so the
+/// others repeat its members. A test event comes last.
+async fn overlapping_batches(ids: &[&str]) -> (Vec<SignedRequest>, String) {
+    let service = Service::start(&[("RECADERO_GENTLE_ENABLE", "false")]).await;
+    let receiver = Receiver::with_responses(vec![Response::status(500), Response::ok(), Response::ok()]).await;
+    let endpoint = service.connect_with("acme", json!({"url": receiver.url(), "events": ["*"], "batch": {}})).await;
+    service.call_endpoint(&endpoint, "POST", "/disable", Value::Null).await;
+    for id in ids {
+        service.publisher.event("message.sent", "acme", id, payload(id).as_bytes()).await;
+    }
+    service.until_endpoint(&endpoint, "all events wait", |shown| shown["backlog"]["events"] == ids.len()).await;
+    service.call_endpoint(&endpoint, "POST", "/enable", Value::Null).await;
+    service.until_idle(&endpoint).await;
+    service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": "message.sent"})).await;
+    (receiver.requests().iter().map(|request| SignedRequest::of(request)).collect(), endpoint.secret)
 }
 
 /// An example receiver: a program and its arguments.
@@ -233,6 +259,40 @@ async fn every_example_receiver_can_verify_the_signature_of_the_body() {
             receiver.expect_status(401, "no signature", &signed.with_header("X-Webhook-Signature", "")).await;
             receiver.assert_handled_once(signed).await;
         }
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn every_example_receiver_handles_the_members_of_batches_once_and_in_order() {
+    let directory = tempfile::tempdir().unwrap();
+    let examples = examples(directory.path()).await;
+    let ids = ["d", "c.1", "20", "apple"];
+    let (requests, secret) = overlapping_batches(&ids).await;
+    let [whole, first_half, second_half, test] = &requests[..] else { panic!("{} requests", requests.len()) };
+    assert_eq!([whole, first_half, second_half, test].map(|it| it.header("x-webhook-batch")), ["4", "2", "2", "1"]);
+    assert!(whole.id != first_half.id && whole.id != second_half.id);
+    let single = whole.with_header("x-webhook-batch", "").with_header("webhook-id", "d");
+    let single = SignedRequest { id: "d".to_owned(), body: payload("d").into(), ..single }.signed_at(&secret, 0);
+    let cases = [
+        (401, "other members than were signed", first_half.with_body(&second_half.body)),
+        (400, "a single event with the header of a batch", single.with_header("x-webhook-batch", "1")),
+        (200, "new members", first_half.clone()),
+        (200, "repeated and new members", whole.clone()),
+        (200, "only repeated members", second_half.clone()),
+        (200, "a member repeated as a single event", single),
+        (200, "a test event", test.clone()),
+    ];
+    for example in examples {
+        let receiver = RunningReceiver::start(&example, &secret, "standard").await;
+        for (status, what, request) in &cases {
+            receiver.expect_status(*status, what, request).await;
+        }
+        until("the last event is handled", TIMEOUT, async || receiver.server.log().contains("handled test-")).await;
+        let log = receiver.server.log();
+        let handled = log.lines().filter_map(|line| Some(line.split_once("handled ")?.1));
+        let handled: Vec<_> = handled.filter(|line| !line.starts_with("test-")).collect();
+        assert_eq!(handled, ids.map(|id| format!("{id} {}", payload(id).len())), "{:?}", example.program);
     }
 }
 
