@@ -13,6 +13,7 @@ mod client_certificates;
 mod excerpts;
 mod frames;
 mod hostile;
+mod kept_connections;
 mod names;
 mod protocols;
 mod receivers;

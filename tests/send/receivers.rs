@@ -249,7 +249,7 @@ pub async fn try_write(stream: &mut (impl AsyncWrite + Unpin), text: &str) -> bo
 
 /// A self-signed certificate for one name.
 pub struct Tls {
-    acceptor: TlsAcceptor,
+    pub acceptor: TlsAcceptor,
     pub pem: String,
 }
 

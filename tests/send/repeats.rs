@@ -71,7 +71,7 @@ async fn receiver_with<const N: usize>(plan: [&[Action]; N]) -> Receiver {
 }
 
 #[track_caller]
-fn assert_delivered(attempted: &FinishedAttempt, reconnected: bool) {
+pub fn assert_delivered(attempted: &FinishedAttempt, reconnected: bool) {
     assert_eq!(status(attempted), Some(200), "{attempted:?}");
     assert_eq!(attempted.transport.reconnected, reconnected, "{attempted:?}");
     assert_eq!(attempted.detail().contains("sent again"), reconnected, "{attempted:?}");
@@ -154,7 +154,7 @@ async fn a_request_is_sent_once_more_when_its_reused_connection_is_closed_or_res
         assert_delivered(&second_of_two(&sender, &receiver.url()).await, true);
         assert_same_request_sent_twice(&receiver);
         assert_eq!(receiver.connections(), 2);
-        // The new connection is closed when it has been idle for a while.
+        // The new connection is not kept.
         receiver.all_ended(2).await;
     }
 }

@@ -39,13 +39,9 @@ use crate::decide::ids::WorkspaceId;
 /// may take, so the attempt has ended well before another process can claim the lane.
 pub const BEGIN_WITHIN: Duration = Duration::from_secs(4);
 
-/// How long an idle connection is kept for the next event.
-///
-/// - Node and Apache close idle connections after 5 s. A request that meets a closing connection is sent twice, and the
-///   receiver may have read both, so the value is below 5 s.
-/// - It is long enough for a busy lane, whose events follow each other immediately.
-/// - With a hundred thousand endpoints, only those that were active in the last seconds use a file descriptor.
-pub const IDLE_MAX: Duration = Duration::from_secs(4);
+/// How long an idle connection is kept for the next event at most. Many load balancers and firewalls give a connection up
+/// after 60 s, some without saying so.
+pub const IDLE_MAX: Duration = Duration::from_secs(50);
 
 /// One webhook request. Cheap to create: the URL is parsed once per endpoint, and the body is shared.
 #[derive(Clone, Debug)]

@@ -13,7 +13,6 @@ use std::mem;
 use std::time::Duration;
 
 use recadero_core::decide::ids::{LaneId, WorkspaceId};
-use recadero_core::webhook::IDLE_MAX;
 
 /// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
 const INTERVAL: Duration = Duration::from_millis(4);
@@ -26,8 +25,8 @@ const DELAY_MAX: Duration = Duration::from_secs(2);
 /// How long a workspace counts as active after one of its lanes has started.
 const ACTIVE_FOR: Duration = Duration::from_secs(60);
 
-/// A lane stays warm for one to two periods. Idle connections are kept for one.
-const PERIOD: Duration = IDLE_MAX;
+/// A lane stays warm for one to two periods. Many receivers close an idle connection after 5 s.
+const PERIOD: Duration = Duration::from_secs(4);
 
 /// The maximum number of lanes that become warm in one period.
 const WARM_LANES_MAX: usize = 65_536;

@@ -170,7 +170,9 @@ impl HttpSender {
 
 /// Reads a body. Returns nothing if it is too large or not complete in time.
 async fn read(response: Response<Incoming>, timer: Pin<&mut Sleep>) -> Vec<u8> {
-    let body = Limited::new(response.into_body(), RESPONSE_BYTES_MAX).collect();
+    // The head keeps the request open.
+    let (_head, body) = response.into_parts();
+    let body = Limited::new(body, RESPONSE_BYTES_MAX).collect();
     tokio::select! {
         biased;
         () = timer => Vec::new(),

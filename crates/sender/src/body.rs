@@ -19,27 +19,40 @@ use http_body::{Body, Frame, SizeHint};
 use recadero_core::clock::Clock;
 
 use crate::connection::{ChosenConnection, ConnectionState, Usage};
+use crate::tcp::SMALL_BODY_BYTES_MAX;
 
 /// Records when a connection begins to take a request, and how the connection had been used before. The
 /// request is open on the connection until the last clone is dropped.
-#[derive(Clone, Default)]
+#[derive(Clone)]
 pub struct RequestStart(Arc<Inner>);
 
-#[derive(Default)]
 struct Inner {
     chosen: OnceLock<ChosenConnection>,
     connection: OnceLock<Option<(ConnectionState, Usage)>>,
+    idle_before: OnceLock<Duration>,
+    clock: Clock,
 }
 
 impl Drop for Inner {
     fn drop(&mut self) {
         if let Some(Some((connection, _))) = self.connection.get() {
+            connection.lifetime().history().idle_since = self.clock.monotonic();
             connection.end_request();
         }
     }
 }
 
 impl RequestStart {
+    /// A request that has not begun.
+    pub fn new(clock: Clock) -> Self {
+        Self(Arc::new(Inner {
+            chosen: OnceLock::new(),
+            connection: OnceLock::new(),
+            idle_before: OnceLock::new(),
+            clock,
+        }))
+    }
+
     /// Sets the connection of the request. Called once, before the request is passed to the client.
     pub fn set_connection(&self, chosen: ChosenConnection) {
         let _ = self.0.chosen.set(chosen);
@@ -55,10 +68,22 @@ impl RequestStart {
         self.0.connection.get()?.as_ref()
     }
 
-    fn record(&self) {
+    /// How long the connection had been idle when it took the request. `None` if it was new or busy.
+    pub fn idle_before(&self) -> Option<Duration> {
+        self.0.idle_before.get().copied()
+    }
+
+    fn record(&self, body_bytes: usize, now: Duration) {
         self.0.connection.get_or_init(|| {
             let state = self.0.chosen.get()?.state()?;
             let usage = state.begin_request();
+            let was_idle = usage.requests > 0 && state.open_requests() == 1;
+            if was_idle {
+                let _ = self.0.idle_before.set(now.saturating_sub(state.lifetime().history().idle_since));
+            }
+            // Over HTTP/2, several small requests together can fill the receiver's buffer.
+            let is_alone = was_idle || !state.is_http2();
+            state.set_detects_silence(usage.requests > 0 && is_alone && body_bytes <= SMALL_BODY_BYTES_MAX);
             Some((state, usage))
         });
     }
@@ -76,12 +101,6 @@ pub struct Deadline {
     pub clock: Clock,
     /// The deadline ([`Clock::monotonic`]).
     pub at: Duration,
-}
-
-impl Deadline {
-    fn has_passed(&self) -> bool {
-        self.clock.monotonic() > self.at
-    }
 }
 
 /// A body of one frame.
@@ -107,10 +126,11 @@ impl Body for RequestBody {
         _: &mut Context<'_>,
     ) -> Poll<Option<Result<Frame<Self::Data>, Self::Error>>> {
         let Some(bytes) = self.unsent.take() else { return Poll::Ready(None) };
-        if self.deadline.has_passed() {
+        let now = self.deadline.clock.monotonic();
+        if now > self.deadline.at {
             return Poll::Ready(Some(Err(DeadlinePassed)));
         }
-        self.start.record();
+        self.start.record(bytes.len(), now);
         Poll::Ready(Some(Ok(Frame::data(bytes))))
     }
 

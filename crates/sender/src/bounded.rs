@@ -89,10 +89,11 @@ pub struct ByteLimit {
     budget: Budget,
 }
 
-impl Default for ByteLimit {
-    fn default() -> Self {
+impl ByteLimit {
+    /// The limit of the connection with this state.
+    pub fn new(state: ConnectionState) -> Self {
         let budget = Budget::new(RESPONSE_BYTES_MAX, RESPONSE_BYTES_MAX);
-        Self { state: ConnectionState::default(), received: 0, budget }
+        Self { state, received: 0, budget }
     }
 }
 
@@ -129,7 +130,7 @@ mod tests {
     #[tokio::test]
     async fn over_http_1_the_limit_applies_to_each_response() {
         let (client, mut server) = tokio::io::duplex(4 * RESPONSE_BYTES_MAX);
-        let mut client = InspectedIo::new(client, ByteLimit::default());
+        let mut client = InspectedIo::new(client, ByteLimit::new(ConnectionState::default()));
         server.write_all(&vec![b'x'; 3 * RESPONSE_BYTES_MAX]).await.unwrap();
         let mut response = vec![0; RESPONSE_BYTES_MAX];
         for _ in 0..2 {

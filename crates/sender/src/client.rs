@@ -2,10 +2,12 @@
 //!
 //! Rejected: reqwest. See `docs/design.md#http-client`.
 
-use std::time::Duration;
+use std::pin::Pin;
+use std::time::{Duration, Instant};
 
 use http::{HeaderMap, Method, Response, Uri};
 use hyper::body::Incoming;
+use hyper::rt::{Sleep, Timer};
 use hyper_util::client::legacy;
 use hyper_util::rt::{TokioExecutor, TokioTimer};
 use recadero_core::webhook::IDLE_MAX;
@@ -22,6 +24,9 @@ use crate::route::Route;
 /// How many idle connections to one host are kept. An endpoint has up to 64 lanes, and many endpoints share the host of
 /// an automation service. With fewer connections, most of their events would need a TLS handshake.
 const IDLE_PER_HOST_MAX: usize = 128;
+
+/// How often the pool frees the memory of closed connections.
+const CLEAN_UP_EVERY: Duration = Duration::from_secs(4);
 
 /// The HTTP/2 flow-control window. At most 16 KiB of a response are read, and hyper's defaults are megabytes.
 const HTTP2_WINDOW_BYTES: u32 = 65_535;
@@ -62,7 +67,7 @@ impl Client {
         let mut builder = legacy::Client::builder(TokioExecutor::new());
         builder
             .timer(TokioTimer::new())
-            .pool_timer(TokioTimer::new())
+            .pool_timer(PoolTimer(TokioTimer::new()))
             .pool_idle_timeout(IDLE_MAX)
             .pool_max_idle_per_host(IDLE_PER_HOST_MAX)
             .http1_max_buf_size(HTTP1_BUFFER_BYTES_MAX)
@@ -103,6 +108,24 @@ impl Client {
             Connections::New => &self.new,
         };
         Ok(client.request(post).await?)
+    }
+}
+
+/// Wakes the pool after [`CLEAN_UP_EVERY`]. By itself, it cleans up only once per idle timeout.
+#[derive(Clone)]
+struct PoolTimer(TokioTimer);
+
+impl Timer for PoolTimer {
+    fn sleep(&self, duration: Duration) -> Pin<Box<dyn Sleep>> {
+        self.0.sleep(duration.min(CLEAN_UP_EVERY))
+    }
+
+    fn sleep_until(&self, deadline: Instant) -> Pin<Box<dyn Sleep>> {
+        self.sleep(deadline.saturating_duration_since(self.now()))
+    }
+
+    fn now(&self) -> Instant {
+        self.0.now()
     }
 }
 

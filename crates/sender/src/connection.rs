@@ -6,11 +6,11 @@
 
 use std::sync::atomic::{AtomicBool, AtomicU16, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 use hyper_util::client::legacy::connect::{CaptureConnection, Connected, capture_connection};
-use recadero_core::clock::millis;
 use rustls::AlertDescription;
+
+use crate::lifetime::Lifetime;
 
 /// The number of connections that this process has opened so far.
 static OPENED: AtomicU64 = AtomicU64::new(0);
@@ -41,12 +41,13 @@ struct Shared {
     refusal: OnceLock<AlertDescription>,
     /// Whether this side ended the connection because it received too much.
     limit_exceeded: AtomicBool,
-    /// When the head of the last response arrived, in milliseconds of the monotonic clock.
-    answered_ms: AtomicU64,
-    /// When to stop reusing the connection, in milliseconds of the monotonic clock.
-    retire_ms: AtomicU64,
-    /// Whether a task is waiting for `retire_ms`.
-    retiring: AtomicBool,
+    /// Whether this side ended the connection while no request was open.
+    closed_idle: AtomicBool,
+    /// Whether the system is to end the connection soon if a request is not acknowledged.
+    detects_silence: AtomicBool,
+    /// Whether the system ended the connection because nothing was acknowledged.
+    silent: AtomicBool,
+    lifetime: Lifetime,
 }
 
 /// What a connection has carried so far.
@@ -71,9 +72,10 @@ impl Default for ConnectionState {
             header_block_open: AtomicBool::default(),
             refusal: OnceLock::new(),
             limit_exceeded: AtomicBool::default(),
-            answered_ms: AtomicU64::default(),
-            retire_ms: AtomicU64::default(),
-            retiring: AtomicBool::default(),
+            closed_idle: AtomicBool::default(),
+            detects_silence: AtomicBool::default(),
+            silent: AtomicBool::default(),
+            lifetime: Lifetime::default(),
         }))
     }
 }
@@ -193,25 +195,39 @@ impl ConnectionState {
         self.0.limit_exceeded.load(Ordering::Relaxed)
     }
 
-    /// Records when the head of a response arrived.
-    pub fn set_answered_at(&self, at: Duration) {
-        self.0.answered_ms.store(millis(at), Ordering::Relaxed);
+    /// Records that this side ends the connection while no request is open.
+    pub fn set_closed_idle(&self) {
+        self.0.closed_idle.store(true, Ordering::Relaxed);
     }
 
-    /// When the head of the last response arrived.
-    pub fn answered_at(&self) -> Duration {
-        Duration::from_millis(self.0.answered_ms.load(Ordering::Relaxed))
+    /// Whether this side ended the connection while no request was open.
+    pub fn is_closed_idle(&self) -> bool {
+        self.0.closed_idle.load(Ordering::Relaxed)
     }
 
-    /// Sets when to stop reusing the connection. Returns whether the caller must start the task that waits for it.
-    pub fn set_retire_at(&self, at: Duration) -> bool {
-        self.0.retire_ms.store(millis(at), Ordering::Relaxed);
-        !self.0.retiring.swap(true, Ordering::Relaxed)
+    /// Sets [`Self::detects_silence`] for what is written next.
+    pub fn set_detects_silence(&self, detects: bool) {
+        self.0.detects_silence.store(detects, Ordering::Relaxed);
     }
 
-    /// When to stop reusing the connection.
-    pub fn retire_at(&self) -> Duration {
-        Duration::from_millis(self.0.retire_ms.load(Ordering::Relaxed))
+    /// Whether the system is to end the connection soon if a request is not acknowledged.
+    pub fn detects_silence(&self) -> bool {
+        self.0.detects_silence.load(Ordering::Relaxed)
+    }
+
+    /// Records that the system ended the connection because nothing was acknowledged.
+    pub fn set_silent(&self) {
+        self.0.silent.store(true, Ordering::Relaxed);
+    }
+
+    /// Whether the system ended the connection because nothing was acknowledged.
+    pub fn is_silent(&self) -> bool {
+        self.0.silent.load(Ordering::Relaxed)
+    }
+
+    /// What decides how long the connection stays open.
+    pub fn lifetime(&self) -> &Lifetime {
+        &self.0.lifetime
     }
 }
 

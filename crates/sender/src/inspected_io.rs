@@ -9,6 +9,11 @@ use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
 /// Inspects the bytes that a stream receives, and can end it.
 pub trait Inspector {
+    /// Whether the stream is to end as if the server had closed it. Wakes the task when that may have changed.
+    fn poll_end(&mut self, _context: &Context<'_>) -> bool {
+        false
+    }
+
     /// Called before each read. An error ends the connection.
     fn before_read(&mut self) -> io::Result<()> {
         Ok(())
@@ -74,6 +79,9 @@ impl<S: AsyncRead + Unpin, I: Inspector> InspectedIo<S, I> {
 
 impl<S: AsyncRead + Unpin, I: Inspector + Unpin> AsyncRead for InspectedIo<S, I> {
     fn poll_read(mut self: Pin<&mut Self>, context: &mut Context<'_>, into: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        if self.inspector.poll_end(context) {
+            return Poll::Ready(Ok(()));
+        }
         self.inspector.before_read()?;
         let before = into.filled().len();
         ready!(Pin::new(&mut self.stream).poll_read(context, into))

@@ -1,4 +1,4 @@
-//! Decides which connections are reused, and for how long.
+//! What a receiver's responses say about reusing its connections. [`crate::open_connections`] enforces the times.
 //!
 //! - A receiver can announce how long it keeps idle connections (`Keep-Alive: timeout=5`). Its connection is retired
 //!   shortly before that. hyper itself honours `Connection: close`.
@@ -9,18 +9,31 @@ use std::collections::HashMap;
 use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
+use http::header::SERVER;
 use http::{HeaderMap, HeaderName};
 use recadero_core::clock::Clock;
 use recadero_core::webhook::IDLE_MAX;
-use tokio::time::sleep;
 use url::Url;
 
-use crate::connection::{ChosenConnection, ConnectionState};
 use crate::repeat::Unanswered;
+
+/// How long a connection may be idle if its death would not be noticed, or if nothing shows that it works. Below the 5 s
+/// after which Node and Apache close it.
+pub const CAUTIOUS_IDLE_MAX: Duration = Duration::from_secs(4);
+
+/// The shortest idle time that is taken for a server's timeout: one second, as it looks from a distance.
+pub const IDLE_TIMEOUT_MIN: Duration = Duration::from_millis(700);
+
+/// How the `Server` header begins for servers that by default serve one connection at a time and never close it: Python's
+/// `http.server` and Perl's `HTTP::Daemon`. An idle connection locks out all others, including other Recadero processes.
+const SERIAL_SERVERS: [&[u8]; 3] = [b"BaseHTTP/", b"SimpleHTTP/", b"libwww-perl-daemon/"];
+
+/// How long a connection to such a server may be idle.
+const SERIAL_IDLE_MAX: Duration = Duration::from_millis(500);
 
 const KEEP_ALIVE: HeaderName = HeaderName::from_static("keep-alive");
 
-/// How long before the receiver's announced timeout a connection is retired. If the timeout is shorter than two
+/// How long before the receiver's timeout a connection is retired. If the timeout is shorter than two
 /// seconds, half of it is used instead.
 const MARGIN_MAX: Duration = Duration::from_secs(1);
 
@@ -31,7 +44,7 @@ const CLOSED_AT_ONCE: Duration = Duration::from_secs(1);
 const CLOSED_IN_A_ROW: u32 = 2;
 
 /// How long a host is remembered.
-const REMEMBERED_FOR: Duration = Duration::from_secs(300);
+pub const REMEMBERED_FOR: Duration = Duration::from_secs(300);
 
 /// The maximum number of remembered hosts.
 const HOSTS_MAX: usize = 4096;
@@ -45,28 +58,19 @@ fn reusable_for(headers: &HeaderMap) -> Option<Duration> {
         if name.trim().eq_ignore_ascii_case("timeout") { value.parse().ok() } else { None }
     };
     let seconds = values.flat_map(|value| value.split(',')).find_map(timeout)?;
-    let idle_timeout = Duration::from_secs(seconds);
-    Some(idle_timeout - MARGIN_MAX.min(idle_timeout / 2))
+    Some(before_timeout(Duration::from_secs(seconds)))
 }
 
-/// Records the time of a response, and retires its connection before the receiver closes it.
-pub fn record_response(headers: &HeaderMap, connection: &ChosenConnection, state: &ConnectionState, clock: &Clock) {
-    let now = clock.monotonic();
-    state.set_answered_at(now);
-    let Some(span) = reusable_for(headers).filter(|span| *span < IDLE_MAX && !state.is_http2()) else { return };
-    if span.is_zero() {
-        return connection.retire();
-    }
-    if state.set_retire_at(now + span) {
-        let (connection, state, clock) = (connection.clone(), state.clone(), clock.clone());
-        tokio::spawn(async move {
-            // Each response postpones the retirement, so the time is read again after each sleep.
-            while let Some(wait) = state.retire_at().checked_sub(clock.monotonic()).filter(|wait| !wait.is_zero()) {
-                sleep(wait).await;
-            }
-            connection.retire();
-        });
-    }
+/// How long a connection may be idle if the receiver closes it after `timeout`.
+pub fn before_timeout(timeout: Duration) -> Duration {
+    timeout - MARGIN_MAX.min(timeout / 2)
+}
+
+/// How long a connection may be idle after a response with these headers.
+pub fn idle_max(headers: &HeaderMap) -> Duration {
+    let server = headers.get(SERVER).map(|server| server.as_bytes()).unwrap_or_default();
+    let is_serial = SERIAL_SERVERS.iter().any(|name| server.starts_with(name));
+    reusable_for(headers).unwrap_or(Duration::MAX).min(if is_serial { SERIAL_IDLE_MAX } else { IDLE_MAX })
 }
 
 /// The hosts that close the connection after each response.
@@ -102,7 +106,7 @@ impl ClosingHosts {
     pub fn record_close(&self, url: &Url, unanswered: &Unanswered) {
         let now = self.clock.monotonic();
         let first_reuse = unanswered.usage_before.requests == 1 && !unanswered.connection.is_http2();
-        if !first_reuse || now.saturating_sub(unanswered.connection.answered_at()) > CLOSED_AT_ONCE {
+        if !first_reuse || now.saturating_sub(unanswered.idle_since) > CLOSED_AT_ONCE {
             return;
         }
         let mut hosts = self.hosts.lock().unwrap_or_else(PoisonError::into_inner);

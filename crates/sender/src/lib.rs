@@ -7,7 +7,8 @@
 //!
 //! A request is sent a second time only if its reused connection ended before a response began (`send/repeat.rs`,
 //! reasons in `docs/design.md#repeats-on-reused-connections`). The repeat uses a new connection and counts towards
-//! the same time limit. The receiver may have read both requests, which at-least-once delivery allows.
+//! the same time limit, except that the wait on a silent connection does not count. The receiver may have read both
+//! requests, which at-least-once delivery allows.
 //!
 //! Nothing else sends a request twice:
 //!
@@ -37,7 +38,7 @@ use recadero_core::decide::retry_after;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
-use recadero_core::webhook::{Request, Sender};
+use recadero_core::webhook::{IDLE_MAX, Request, Sender};
 use rustls::ClientConfig;
 use tokio::time::{Instant, Sleep, sleep, timeout};
 
@@ -63,15 +64,19 @@ mod header_case;
 mod http2_frames;
 mod inspected_io;
 mod keep_alive;
+mod lifetime;
+mod open_connections;
 mod outage_log;
 mod repeat;
 pub mod resolve;
 mod response_headers;
 mod route;
 pub mod shortage;
+mod socket;
 mod status_line;
 mod tcp;
 mod tls;
+mod tls_sessions;
 
 use attempt_context::AttemptContext;
 use body::{Deadline, RequestBody, RequestStart};
@@ -79,7 +84,8 @@ use client::{Client, Connections};
 use connection::{ChosenConnection, ConnectionState};
 pub use egress::EgressProxy;
 use error::ConnectTimeout;
-use keep_alive::ClosingHosts;
+use keep_alive::{CAUTIOUS_IDLE_MAX, ClosingHosts};
+use open_connections::OpenConnections;
 use repeat::Unanswered;
 use route::Route;
 pub use tls::{SetupError, install_crypto};
@@ -111,6 +117,7 @@ pub struct HttpSender {
     route: Route,
     tls: ClientConfig,
     closing: ClosingHosts,
+    open: Arc<OpenConnections>,
     guard: Arc<Guard>,
     lookups: Arc<LookupPermits>,
     clock: Clock,
@@ -121,6 +128,15 @@ struct AttemptTimeLimit<'a> {
     /// When the attempt began, on the clock that also runs while the machine is suspended.
     started_at: Duration,
     timer: Pin<&'a mut Sleep>,
+}
+
+impl AttemptTimeLimit<'_> {
+    /// Lets the attempt begin later, by a time that the receiver did not have.
+    fn extend(&mut self, by: Duration) {
+        self.started_at += by;
+        let deadline = self.timer.deadline() + by;
+        self.timer.as_mut().reset(deadline);
+    }
 }
 
 /// The result of one request over one connection.
@@ -150,10 +166,13 @@ impl HttpSender {
         let lookups_max = lookups_max();
         let lookups = Arc::new(LookupPermits::new(lookups_max, (lookups_max / LOOKUPS_SHARE).max(1)));
         let resolver = Resolver::new(guard.clone(), lookup, lookups.clone());
-        let route = Route::new(resolver, options.egress_proxy.as_ref());
+        // A proxy acknowledges a request even if its own connection to the receiver has died.
+        let idle_max = if options.egress_proxy.is_some() { CAUTIOUS_IDLE_MAX } else { IDLE_MAX };
+        let open = OpenConnections::new(idle_max, clock.clone());
+        let route = Route::new(resolver, options.egress_proxy.as_ref(), open.clone());
         let client = Client::new(route.clone(), &tls, options.timeout);
         let closing = ClosingHosts::new(clock.clone());
-        Ok(Self { client, route, tls, closing, guard, lookups, clock, timeout: options.timeout })
+        Ok(Self { client, route, tls, closing, open, guard, lookups, clock, timeout: options.timeout })
     }
 
     /// Sends the headers of a custom signature in the letter case of its description.
@@ -169,6 +188,10 @@ impl HttpSender {
         if let Err(problem) = self.guard.check(&request.url) {
             let answer = AttemptResult::Failed { reason: FailureReason::Blocked, detail: problem.to_string() };
             return Ok(FinishedAttempt::new(answer, self.clock.monotonic().saturating_sub(limit.started_at)));
+        }
+        // With a large body, a dead connection cannot be told from a receiver that reads late.
+        if request.body.len() > tcp::SMALL_BODY_BYTES_MAX {
+            self.open.close_long_idle(&request.url);
         }
         let mut transport = Transport::default();
         let connections = if self.closing.contains(&request.url) { Connections::New } else { Connections::Pooled };
@@ -228,7 +251,13 @@ impl HttpSender {
             let (try_started, try_started_at) = (Instant::now(), self.clock.monotonic());
             let context = AttemptContext::new(request.workspace.clone(), lookup_permit.take());
             let shortage = match self.try_send_request(request, connections, &context, limit, transport).await {
-                Ok(result) => return Ok(result),
+                Ok(result) => {
+                    if matches!(&result, RequestResult::Unanswered(lost, ..) if lost.connection.is_silent()) {
+                        let wait = self.clock.monotonic().saturating_sub(try_started_at);
+                        limit.extend(wait.min(request.begin_by.saturating_sub(limit.started_at)));
+                    }
+                    return Ok(result);
+                }
                 Err(shortage) => shortage,
             };
             on_shortage(shortage);
@@ -239,6 +268,7 @@ impl HttpSender {
                     lookup_permit = Some(permit.map_err(|_| Postponed(shortage))?);
                 }
                 Shortage::Descriptors | Shortage::Ports | Shortage::Memory => {
+                    self.open.record_shortage();
                     sleep(wait_max.min(backoff.next_delay())).await;
                 }
                 Shortage::Proxy | Shortage::NameServers => return Err(Postponed(shortage)),
@@ -263,7 +293,7 @@ impl HttpSender {
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
         let next_connection = ConnectionState::next_number();
-        let start = RequestStart::default();
+        let start = RequestStart::new(self.clock.clone());
         let deadline = Deadline { clock: self.clock.clone(), at: limit.started_at + self.timeout };
         let body = RequestBody::new(request.body.clone(), start.clone(), deadline);
         let mut post = match client::post(&request.url, request.headers.clone(), body) {
@@ -293,19 +323,7 @@ impl HttpSender {
             None => {
                 status().unwrap_or_else(|| RequestResult::Failed(FailureReason::Timeout, self.timeout_detail(&start)))
             }
-            Some(Ok(mut response)) => {
-                if let Some((connection, usage)) = start.connection() {
-                    keep_alive::record_response(response.headers(), &chosen, connection, &self.clock);
-                    if usage.requests > 0 {
-                        self.closing.record_reuse(&request.url);
-                    }
-                    if connection.is_http2() {
-                        // The request stays open, and keeps its budget, while the body is read.
-                        response.extensions_mut().insert(start.clone());
-                    }
-                }
-                RequestResult::Answered(response)
-            }
+            Some(Ok(response)) => self.record_response(request, response, &start, &chosen),
             Some(Err(error)) => status().unwrap_or_else(|| {
                 if let Some(alert) = chosen.state().or_else(|| context.connection()).and_then(|state| state.refusal()) {
                     return RequestResult::Failed(FailureReason::Tls, classify::describe_alert(alert));
@@ -318,6 +336,10 @@ impl HttpSender {
                 }
             }),
         };
+        let is_success = matches!(&result, RequestResult::Answered(response) if response.status().is_success());
+        if let Some((connection, _)) = start.connection().filter(|_| !is_success) {
+            connection.lifetime().history().has_failed = true;
+        }
         if let RequestResult::Failed(reason, _) = result {
             let failed_at = self.clock.monotonic();
             // Boxed, to keep the future small for attempts that succeed.
@@ -332,6 +354,29 @@ impl HttpSender {
             limit.started_at += self.clock.monotonic().saturating_sub(failed_at);
         }
         Ok(result)
+    }
+
+    /// Records what the head of a response says about its connection.
+    fn record_response(
+        &self,
+        request: &Request,
+        mut response: Response<Incoming>,
+        start: &RequestStart,
+        chosen: &ChosenConnection,
+    ) -> RequestResult {
+        let Some((connection, usage)) = start.connection() else { return RequestResult::Answered(response) };
+        if let Some(unanswered) = repeat::timed_out_while_idle(response.status().as_u16(), start) {
+            connection.lifetime().retire();
+            let detail = "the server closed the idle connection with the status 408".to_owned();
+            return RequestResult::Unanswered(unanswered, FailureReason::Protocol, detail);
+        }
+        connection.lifetime().record_response(chosen, keep_alive::idle_max(response.headers()));
+        if usage.requests > 0 {
+            self.closing.record_reuse(&request.url);
+        }
+        // While the body is read, the request stays open: it keeps its budget, and the connection is not idle.
+        response.extensions_mut().insert(start.clone());
+        RequestResult::Answered(response)
     }
 
     fn timeout_detail(&self, start: &RequestStart) -> String {
@@ -364,6 +409,7 @@ impl Sender for HttpSender {
             route: self.route.clone(),
             tls,
             closing: ClosingHosts::new(self.clock.clone()),
+            open: self.open.clone(),
             guard: self.guard.clone(),
             lookups: self.lookups.clone(),
             clock: self.clock.clone(),

@@ -8,12 +8,14 @@
 //! See `docs/design.md#repeats-on-reused-connections`.
 
 use std::error::Error;
+use std::time::Duration;
 
 use hyper_util::client::legacy;
 
 use crate::body::{DeadlinePassed, RequestStart};
 use crate::connection::{ChosenConnection, ConnectionState, Usage};
 use crate::error::{SendError, find_cause};
+use crate::keep_alive::IDLE_TIMEOUT_MIN;
 
 /// The note about a repeat in the attempt's row.
 pub const NOTE: &str =
@@ -25,6 +27,27 @@ pub struct Unanswered {
     pub connection: ConnectionState,
     /// Its usage before the request.
     pub usage_before: Usage,
+    /// When its previous request ended, on the monotonic clock.
+    pub idle_since: Duration,
+}
+
+impl Unanswered {
+    /// Also records how long the connection had been idle, from which the host's limit is learned.
+    fn record(connection: &ConnectionState, usage_before: Usage, start: &RequestStart) -> Self {
+        let mut history = connection.lifetime().history();
+        if !connection.is_closed_idle() {
+            history.lost_after = start.idle_before().or(history.lost_after);
+        }
+        Self { connection: connection.clone(), usage_before, idle_since: history.idle_since }
+    }
+}
+
+/// Returns the reused connection if it had been idle and has the status 408. Some servers send that as they close an idle
+/// connection, and it may have crossed the request.
+pub fn timed_out_while_idle(status: u16, start: &RequestStart) -> Option<Unanswered> {
+    let (connection, usage_before) = start.connection()?;
+    let has_timed_out = status == 408 && !connection.is_http2() && start.idle_before()? >= IDLE_TIMEOUT_MIN;
+    has_timed_out.then(|| Unanswered::record(connection, *usage_before, start))
 }
 
 /// Returns the reused connection if its end is the reason for `error` and the request may be repeated.
@@ -52,7 +75,7 @@ pub fn unanswered(
             true => may_repeat_http2(&**error, &connection),
             false => may_repeat_http1(&**error, &connection, usage_before),
         };
-    may_repeat.then_some(Unanswered { connection, usage_before })
+    may_repeat.then(|| Unanswered::record(&connection, usage_before, start))
 }
 
 fn may_repeat_http1(error: &(dyn Error + 'static), connection: &ConnectionState, usage_before: Usage) -> bool {
@@ -67,6 +90,8 @@ fn may_repeat_http2(error: &(dyn Error + 'static), connection: &ConnectionState)
         return false;
     }
     match find_cause::<h2::Error>(error) {
+        // The request began just as this side closed the connection.
+        _ if connection.is_closed_idle() => true,
         // h2 reports `GOAWAY` only for streams after the last one that the receiver processed.
         Some(error) if error.is_go_away() => error.is_remote(),
         Some(error) if error.is_reset() => error.is_remote() && error.reason() == Some(h2::Reason::REFUSED_STREAM),

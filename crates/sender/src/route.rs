@@ -30,8 +30,10 @@ use crate::egress::{EgressProxy, ProxyDown, Tunnels};
 use crate::error::{SendError, find_cause};
 use crate::happy_eyeballs::{connect_first, interleave};
 use crate::inspected_io::InspectedIo;
+use crate::open_connections::OpenConnections;
 use crate::outage_log::OutageLog;
 use crate::resolve::{ADDRESSES_MAX, Resolver};
+use crate::socket::Socket;
 use crate::tcp::tcp;
 use crate::{descriptors, shortage};
 
@@ -42,7 +44,7 @@ const DESCRIPTORS_SHARE: usize = 16;
 const WORKSPACE_SHARE: usize = 4;
 
 /// A TCP stream with a limit on received bytes.
-pub type LimitedTcpStream = TokioIo<InspectedIo<TcpStream, ByteLimit>>;
+pub type LimitedTcpStream = TokioIo<InspectedIo<Socket, ByteLimit>>;
 
 /// Resolves and dials the hosts of endpoints.
 #[derive(Clone)]
@@ -52,6 +54,7 @@ pub struct Route {
     /// Permits for the second and further parallel connections of an attempt.
     parallel: Arc<KeyedPermits<WorkspaceId>>,
     outages: Arc<OutageLog>,
+    open: Arc<OpenConnections>,
 }
 
 #[derive(Clone)]
@@ -61,15 +64,21 @@ enum Dialler {
 }
 
 impl Route {
-    /// Creates a route to the addresses that the resolver permits.
-    pub fn new(resolver: Resolver, proxy: Option<&EgressProxy>) -> Self {
+    /// Creates a route to the addresses that the resolver permits. Its connections are added to `open`.
+    pub fn new(resolver: Resolver, proxy: Option<&EgressProxy>, open: Arc<OpenConnections>) -> Self {
         let dialler = match proxy {
             None => Dialler::Direct(tcp(RejectNames)),
             Some(proxy) => Dialler::Proxied(Box::new(Tunnels::new(proxy))),
         };
         let parallel_max = (descriptors::limit() / DESCRIPTORS_SHARE).max(1);
         let share = (parallel_max / WORKSPACE_SHARE).max(1);
-        Self { resolver, dialler, parallel: Arc::new(KeyedPermits::new(parallel_max, share)), outages: Arc::default() }
+        Self {
+            resolver,
+            dialler,
+            parallel: Arc::new(KeyedPermits::new(parallel_max, share)),
+            outages: Arc::default(),
+            open,
+        }
     }
 
     /// The outage that explains why no connection was established in time, if there is one. Takes up to a few seconds.
@@ -135,7 +144,8 @@ impl Route {
         let started = Instant::now();
         let stream = connect_first(&addresses, &context.dials, permit, dial).await?;
         context.record_time(|times| times.tcp_ms = Some(millis(started.elapsed())));
-        Ok(TokioIo::new(InspectedIo::new(stream, ByteLimit::default())))
+        let (socket, state) = self.open.add((host.to_owned(), port), stream, &context);
+        Ok(TokioIo::new(InspectedIo::new(socket, ByteLimit::new(state))))
     }
 }
 

@@ -6,6 +6,7 @@
 //! the head. HTTP/2 has no status line: a head is delivered as a whole.
 
 use std::io;
+use std::task::Context;
 
 use hyper_util::client::legacy::connect::Connected;
 
@@ -14,6 +15,7 @@ use crate::connection::ConnectionState;
 use crate::error::find_cause;
 use crate::http2_frames::FrameParser;
 use crate::inspected_io::Inspector;
+use crate::tcp;
 
 /// How many HTTP/2 frames a connection may receive for each request and, in addition, each second. Most responses have
 /// two or three frames. One whose body arrives in tiny pieces has hundreds within the 16 KiB that are read.
@@ -45,6 +47,13 @@ enum Position {
 }
 
 impl Inspector for ResponseInspector {
+    fn poll_end(&mut self, context: &Context<'_>) -> bool {
+        if self.state.lifetime().poll_retired(context) && self.state.open_requests() == 0 {
+            self.state.set_closed_idle();
+        }
+        self.state.is_closed_idle()
+    }
+
     fn before_read(&mut self) -> io::Result<()> {
         self.frame_budget.check(&self.state)
     }
@@ -52,6 +61,8 @@ impl Inspector for ResponseInspector {
     fn read_failed(&mut self, error: &io::Error) {
         if let Some(rustls::Error::AlertReceived(alert)) = find_cause(error) {
             self.state.record_alert(*alert);
+        } else if tcp::is_silence(error) {
+            self.state.set_silent();
         }
     }
 

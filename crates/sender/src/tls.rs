@@ -16,8 +16,7 @@ use rustls::pki_types::pem::PemObject as _;
 use rustls::sign::SingleCertAndKey;
 use rustls::{ClientConfig, RootCertStore};
 
-/// How many TLS sessions with an endpoint that has a client certificate are kept. rustls keeps eight for each server.
-const SESSIONS_MAX: usize = 8;
+use crate::tls_sessions::TlsSessions;
 
 /// Makes ring the default cryptography provider of this process, for all TLS clients that do not choose one. Further
 /// calls have no effect.
@@ -39,11 +38,12 @@ pub fn config(extra_pem: Option<&[u8]>) -> Result<ClientConfig, SetupError> {
     let system = rustls_native_certs::load_native_certs().certs;
     let roots = roots(system, extra_pem)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    let config = ClientConfig::builder_with_provider(provider)
+    let mut config = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .expect("ring has the default protocol versions")
         .with_root_certificates(roots)
         .with_no_client_auth();
+    config.resumption = Resumption::store(Arc::new(TlsSessions::default()));
     Ok(config)
 }
 
@@ -55,7 +55,7 @@ pub fn with_certificate(
 ) -> Result<ClientConfig, CertificateProblem> {
     let mut config = config.clone();
     config.client_auth_cert_resolver = Arc::new(SingleCertAndKey::from(client_certificate::load(certificate)?));
-    config.resumption = Resumption::in_memory_sessions(SESSIONS_MAX);
+    config.resumption = Resumption::store(Arc::new(TlsSessions::default()));
     Ok(config)
 }
 

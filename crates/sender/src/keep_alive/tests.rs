@@ -5,7 +5,7 @@ use http::HeaderValue;
 use recadero_core::clock::TimeSource;
 
 use super::*;
-use crate::connection::Usage;
+use crate::connection::{ConnectionState, Usage};
 
 #[test]
 fn a_connection_is_retired_one_second_before_its_timeout_or_at_half_of_it() {
@@ -51,8 +51,7 @@ impl Manual {
 /// A connection that ended after this many requests. The last response arrived just now.
 fn ended(time: &Manual, requests: u64) -> Unanswered {
     let connection = ConnectionState::default();
-    connection.set_answered_at(time.monotonic());
-    Unanswered { connection, usage_before: Usage { requests, received: 1 } }
+    Unanswered { connection, usage_before: Usage { requests, received: 1 }, idle_since: time.monotonic() }
 }
 
 fn url(host: &str) -> Url {
