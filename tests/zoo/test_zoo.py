@@ -4,7 +4,7 @@ import unittest
 from types import SimpleNamespace
 
 import receivers
-from zoo import IDLE_SECONDS, PAUSES_MAX, PAUSES_SECONDS, Visit, pauses
+from zoo import IDLE_SECONDS, PAUSES_MAX, PAUSES_SECONDS, Visit, batches, long_pauses, pauses
 
 BY_NAME = {receiver.name: receiver for receiver in receivers.ALL}
 # A restart from second 100 to 110.
@@ -17,6 +17,7 @@ def checked_visit(name, received, *rows):
     visit = Visit(keeper, 1, "short")
     visit.published, visit.window = ["a", "b"], (100.0, 110.0)
     visit.rows = lambda: iter(rows)
+    visit.batches, visit.on_kept_connection = batches(rows), "b"
     visit.check_results()
     return visit
 
@@ -43,6 +44,20 @@ class CheckResults(unittest.TestCase):
             ("nginx-1s", ["a", "b"], failed("protocol", DURING)),
         ):
             self.assertNotEqual(checked_visit(name, received, *rows).problems, [], (name, received, rows))
+
+    def test_batches_count_as_their_events_if_the_receiver_has_them(self):
+        batch = "batch_0123456789abcdef"
+        a, b = ({"outcome": "delivered", "event_id": event, "batch": batch} for event in "ab")
+        self.assertEqual(checked_visit("node", [batch], b, a).problems, [])
+        for received, *rows in (([batch], a, b), ([batch], a), ([], b, a)):
+            self.assertNotEqual(checked_visit("node", received, *rows).problems, [], (received, rows))
+
+    def test_a_new_connection_after_the_first_long_pause_is_a_problem(self):
+        self.assertNotEqual(checked_visit("go", ["a", "b"], {"outcome": "delivered", "event_id": "b", "tcp_ms": 0}).problems, [])
+
+    def test_long_pauses_surround_the_end_of_the_connection(self):
+        self.assertEqual([long_pauses(keep_alive, "short") for keep_alive in (0, 5, 20, None)], [[5], [5, 4, 10], [15, 20], [45]])
+        self.assertEqual(long_pauses(75, "long"), [45, 50, 49, 55])
 
     def test_pauses_are_close_to_the_idle_timeouts(self):
         for form in PAUSES_SECONDS:

@@ -1,4 +1,4 @@
-"""Delivers events to many web servers at once, with pauses and a restart. See `tests/zoo/run --help`."""
+"""Delivers events to many web servers at once, with pauses, a restart and batches. See `tests/zoo/run --help`."""
 
 import argparse
 import collections
@@ -24,6 +24,8 @@ from servers import Site, free_port  # noqa: E402
 
 DOC = receivers.TOP / "docs/operations/reliability.md"
 TOKEN = "compose-admin-token-for-trying-only"
+# The parts of a visit, in their order. Long pauses come first, because Recadero takes a restart for an idle timeout.
+MODES = ("long-pauses", "restart", "batches")
 EVENTS = {"short": 100, "long": 1000}
 # The limit for the sum of all pauses of one receiver.
 PAUSES_SECONDS = {"short": 45, "long": 400}
@@ -38,8 +40,18 @@ LARGE_BYTES = 200_000
 ARRIVAL_SECONDS = 90
 # How many lines are printed of the log of a failed receiver.
 LOG_LINES = 30
-# Recadero's own idle timeout. Some of the pauses are close to it.
+# After this idle time, Recadero does not use a connection for a large body. Some of the pauses are close to it.
 IDLE_SECONDS = 4.0
+# Recadero keeps no idle connection for longer.
+KEPT_SECONDS = 50.0
+# The limit for the sum of the long pauses of one receiver.
+LONG_PAUSES_SECONDS = {"short": 45, "long": 200}
+# The first long pause ends this long before the connection would, which leaves time for a busy machine.
+KEPT_MARGIN_SECONDS = 5.0
+# Five of these events fill a batch.
+BATCHED_BYTES = 19_000
+BATCHED_EVENTS = {"short": LARGE_EVERY, "long": 4 * LARGE_EVERY}
+BATCH_ID = re.compile(r"batch_[0-9a-f]{16}")
 # Attempts that were refused shortly before the receiver accepted connections again still count as part of the restart.
 SETTLE_SECONDS = 1.0
 
@@ -55,6 +67,21 @@ def pauses(keep_alive, form):
         center = IDLE_SECONDS if number % 5 == 3 else 0.1 if number % 5 == 4 else closes_after
         pause = max(0.0, center + offsets[number % len(offsets)] / 1000)
         if budget - pause >= 0:
+            budget -= pause
+            seconds.append(pause)
+    return seconds
+
+
+def kept_for(keep_alive):
+    """Returns the seconds after which one of the two sides closes an idle connection."""
+    return KEPT_SECONDS if keep_alive is None else min(keep_alive, KEPT_SECONDS)
+
+
+def long_pauses(keep_alive, form):
+    """Returns pauses in seconds that end before the connection does, at the same time, and after it."""
+    budget, seconds, limit = LONG_PAUSES_SECONDS[form], [], kept_for(keep_alive)
+    for pause in (limit - KEPT_MARGIN_SECONDS, limit, limit - 1, limit + KEPT_MARGIN_SECONDS):
+        if 0 < pause <= budget:
             budget -= pause
             seconds.append(pause)
     return seconds
@@ -81,8 +108,8 @@ class Api:
 class Visit:
     """The deliveries to one receiver, and their results."""
 
-    def __init__(self, keeper, api_port, form):
-        self.keeper, self.form = keeper, form
+    def __init__(self, keeper, api_port, form, modes=MODES):
+        self.keeper, self.form, self.modes = keeper, form, modes
         self.name = keeper.receiver.name
         self.api_port = api_port
         self.api = Api(api_port)
@@ -95,7 +122,11 @@ class Visit:
         self.failed = []
         self.reconnects = 0
         self.repeats = 0
-        self.pauses = pauses(keeper.receiver.keep_alive, form)
+        self.pauses = []
+        # The event that must be delivered on a kept connection.
+        self.on_kept_connection = None
+        # The events of each delivered batch, by its `webhook-id`.
+        self.batches = {}
 
     def run(self):
         try:
@@ -115,23 +146,64 @@ class Visit:
         endpoint = self.api.call("POST", f"{self.workspace}/endpoints", settings)
         self.endpoint = f"{self.workspace}/endpoints/{endpoint['id']}"
         self.keeper.start(endpoint["secret"])
-        total = EVENTS[self.form]
-        burst = max(1, (total - RESTART_EVENTS) // (len(self.pauses) + 1))
-        middle = len(self.pauses) // 2
-        for number, pause in enumerate(self.pauses):
+        if "long-pauses" in self.modes:
+            self.deliver_after_long_pauses()
+        if "restart" in self.modes:
+            self.deliver_around_restart()
+        if "batches" in self.modes:
+            self.deliver_batches()
+
+    def deliver_after_long_pauses(self):
+        keep_alive = self.keeper.receiver.keep_alive
+        for pause in [0, *long_pauses(keep_alive, self.form)]:
+            self.pause(pause)
+            self.publish(1)
+            self.await_all()
+        if kept_for(keep_alive) > KEPT_MARGIN_SECONDS:
+            self.on_kept_connection = self.published[1]
+
+    def deliver_batches(self):
+        """The ledger has the id of each batch, and Recadero's log says which events it had."""
+        # At one request per second, events wait and fill their batches.
+        self.api.call("PATCH", self.endpoint, {"batch": {}, "rate": {"events": 1, "per_seconds": 1, "burst": 1}})
+        self.publish(BATCHED_EVENTS[self.form], "x" * BATCHED_BYTES)
+        end = time.monotonic() + ARRIVAL_SECONDS
+        while self.published[-1] not in self.received():
+            if time.monotonic() > end:
+                raise TimeoutError("the last batch did not arrive")
+            time.sleep(1)
+            self.batches = batches(self.rows())
+        if not any(len(events) > 1 for events in self.batches.values()):
+            self.problems.append("no batch had more than one event")
+
+    def deliver_around_restart(self):
+        seconds = pauses(self.keeper.receiver.keep_alive, self.form)
+        total = len(self.published) + EVENTS[self.form]
+        burst = max(1, (EVENTS[self.form] - RESTART_EVENTS) // (len(seconds) + 1))
+        middle = len(seconds) // 2
+        for number, pause in enumerate(seconds):
             self.publish(burst)
             self.await_all()
             if number == middle:
                 self.restart()
-            time.sleep(pause)
+            self.pause(pause)
         self.publish(total - len(self.published))
         self.await_all()
 
-    def publish(self, count):
+    def pause(self, seconds):
+        if seconds:
+            self.pauses.append(seconds)
+            time.sleep(seconds)
+
+    def received(self):
+        """Returns the ids of the received events in order, including those in batches."""
+        return [event for line in self.keeper.received() for event in self.batches.get(line, [line])]
+
+    def publish(self, count, usual_text="hello"):
         for _ in range(count):
             number = len(self.published)
             event = f"{self.name}-{number:05}"
-            text = "x" * LARGE_BYTES if number % LARGE_EVERY == LARGE_EVERY - 1 else "hello"
+            text = "x" * LARGE_BYTES if number % LARGE_EVERY == LARGE_EVERY - 1 else usual_text
             self.api.call("POST", f"{self.workspace}/events", {"event_type": "message.sent", "event_id": event, "text": text})
             self.published.append(event)
 
@@ -165,7 +237,7 @@ class Visit:
         self.await_all()
 
     def check_results(self):
-        received = self.keeper.received()
+        received = self.received()
         first = list(dict.fromkeys(received))
         self.repeats = len(received) - len(first)
         if first != self.published:
@@ -173,6 +245,8 @@ class Visit:
         for row in self.rows():
             self.reconnects += bool(row.get("reconnected"))
             if row["outcome"] == "delivered":
+                if row.get("tcp_ms") is not None and row["event_id"] == self.on_kept_connection:
+                    self.problems.append("the connection was not kept during the first long pause")
                 continue
             at = datetime.fromisoformat(row["at"].replace("Z", "+00:00")).timestamp()
             in_restart = self.window[0] - 1 <= at <= self.window[1]
@@ -194,6 +268,15 @@ class Visit:
             if not page["next_cursor"]:
                 return
             cursor = f"&cursor={page['next_cursor']}"
+
+
+def batches(rows):
+    """Returns the events of each delivered batch, in order. `rows` begins with the newest."""
+    events = {}
+    for row in rows:
+        if row["outcome"] == "delivered" and (batch := BATCH_ID.search(json.dumps(row))):
+            events.setdefault(batch[0], []).insert(0, row["event_id"])
+    return events
 
 
 def reasons(rows):
@@ -218,7 +301,7 @@ def certificate(directory):
     return directory / "ca.pem", directory / "certificate.pem", directory / "key.pem"
 
 
-def visit_all(chosen, form):
+def visit_all(chosen, form, modes):
     with tempfile.TemporaryDirectory(prefix="recadero-zoo-tls-") as directory:
         Path(directory).chmod(0o755)
         authority, chain, key = certificate(Path(directory))
@@ -235,7 +318,7 @@ def visit_all(chosen, form):
                 visits = []
                 for receiver in chosen:
                     keepers.append(Keeper(receiver, free_port(), free_port(), chain, key))
-                    visits.append(Visit(keepers[-1], site.ports["api"], form))
+                    visits.append(Visit(keepers[-1], site.ports["api"], form, modes))
                 threads = [threading.Thread(target=visit.run, daemon=True) for visit in visits]
                 for thread in threads:
                     thread.start()
@@ -251,7 +334,7 @@ def visit_all(chosen, form):
 def print_result(visit):
     verdict = "FAILED" if visit.problems else "ok"
     print(
-        f"{visit.name:20} {verdict:6} events {len(visit.published)}, pauses {len(visit.pauses)}, reconnects {visit.reconnects}, "
+        f"{visit.name:20} {verdict:6} events {len(visit.published)}, pauses {len(visit.pauses)}, batches {len(visit.batches)}, reconnects {visit.reconnects}, "
         f"repeats {visit.repeats}, refused by the restart {len(visit.refused)}, cut off by it {len(visit.cut)}, failed {len(visit.failed)}", flush=True,
     )
     for problem in visit.problems:
@@ -288,12 +371,13 @@ def write(visits, form):
 def main():
     parser = argparse.ArgumentParser(add_help=False)
     parser.add_argument("--short", action="store_true")
+    parser.add_argument("--mode", action="append", choices=MODES)
     parser.add_argument("--list", action="store_true")
     parser.add_argument("--write", action="store_true")
     parser.add_argument("names", nargs="*")
     options = parser.parse_args()
-    if options.write and options.names:
-        print("--write cannot be combined with names: the table has all receivers", file=sys.stderr)
+    if options.write and (options.names or options.mode):
+        print("--write cannot be combined with names or --mode: the table has all of them", file=sys.stderr)
         return 2
     if unknown := set(options.names) - {receiver.name for receiver in receivers.ALL}:
         print(f"unknown receiver: {', '.join(sorted(unknown))}; see --list", file=sys.stderr)
@@ -307,7 +391,7 @@ def main():
     for name, paths in missing.items():
         print(f"{name:20} missing: {', '.join(map(str, paths))}")
     form = "short" if options.short else "long"
-    visits = visit_all([receiver for receiver in chosen if receiver.name not in missing], form)
+    visits = visit_all([receiver for receiver in chosen if receiver.name not in missing], form, options.mode or MODES)
     bad = [visit.name for visit in visits if visit.problems]
     if os.environ.get("RECADERO_TEST_LANGUAGES") == "all":
         bad += missing
