@@ -26,6 +26,7 @@ promises! {
     a_split_is_not_shown_as_a_failed_attempt,
     the_page_of_a_follower_leads_to_its_batch_and_to_the_response,
     the_command_for_a_batch_of_one_has_the_body_that_was_sent,
+    a_split_is_explained_by_its_batch_and_is_no_cause_of_disabling,
     enabling_waits_for_the_result_after_a_split,
     the_overview_suggests_batches_only_if_distance_explains_the_backlog,
 }
@@ -215,6 +216,21 @@ async fn the_command_for_a_batch_of_one_has_the_body_that_was_sent(kind: StoreKi
     let sent = send_batch(&service, &endpoint, 200).await.body;
     let page = browser.get(&format!("{path}/events/long")).await.text;
     assert_eq!(sent, browser.get(&link(&page, "Download the body of this batch").unwrap()).await.text);
+}
+
+async fn a_split_is_explained_by_its_batch_and_is_no_cause_of_disabling(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (endpoint, path) = with_events(&service, 2).await;
+    send_batch(&service, &endpoint, 413).await;
+    let split = service.get(&endpoint).await.body["last_attempt"].take();
+    for _ in 0..31 {
+        send_batch(&service, &endpoint, 500).await;
+    }
+    let page = Browser::of(&service, "acme", false).await.get(&path).await.text;
+    assert_shows(&page, &["<b>31</b> × HTTP 500"]);
+    assert!(!page.contains("× HTTP 413"), "the split is counted: {page}");
+    assert_shows(&page, &["does not expect the body of a batch"]);
+    assert_eq!(split["explanation"]["what"], "Your server answered 413: the batch is too large for it.");
 }
 
 async fn enabling_waits_for_the_result_after_a_split(kind: StoreKind) {

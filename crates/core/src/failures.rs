@@ -36,7 +36,7 @@ impl FailureCause {
 }
 
 /// The endpoint's failed attempts in the quota window that ended at `at_ms` (Unix milliseconds), newest first. Test events
-/// are left out.
+/// and split batches are left out.
 ///
 /// # Errors
 ///
@@ -57,7 +57,8 @@ pub async fn recent_failures(
         let more = full && last.at_ms > since_ms;
         before = Some(last.number);
         let is_in_window = |row: &Attempt| row.at_ms > since_ms && row.at_ms <= at_ms && !row.is_test();
-        failures.extend(page.into_iter().filter(|row| is_in_window(row) && FailureCause::of(row).is_some()));
+        let has_failed = |row: &Attempt| FailureCause::of(row).is_some() && !row.row.is_split();
+        failures.extend(page.into_iter().filter(|row| is_in_window(row) && has_failed(row)));
         if !more {
             break;
         }

@@ -5,6 +5,7 @@
 
 use super::FailureCause;
 use crate::decide::attempt::{FailureReason, Outcome, SuccessRule};
+use crate::decide::batch::BatchVerdict;
 use crate::decide::policy::Policy;
 use crate::store::records::AttemptRow;
 use crate::wording::Locale;
@@ -29,7 +30,14 @@ impl Explanation {
     /// Explains a row of the log, whose detail tells the problems of certificates apart. `None` if it has not failed.
     pub fn of_row(locale: Locale, row: &AttemptRow, policy: &Policy) -> Option<Self> {
         let Outcome::Failed(reason) = row.outcome else { return None };
-        Some(Self::with_detail(locale, FailureCause { reason, status: row.status }, &row.detail, policy))
+        let cause = FailureCause { reason, status: row.status };
+        let entry = match BatchVerdict::of(row.outcome, row.status) {
+            BatchVerdict::BadContent if row.batch.is_some() => &BATCH_CONTENT,
+            BatchVerdict::TooLarge if row.is_split() && reason == FailureReason::Timeout => &BATCH_TIMEOUT,
+            BatchVerdict::TooLarge if row.is_split() => &BATCH_TOO_LARGE,
+            _ => return Some(Self::with_detail(locale, cause, &row.detail, policy)),
+        };
+        Some(Self::of_entry(locale, entry, cause, policy))
     }
 
     /// Explains a kind of failure with the detail of its attempt.
@@ -44,6 +52,10 @@ impl Explanation {
             FailureReason::Blocked => &BLOCKED,
             FailureReason::Auth => &ACCESS_TOKEN,
         };
+        Self::of_entry(locale, entry, cause, policy)
+    }
+
+    fn of_entry(locale: Locale, entry: &Entry, cause: FailureCause, policy: &Policy) -> Self {
         let success = match locale {
             Locale::En => policy.success.in_words("a status from 200 to 299", "or"),
             Locale::Es => policy.success.in_words("un código de 200 a 299", "o"),
@@ -329,6 +341,45 @@ const TIMEOUT: Entry = Entry {
         "Es probable que haga su trabajo antes de responder, o que un firewall descarte la solicitud. Aun así, puede haber \
          recibido el evento.",
         "Haz que responda {success} de inmediato y que trabaje después.",
+    ],
+};
+
+const BATCH_CONTENT: Entry = Entry {
+    en: [
+        "Your server answered {status} to a batch.",
+        "It probably failed on an event in it, or does not expect the body of a batch, which is a list of events.",
+        "Look for the error in its response and in its own log. If it cannot read batches, turn them off.",
+    ],
+    es: [
+        "Tu servidor respondió {status} a un lote.",
+        "Es probable que fallara con un evento del lote o que no espere ese cuerpo, que es una lista de eventos.",
+        "Busca el error en su respuesta y en su propio registro. Si no puede leer lotes, desactívalos.",
+    ],
+};
+
+const BATCH_TOO_LARGE: Entry = Entry {
+    en: [
+        "Your server answered 413: the batch is too large for it.",
+        "Your web server or framework probably limits the size of requests.",
+        "If this happens often, raise that limit, or lower the maximum bytes per request in the webhook's settings.",
+    ],
+    es: [
+        "Tu servidor respondió 413: el lote es demasiado grande para él.",
+        "Es probable que tu servidor web o tu framework limite el tamaño de las solicitudes.",
+        "Si ocurre a menudo, aumenta ese límite o reduce el máximo de bytes por solicitud del webhook.",
+    ],
+};
+
+const BATCH_TIMEOUT: Entry = Entry {
+    en: [
+        "Your server did not answer a batch within {timeout}.",
+        "It probably handles each event before it answers. It may still have got the events.",
+        "Make it answer {success} at once, or lower the maximum events per request in the webhook's settings.",
+    ],
+    es: [
+        "Tu servidor no respondió a un lote en {timeout}.",
+        "Es probable que procese cada evento antes de responder. Aun así, puede haber recibido los eventos.",
+        "Haz que responda {success} de inmediato o reduce el máximo de eventos por solicitud del webhook.",
     ],
 };
 
