@@ -109,10 +109,13 @@ fn run_check(options: &Options) -> anyhow::Result<()> {
         true => options.sources.check(&options.amqp.check("publish")?.topology)?,
         false => Sources::default(),
     };
-    match options.file.as_ref().filter(|_| !sources.as_slice().is_empty()) {
-        Some(file) => super::block_on(mapped::check(file, options.count, &sources, &options.rules.check()?)),
-        None => super::block_on(check::check(options)),
+    if sources.as_slice().is_empty() {
+        return super::block_on(check::check(options));
     }
+    let Some(file) = &options.file else {
+        anyhow::bail!("there are no messages to try the sources on; name a file of samples with --file");
+    };
+    super::block_on(mapped::check(file, options.count, &sources, &options.rules.check()?))
 }
 
 async fn publish_all(options: &Options, destination: &Destination) -> anyhow::Result<()> {

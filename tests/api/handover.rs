@@ -45,8 +45,12 @@ async fn after_is_refused_with_another_backlog_and_for_an_enabled_endpoint(kind:
     let service = Service::start(kind).await;
     let path = collecting(&service).await;
     let enable = format!("{path}/enable");
-    for body in [r#"{"after": "e1", "backlog": "discard"}"#, r#"{"after": "e1", "backlog": "all"}"#, r#"{"after": ""}"#]
-    {
+    for body in [
+        r#"{"after": "e1", "backlog": "discard"}"#,
+        r#"{"after": "e1", "backlog": "all"}"#,
+        r#"{"after": ""}"#,
+        r#"{"after": null}"#,
+    ] {
         let problem = service.post(&enable, body).await.problem();
         assert!(problem.starts_with("422 invalid_body after: "), "{problem}");
     }

@@ -78,7 +78,7 @@ fn endpoints_file(example: &str, hooks: &[Value]) -> String {
 /// Runs the guide's commands for an endpoint. Returns how many events were removed, or `None` after a conflict.
 async fn enable(script: &str, api: &str, hook: &Value, after: &str) -> Option<u64> {
     let script = script.replace("eu:acme", hook["tenant"].as_str().unwrap());
-    let script = script.replace("hook-1", hook["id"].as_str().unwrap()).replace("ord.1042", after);
+    let script = script.replace("hook-1", hook["id"].as_str().unwrap()).replace("evt.7310", after);
     let mut bash = Command::new("bash");
     bash.args(["-c", &script]).envs([
         ("RECADERO_API_URL", api),

@@ -342,4 +342,15 @@ async fn publish_check_shows_what_the_messages_of_the_guide_would_become() {
     assert!(status == 0 && output.contains("  workspace   acme\n") && output.contains("{\"a\": 1}\n"), "{output}");
     let (status, output) = check(own, r#"{"exchange":"typo","body":{}}"#).await;
     assert!(status == 1 && output.contains("line 1: no source has the exchange \"typo\""), "{output}");
+    let (_, output) = check(own, r#"{"routing_key":"order.paid","body":{}}"#).await;
+    assert!(output.contains("line 1: warning: no entry of keys matches \"order.paid\""), "{output}");
+}
+
+#[tokio::test]
+async fn publish_check_does_not_pass_without_samples_or_without_their_type() {
+    let variables = [(FILE, EXAMPLE), ("RECADERO_UNKNOWN_EVENT_TYPES", "ignore")];
+    let (status, output) = run(&["publish", "--check"], &variables).await;
+    assert!(status == 1 && output.contains("--file"), "{output}");
+    let (status, output) = run(&["publish", "--check", "--file", path(&file("{}"))], &variables).await;
+    assert!(status == 1 && output.contains("rejected: missing_event_type"), "{output}");
 }

@@ -47,7 +47,8 @@ const UPDATE_ATTEMPTS_MAX: usize = 4;
 pub struct Enable {
     /// The id of a waiting event. Another sender has delivered everything up to and including it, so these events are
     /// removed, and only later ones are delivered.
-    #[schema(example = "evt-1042")]
+    #[schema(example = "evt-1042", nullable = false)]
+    #[serde(default, deserialize_with = "null_as_empty")]
     after: Option<String>,
     /// What to do with the events that are waiting. Defaults to `deliver`.
     backlog: Option<Backlog>,
@@ -189,6 +190,12 @@ pub async fn enable(
         view.body.add_restoration(enabled);
     }
     Ok(view)
+}
+
+/// Null in `after` is refused like an empty id. If it counted as missing, a script whose lookup has failed would have everything
+/// delivered again.
+fn null_as_empty<'de, D: serde::Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    Option::<String>::deserialize(deserializer).map(|id| Some(id.unwrap_or_default()))
 }
 
 /// Checks the field `after`.

@@ -166,7 +166,7 @@ pub struct Endpoint {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success: Option<SuccessRule>,
     /// The signing secret. Without it, the current one stays, and a new endpoint gets a random one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, deserialize_with = "or_empty", skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,
     /// A secret that also signs, until `previous_secret_until`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -356,6 +356,11 @@ impl Headers {
 /// Treats a field without a value, such as `name:`, like a missing field.
 fn or_default<'de, D: Deserializer<'de>, T: Deserialize<'de> + Default>(deserializer: D) -> Result<T, D::Error> {
     Option::<T>::deserialize(deserializer).map(Option::unwrap_or_default)
+}
+
+/// Treats `secret:` without a value like an empty one, which is refused. With a random one, the receiver would refuse every event.
+fn or_empty<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<String>, D::Error> {
+    or_default(deserializer).map(Some)
 }
 
 /// A pattern in the form that it has in a response, so that they can be compared. It is a string that contains JSON if a

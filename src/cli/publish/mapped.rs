@@ -69,6 +69,12 @@ pub async fn check(path: &Path, count: Option<u64>, sources: &Sources, rules: &E
                 println!("line {line}: rejected: {}", escape_invisible(&rejection.to_string()));
             }
         }
+        let key = &message.routing_key;
+        if !key.is_empty() && sources.of(&message).is_some_and(|source| !source.has_key_for(key)) {
+            println!(
+                "line {line}: warning: no entry of keys matches {key:?}, so a topic or direct exchange would not route it"
+            );
+        }
     }
     ensure!(rejected == 0, "{rejected} of {checked} messages would be rejected");
     println!("{checked} messages checked: none would be rejected");

@@ -62,9 +62,15 @@ impl Sources {
         if sources.peek().is_none() {
             return Some(first);
         }
-        let words: Vec<_> = words(&message.routing_key).collect();
-        let matches = |source: &&Source| source.keys.iter().any(|key| key_matches(key, &words));
-        [first].into_iter().chain(sources).find(matches).or(Some(first))
+        [first].into_iter().chain(sources).find(|source| source.has_key_for(&message.routing_key)).or(Some(first))
+    }
+}
+
+impl Source {
+    /// Whether a topic exchange routes a message with this key to the source.
+    pub fn has_key_for(&self, routing_key: &str) -> bool {
+        let words: Vec<_> = words(routing_key).collect();
+        self.keys.iter().any(|key| key_matches(key, &words))
     }
 }
 

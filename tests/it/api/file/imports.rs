@@ -55,6 +55,7 @@ async fn a_wrong_import_is_refused_with_its_line() {
         ("external_id: a", "endpoints[0] also has the external id a"),
         ("success: 3xx", "must be \"200\", \"2xx\" or a list"),
         ("status: disbled", "must be one of enabled, disabled"),
+        ("secret: null", "must have 1 to 1024 characters"),
         ("secret: ''", "must have 1 to 1024 characters"),
     ] {
         let entry = |field: &str| format!("      - {{url: 'https://r.example/', events: ['*'], {field}}}\n");

@@ -115,6 +115,7 @@ impl Mapping {
         // If the type is not in the body, an ignored message need not be JSON.
         if types.unknown() == UnknownEventTypes::Ignore
             && let Some(event_type) = self.event_type.read(message, None).into_text()
+            && !event_type.is_empty()
         {
             event::check_not_ignored(&event_type, types)?;
         }
@@ -145,6 +146,10 @@ impl Mapping {
     fn event_type(&self, message: &Message, body: &Lookup<'_>, types: &EventTypes) -> Result<EventType, Rejection> {
         let reasons = [RejectReason::MissingEventType; 2];
         let text = required(&self.event_type, "event_type", reasons, message, body)?;
+        // As an unknown type, it could be ignored, and a wrong mapping would go unnoticed.
+        if text.is_empty() {
+            return Err(reasons[0].with_detail(format!("event_type: {} is empty", self.event_type.origin)));
+        }
         event::event_type(&text, Field::Absent, types).map_err(|rejection| at(&self.event_type, rejection))
     }
 
