@@ -1,9 +1,11 @@
-//! Shows that the simulation finds bugs: each of the deliberate [`bugs`] must violate an invariant in a seed that is
-//! known for it, or in one of two thousand others.
+//! Shows that the simulation finds bugs: each of the deliberate [`bugs`] must violate an invariant in a seed or
+//! scenario that is known for it, or in one of two thousand other seeds.
 
 use recadero::testing::{self, Bug};
 
-use crate::scenario::{BATCH_SEEDS, Scenario, has_batches};
+use crate::receivers::Behaviour;
+use crate::regressions::empty_scenario;
+use crate::scenario::{Action, BATCH_SEEDS, Scenario, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
@@ -15,13 +17,46 @@ fn assert_found(bug: Bug, first_seed: u64) {
     let violation = |scenario: &Scenario| run(scenario).1.into_iter().next();
     let start = if has_batches(first_seed) { BATCH_SEEDS.start } else { 0 };
     let others = std::iter::once(first_seed).chain(start..start + SEEDS).map(Scenario::from_seed);
-    let mut scenarios = std::iter::once(Scenario::without_stories(first_seed)).chain(others);
+    let known = written_scenario(bug).unwrap_or_else(|| Scenario::without_stories(first_seed));
+    let mut scenarios = std::iter::once(known).chain(others);
     let find = || scenarios.find_map(|scenario| violation(&scenario).map(|found| (scenario, found)));
     let found = testing::with_bug(bug, find);
     let Some((scenario, found)) = found else { panic!("{bug:?} violates no invariant in {SEEDS} seeds") };
     let seed = scenario.seed;
     assert_eq!(violation(&scenario), None, "seed {seed} also fails without {bug:?}");
     println!("{bug:?} is found by seed {seed}: {:?} {}", found.invariant, found.text);
+}
+
+/// The scenario for a bug that needs a sequence of actions which few seeds have.
+fn written_scenario(bug: Bug) -> Option<Scenario> {
+    let endpoint = 0;
+    let behave = |behaviour| Action::SetBehaviour { endpoint, behaviour };
+    let publish = |events| Action::Publish { workspace: 0, contacts: vec![Some(1); events] };
+    let (disable, restore) =
+        (Action::Disable { endpoint }, Action::Restore { endpoint, events_per_step: 9, steps_max: 9 });
+    // The first event is dropped after 181 s, and the second is retried 30 s later.
+    let after_a_drop =
+        |actions: Vec<_>| [vec![(0, behave(Behaviour::Status(500))), (1_000, publish(3))], actions].concat();
+    let mut actions = match bug {
+        Bug::PauseContinues => {
+            vec![(0, behave(Behaviour::Unavailable(100))), (1_000, publish(1)), (5_000, Action::Retry { endpoint })]
+        }
+        Bug::RestoresDuringAttempt => {
+            after_a_drop(vec![(200_000, behave(Behaviour::Slow(4_500))), (213_000, disable), (213_100, restore)])
+        }
+        Bug::RestoresToNewestLanes => after_a_drop(vec![
+            (190_000, Action::ChangeLanes { endpoint, lanes: 4 }),
+            (191_000, disable),
+            (192_000, restore),
+        ]),
+        Bug::HandoverKeepsDropped => {
+            let hand_over = Action::HandOver { endpoint, choice: 0, events_per_step: 9, steps_max: 9 };
+            after_a_drop(vec![(190_000, disable), (191_000, hand_over)])
+        }
+        _ => return None,
+    };
+    actions.push((220_000, behave(Behaviour::Healthy)));
+    Some(Scenario { actions, jitter: false, ..empty_scenario() })
 }
 
 macro_rules! bugs {
@@ -97,7 +132,7 @@ bugs! {
     lanes_held_after_probe LanesHeldAfterProbe 4,
     probe_not_passed_on ProbeNotPassedOn 65,
     retry_after_ignored RetryAfterIgnored 10,
-    pause_continues PauseContinues 10,
+    pause_continues PauseContinues 0,
     gone_ignored GoneIgnored 20,
     rate_ignored RateIgnored 2,
     abrupt_start AbruptStart 42,
