@@ -45,6 +45,8 @@ class Receiver:
     stop_signal: int = SIGTERM
     # Whether the endpoint presents a client certificate.
     client_certificate: bool = False
+    # The shorter timeout that a proxy passes on from the `Keep-Alive` header of the server behind it.
+    announced: float | None = None
 
     def missing(self):
         """Returns the required paths that do not exist."""
@@ -142,7 +144,7 @@ ALL = [
     Receiver(
         "haproxy-node", "HAProxy in front of Node", 50,
         {"server": "env ZOO_PORT=@INNER@ node http.js", "front": "/usr/sbin/haproxy -W -f @DIR@/haproxy.cfg"},
-        {"front": SIGUSR2}, needs=("/usr/sbin/haproxy", "/usr/bin/node"), files={"haproxy.cfg": "haproxy.cfg"},
+        {"front": SIGUSR2}, needs=("/usr/sbin/haproxy", "/usr/bin/node"), files={"haproxy.cfg": "haproxy.cfg"}, announced=5,
     ),
     Receiver(
         "caddy-go", "Caddy in front of Go", 300,

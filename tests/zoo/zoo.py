@@ -51,7 +51,6 @@ KEPT_MARGIN_SECONDS = 5.0
 # Five of these events fill a batch.
 BATCHED_BYTES = 19_000
 BATCHED_EVENTS = {"short": LARGE_EVERY, "long": 4 * LARGE_EVERY}
-BATCH_ID = re.compile(r"batch_[0-9a-f]{16}")
 # Attempts that were refused shortly before the receiver accepted connections again still count as part of the restart.
 SETTLE_SECONDS = 1.0
 
@@ -154,7 +153,7 @@ class Visit:
             self.deliver_batches()
 
     def deliver_after_long_pauses(self):
-        keep_alive = self.keeper.receiver.keep_alive
+        keep_alive = self.keeper.receiver.announced or self.keeper.receiver.keep_alive
         for pause in [0, *long_pauses(keep_alive, self.form)]:
             self.pause(pause)
             self.publish(1)
@@ -274,8 +273,8 @@ def batches(rows):
     """Returns the events of each delivered batch, in order. `rows` begins with the newest."""
     events = {}
     for row in rows:
-        if row["outcome"] == "delivered" and (batch := BATCH_ID.search(json.dumps(row))):
-            events.setdefault(batch[0], []).insert(0, row["event_id"])
+        if row["outcome"] == "delivered" and row.get("batch"):
+            events.setdefault(row["batch"], []).insert(0, row["event_id"])
     return events
 
 

@@ -16,7 +16,8 @@ settings.configure(DEBUG=True, SECRET_KEY="zoo", ROOT_URLCONF=__name__, ALLOWED_
 @csrf_exempt
 def receive(request):
     status = take(request.body, request.headers.get("X-Webhook-Signature", ""), request.headers.get("webhook-id", ""))
-    return HttpResponse(status=status)
+    # Without a length, which a project's default middleware adds, the server closes the connection.
+    return HttpResponse(status=status, headers={"Content-Length": "0"})
 
 
 urlpatterns = [path("", receive)]
