@@ -60,7 +60,10 @@ async fn order_per_contact_is_kept_while_some_endpoints_hang_or_fail() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn order_is_kept_with_a_backlog_and_a_second_process() {
-    let report = bench(&["--events", "3000", "--waiting", "2000", "--processes", "2", "--workspaces", "5"]).await;
+    // Only without compression does an event take more than its size.
+    let load =
+        ["--events", "3000", "--waiting", "2000", "--processes", "2", "--workspaces", "5", "--store-format", "3"];
+    let report = bench(&load).await;
     assert_eq!(report["order"]["right"], true);
     assert_eq!(report["deliveries"], 3_000, "the backlog is not delivered");
     let bytes = |what: &str| report["redis"][what].as_f64().unwrap_or_else(|| panic!("{what}: {report}"));

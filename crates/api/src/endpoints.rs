@@ -46,8 +46,8 @@ const UPDATE_ATTEMPTS_MAX: usize = 4;
 #[serde(deny_unknown_fields)]
 pub struct Enable {
     /// The id of a waiting event. Another sender has delivered everything up to and including it, so these events are
-    /// removed, and only later ones are delivered.
-    #[schema(example = "evt-1042", nullable = false)]
+    /// removed, and only later ones are delivered. `backlog` can then only be `deliver`.
+    #[schema(nullable = false, max_length = 128, pattern = "^(?:[!-~]{3,128}|[!-~]?[!-,/-~-]|[!-,/-~-][.])$")]
     #[serde(default, deserialize_with = "null_as_empty")]
     after: Option<String>,
     /// What to do with the events that are waiting. Defaults to `deliver`.

@@ -113,7 +113,10 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
         assert!(token["properties"]["page"].is_object(), "{token}");
         token["properties"]["page"] = json!({"type": "null"});
     }
-    // Nor can it describe a network, a range that is not empty, or the escapes of a wildcard.
+    // The document says this in words, so that generated clients keep one type for the request.
+    document["components"]["schemas"]["Enable"]["anyOf"] =
+        json!([{"not": {"required": ["after"]}}, {"properties": {"backlog": {"enum": ["deliver", null]}}}]);
+    // No schema can describe a network, a range that is not empty, or the escapes of a wildcard.
     let tests = document["components"]["schemas"]["PatternTest"]["anyOf"].as_array_mut().unwrap();
     tests.retain(|test| {
         !["cidr", "numeric", "wildcard", "anything-but"].iter().any(|name| test["required"][0] == *name)

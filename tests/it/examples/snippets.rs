@@ -105,7 +105,7 @@ async fn the_lines_of_the_api_guide_for_a_failed_event_work() {
     let endpoint = service.connect("acme", &receiver.url()).await;
     service.publisher.event("message.sent", "acme", "order-1", b"{}").await;
     let lines = blocks(API, "").concat();
-    let [show, retry, skip, resend, resend_dropped, recover] = lines.lines().collect::<Vec<_>>()[..] else {
+    let [batch, show, retry, skip, resend, resend_dropped, recover] = lines.lines().collect::<Vec<_>>()[..] else {
         panic!("{lines}")
     };
     for (line, attempts_before, expected) in [
@@ -115,6 +115,7 @@ async fn the_lines_of_the_api_guide_for_a_failed_event_work() {
         (resend_dropped, 2, ""),
         (resend, 3, ""),
         (recover, 4, "\"resent\":0"),
+        (batch, 4, "\"max_events\":100"),
     ] {
         crate::rig::until(line, TIMEOUT, async || service.attempts(&endpoint).await.len() == attempts_before).await;
         let mut bash = Command::new("bash");
