@@ -47,6 +47,16 @@ fn costs(trace: &[Entry]) -> (Vec<&str>, u32) {
 }
 
 #[test]
+fn events_that_reach_an_idle_lane_together_share_a_batch() {
+    let limits = Some(BatchLimits { max_events: 16, max_bytes: 96 << 10 });
+    let publish = |events| Action::Publish { workspace: 0, contacts: vec![Some(1); events] };
+    // With the first event, the deliverer learns the configuration. From then on it needs no claim.
+    let actions = vec![(0, Action::ChangeBatches { endpoint: 0, limits }), (4_100, publish(1)), (8_100, publish(5))];
+    let (trace, violations) = crate::run(&Scenario { actions, jitter: false, ..empty_scenario() });
+    assert_eq!((batches(&trace).1, violations), (vec![1, 5], vec![]));
+}
+
+#[test]
 fn a_batch_takes_what_waits_and_the_rate_counts_requests() {
     let rate = Some(Rate { events: 1, per_seconds: 3, burst: 1 });
     let (times_ms, sizes) = batches(&send_backlog(Action::ChangeRate { endpoint: 0, rate }));

@@ -79,8 +79,8 @@ const CLAIMING_MAX: usize = 4 * CLAIMS_PER_CALL_MAX;
 
 /// What the scheduler's own tasks and reservations report to it.
 enum SchedulerEvent {
-    /// An append leased lanes, each with a reserved permit.
-    PreLeased { leases: Vec<PreLease>, routings: RoutingVersions, requested_at: Duration },
+    /// An append leased lanes, each with a reserved permit. With each lease is whether the append had more events for its lane.
+    PreLeased { leases: Vec<(PreLease, bool)>, routings: RoutingVersions, requested_at: Duration },
     /// A claim returned. `claims` is empty if it failed.
     Claimed {
         pool: Pool,
@@ -272,7 +272,7 @@ impl Scheduler {
             match event {
                 SchedulerEvent::Claimed { claims, .. } => leases.extend(claims::leases(&claims)),
                 SchedulerEvent::PreLeased { leases: pre_leases, .. } => {
-                    leases.extend(pre_leases.into_iter().map(|lease| (lease.lane, lease.token)));
+                    leases.extend(pre_leases.into_iter().map(|(lease, _)| (lease.lane, lease.token)));
                 }
                 SchedulerEvent::Yielded { .. } | SchedulerEvent::Polled(_) => {}
             }
@@ -602,9 +602,9 @@ impl Scheduler {
 // Accepts the lanes that an append has leased. Each of them comes with a reserved permit.
 impl Scheduler {
     /// Starts workers for pre-leased lanes.
-    fn accept_pre_leases(&mut self, leases: Vec<PreLease>, routings: &RoutingVersions, requested_at: Duration) {
+    fn accept_pre_leases(&mut self, leases: Vec<(PreLease, bool)>, routings: &RoutingVersions, requested_at: Duration) {
         let mut unknown_configs = Vec::new();
-        for lease in leases {
+        for (lease, has_more) in leases {
             let PreLease { lane, token, config_version, .. } = &lease;
             self.permits.use_reserved(&lane.workspace);
             if let Some(pending) = self.busy.get_mut(lane) {
@@ -615,7 +615,9 @@ impl Scheduler {
             }
             match routings.get(&lane.workspace).and_then(|version| self.known_configs.get(&lane.endpoint, version)) {
                 Some(config) if config.version == *config_version => {
-                    self.start_worker(Pool::Healthy, Box::new(lease.lease(config)), requested_at);
+                    // A batch takes the events that were appended with its head.
+                    let lease = Lease { has_more: has_more && config.batch.is_some(), ..lease.lease(config) };
+                    self.start_worker(Pool::Healthy, Box::new(lease), requested_at);
                 }
                 _ => unknown_configs.push(ClaimRequest {
                     lane: lane.clone(),

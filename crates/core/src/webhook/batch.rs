@@ -77,8 +77,7 @@ fn write_member(body: &mut Vec<u8>, seq: u64, event: &QueuedEvent) -> io::Result
     body.write_all(br#","sequence":"#)?;
     serde_json::to_writer(&mut *body, &(seq > 0).then_some(seq))?;
     body.write_all(br#","payload":"#)?;
-    // The payload of a source can begin with a byte order mark, which is not valid inside JSON.
-    body.write_all(event.body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&event.body))?;
+    body.write_all(&event.body)?;
     body.write_all(b"}")
 }
 
@@ -103,7 +102,7 @@ mod tests {
         let (lane, head) = (LaneId::parse("w/ep_a.1.0").unwrap(), event("a\"1", "t", r#"{ "n": 1.0 }"#));
         let lease = PreLease { lane, token: Token(1), seq: 7, enable_epoch: 0, config_version: 1, event: head };
         let lease = lease.lease(Arc::new(Config { events: vec![EventType::trusted("t")], ..Config::for_tests() }));
-        let events = [(8, event("b", "t", "")), (9, event("c", "u", "{}")), (11, event("d", "t", "\u{feff}[]"))];
+        let events = [(8, event("b", "t", "")), (9, event("c", "u", "{}")), (11, event("d", "t", "[]"))];
         Batch::new(&lease, events.map(|(seq, event)| Follower { seq, event }).to_vec(), max_bytes)
     }
 

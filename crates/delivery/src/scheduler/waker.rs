@@ -133,7 +133,9 @@ impl PermitReservation for Reservation {
             let quiet = lanes.iter().filter(|lane| self.lanes.get(*lane) == Some(&1));
             self.waker.context.commits.mark_quiet(self.partition, quiet.cloned());
             let (routings, requested_at) = (self.routings.clone(), self.requested_at);
-            let event = SchedulerEvent::PreLeased { leases: pre_leases, routings, requested_at };
+            let has_more = lanes.iter().map(|lane| self.lanes.get(lane) > Some(&1));
+            let leases = pre_leases.into_iter().zip(has_more).collect();
+            let event = SchedulerEvent::PreLeased { leases, routings, requested_at };
             if self.waker.events.send(event).is_err() {
                 self.give_back(lanes); // The deliverer has ended.
             }

@@ -1,6 +1,8 @@
 -- Extends a lease to the events behind its head. `LeaseStore::lease_followers` has the rules.
 --
--- KEYS     the endpoint's hash, the lane's queue, and the partition's shared bodies
+-- KEYS[1]  the endpoint's hash
+-- KEYS[2]  the lane's queue
+-- KEYS[3]  the partition's shared bodies
 -- ARGV[3]  the record `followers_request`
 -- Returns the metadata and the body of each follower.
 --
