@@ -22,7 +22,8 @@ from servers import BINARY, Site, get, until
 
 # Keys of an AsyncAPI document whose values are for people.
 PROSE = {"description", "summary", "title", "examples", "bindingVersion"}
-LOG_CALL = re.compile(r'\b(?:trace|debug|info|warn|error)!\(((?:[^";]|"(?:[^"\\]|\\.)*")*)', re.S)
+# It looks ahead, because the next call can come before the next semicolon.
+LOG_CALL = re.compile(r'\b(?:trace|debug|info|warn|error)!\((?=((?:[^";]|"(?:[^"\\]|\\.)*")*))', re.S)
 
 
 def printed(*arguments):
