@@ -510,6 +510,7 @@ fn programs_that_use_the_first_releases_paths_of_the_library_compile() {
     assert!(is_replay);
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_log_filter_of_the_first_release_shows_the_lines_of_the_command() {
     let service = Service::start(&[("RECADERO_LOG", "off,recadero::command=info")]).await;

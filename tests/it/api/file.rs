@@ -199,6 +199,7 @@ async fn the_commands_ignore_fields_of_responses_that_they_do_not_know() {
     assert_eq!(applied, (0, "no changes\n".to_owned()));
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn applying_again_changes_only_what_differs() {
     let service = start_with_file_applied().await;
