@@ -10,9 +10,8 @@ use std::time::Duration;
 use recadero_core::decide::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
 use recadero_core::decide::ids::Partition;
 use recadero_core::decide::policy::Policy;
-use recadero_core::decide::retry::AfterFailure;
+use recadero_core::decide::retry::{self, AfterFailure};
 use recadero_core::decide::subscription::SkipReason;
-use recadero_core::decide::{retry, subscription};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
 use recadero_core::webhook::batch::Batch;
@@ -87,7 +86,7 @@ async fn deliver(
     let mut events = 0;
     loop {
         let event = &lease.event;
-        let skip = subscription::skip_reason(&lease.config.events, &event.event_type, event.resend, event.is_erased());
+        let skip = event.skip_reason(&lease.config);
         let (batch, _reserved_bytes) = match lease.config.batch.filter(|_| skip.is_none()) {
             Some(limits) => Some(context.batches.fill(&*context.components.store, &lease, limits).await).unzip(),
             None => (None, None),

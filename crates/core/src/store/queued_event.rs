@@ -5,6 +5,8 @@ use std::sync::Arc;
 use bytes::Bytes;
 
 use crate::decide::ids::{ContactHash, EventId, EventType};
+use crate::decide::subscription::{self, SkipReason};
+use crate::store::records::Config;
 
 /// An event in a lane.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -28,6 +30,11 @@ impl QueuedEvent {
     /// Whether only a tombstone is left of the event. Every other event has a body.
     pub fn is_erased(&self) -> bool {
         self.body.is_empty()
+    }
+
+    /// Why an endpoint with this configuration skips the event, if it does.
+    pub fn skip_reason(&self, config: &Config) -> Option<SkipReason> {
+        subscription::skip_reason(&config.events, &self.event_type, self.resend, self.is_erased())
     }
 
     /// What is left of the event when the data of its contact is erased.

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use crate::decide::attempt::Outcome;
-use crate::decide::subscription::{self, SkipReason};
+use crate::decide::subscription::SkipReason;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{AttemptRow, Config};
 
@@ -19,8 +19,7 @@ pub struct Follower {
 impl Follower {
     /// Why it is left out of the request, if it is.
     pub fn skip_reason(&self, config: &Config) -> Option<SkipReason> {
-        let event = &self.event;
-        subscription::skip_reason(&config.events, &event.event_type, event.resend, event.is_erased())
+        self.event.skip_reason(config)
     }
 
     /// Its row in the attempts log when its batch is delivered. Only `head`, the row of the first event, has the request

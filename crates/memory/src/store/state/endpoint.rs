@@ -9,7 +9,6 @@ use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::decide::notice::{DropReason, Notice, NoticeKind, WarningReason};
 use recadero_core::decide::policy::Policy;
 use recadero_core::decide::route::Route;
-use recadero_core::decide::subscription;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Config, Disabled, DroppedSummary, Endpoint};
@@ -340,5 +339,5 @@ impl EndpointState {
 
 /// Whether an endpoint with this configuration wants an event. If not, the event is skipped when it is the head of its lane.
 pub fn is_wanted(config: &Config, event: &QueuedEvent) -> bool {
-    subscription::skip_reason(&config.events, &event.event_type, event.resend, event.is_erased()).is_none()
+    event.skip_reason(config).is_none()
 }
