@@ -1,6 +1,6 @@
 # Default values of the chart.
 #
-# The comment above a value is its description in README.md. In addition:
+# The comment above a value describes it. In addition:
 #
 #   @schema {...}    constraints for values.schema.json; the type follows from the default
 #   @perRole         a role can override the value: roles.deliverer.nodeSelector
@@ -45,7 +45,7 @@ resources:
   requests: {cpu: 500m, memory: 256Mi}
   limits: {memory: 1Gi}
 
-# Settings for each role with the layout `roles`. A role can also override the values that are marked "per role".
+# Settings for each role with the layout `roles`. A role can also override the values that are marked @perRole.
 roles:
   # Moves events from RabbitMQ to Redis. One pod is active per queue, and the others stand by.
   router:
@@ -93,7 +93,7 @@ roles:
       limits: {memory: 256Mi}
 
 # Options of `recadero serve`, named like its flags. Empty values are treated as unset, and lists can be written as YAML
-# lists. See docs/reference/contract.md.
+# lists. See docs/reference/configuration.md.
 config:
   # URL of RabbitMQ without user and password. With them, use `secrets`.
   amqp-url: ""
@@ -290,16 +290,16 @@ config:
   # @schema {$ref: "#/definitions/webUrl"}
   otel-exporter-otlp-endpoint: ""
 
-# Descriptions of event types, as in docs/guides/event-types.md: `event_type`, `names`, `uses`, `sample`, `schema`,
-# `deprecated` and `plans`.
+# Descriptions of event types, as in docs/guides/event-types.md. The fields are `event_type`, `names`, `uses`,
+# `sample`, `schema`, `deprecated` and `plans`.
 # @schema {items: {type: object, required: [event_type]}}
 eventTypes: []
 
 # Use `eventTypes` in place of the built-in event types, instead of adding them.
 replaceBuiltInEventTypes: false
 
-# Exchanges of other services whose messages become events, as in docs/guides/sources.md: `exchange`, `keys`, `format`,
-# `workspace`, `event_type`, `event_id`, `order_key` and `payload`.
+# Exchanges of other services whose messages become events, as in docs/guides/sources.md. The fields are `exchange`,
+# `keys`, `format`, `workspace`, `event_type`, `event_id`, `order_key` and `payload`.
 # @schema {items: {type: object, required: [exchange, workspace]}}
 sources: []
 
@@ -353,7 +353,7 @@ existingSecrets:
     passwordKey: ""
 # Values that the chart stores in a Secret.
 secrets:
-  # URL of RabbitMQ, amqp:// or amqps://. Required unless it comes from another place, see "Provide the secrets".
+  # URL of RabbitMQ, amqp:// or amqps://. Required unless it comes from another place; see README.md.
   amqp-url: ""
   # User for RabbitMQ, if it is not in the URL.
   amqp-username: ""

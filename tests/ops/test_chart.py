@@ -4,6 +4,7 @@ import functools
 import ipaddress
 import json
 import re
+import runpy
 import subprocess
 import sys
 import tempfile
@@ -344,18 +345,31 @@ class Table(unittest.TestCase):
         done = subprocess.run([sys.executable, TOP / "helm/values-table", "--check"], capture_output=True, text=True)
         self.assertEqual(done.returncode, 0, done.stderr)
 
+    def test_the_readme_names_every_top_level_value(self):
+        listed = read(f"{CHART}/README.md").split("<!-- values -->")[1]
+        self.assertLessEqual(set(load(f"{CHART}/values.yaml")), set(re.findall(r"`(\w+)`", listed)))
+
     def test_every_value_is_described(self):
-        rows = set(re.findall(r"^\| `([\w.-]+)` \|", read(f"{CHART}/README.md"), re.M))
+        self.assertEqual(undescribed(read(f"{CHART}/values.yaml")), [])
 
-        def leaves(values, path=()):
-            for key, value in values.items():
-                value_path = (*path, key)
-                if isinstance(value, dict) and value and ".".join(value_path) not in rows:
-                    yield from leaves(value, value_path)
-                else:
-                    yield ".".join(value_path)
+    def test_values_without_a_description_are_found(self):
+        text = "a: 1\n# B.\nb:\n  # C.\n  c: {any: 1}\n  d: 1\n  # @schema {minimum: 0}\n  e: 1\n"
+        self.assertEqual(undescribed(text), ["a", "b.d", "b.e"])
 
-        self.assertLessEqual(set(leaves(load(f"{CHART}/values.yaml"))), rows)
+
+def undescribed(text):
+    """Returns the keys of a values.yaml that lack a description. A map without comments inside is one value."""
+    comments = runpy.run_path(str(TOP / "helm/values-table"))["described"](text)
+
+    def missing(values, parent):
+        for key, value in values.items():
+            path = (*parent, key)
+            if path not in comments or not comments[path].meaning:
+                yield ".".join(path)
+            if any(other[:-1] == path for other in comments):
+                yield from missing(value, path)
+
+    return list(missing(yaml.safe_load(text), ()))
 
 
 if __name__ == "__main__":

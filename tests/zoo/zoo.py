@@ -345,17 +345,15 @@ def print_result(visit):
 
 
 def table(visits):
-    lines = [
-        "| receiver | keep-alive | restart | events | pauses | reconnects | repeats | refused by the restart | cut off by it | failed attempts |",
-        "|---|---|---|---|---|---|---|---|---|---|",
-    ]
+    lines = ["| receiver | restart | incidents |", "|---|---|---|"]
     for visit in visits:
         receiver = visit.keeper.receiver
-        keep = {0: "closes after each", None: "no limit"}.get(receiver.keep_alive, f"{receiver.keep_alive} s")
-        lines.append(
-            f"| {receiver.about} | {keep} | {receiver.restarted_by()} | {len(visit.published):,} | {len(visit.pauses)} | "
-            f"{visit.reconnects} | {visit.repeats} | {len(visit.refused)} | {len(visit.cut)} | {len(visit.failed)} |"
-        )
+        counts = {
+            "reconnects": visit.reconnects, "repeats": visit.repeats, "refused": len(visit.refused),
+            "cut off": len(visit.cut), "other failed attempts": len(visit.failed),
+        }
+        incidents = "; ".join(f"{name}: {count}" for name, count in counts.items() if count)
+        lines.append(f"| {receiver.about} | {receiver.restarted_by()} | {incidents or 'none'} |")
     return "\n".join(lines)
 
 
