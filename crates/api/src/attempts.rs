@@ -48,8 +48,8 @@ pub struct AttemptView {
     pub outcome: &'static str,
     /// The HTTP status code of the response. Null if there was no response.
     pub status: Option<u16>,
-    /// Why the attempt failed: `timeout`, `dns`, `connect`, `tls`, `protocol`, `status` or `blocked`. Why the event was
-    /// skipped: `unsubscribed` or `erased`.
+    /// Why the attempt failed: `timeout`, `dns`, `connect`, `tls`, `protocol`, `status`, `blocked` or `auth`. Why the
+    /// event was skipped: `unsubscribed` or `erased`.
     pub reason: Option<&'static str>,
     /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`.
     pub response_excerpt: String,
@@ -185,7 +185,7 @@ impl From<LogReach> for ReachView {
         ("status" = Option<String>, Query, nullable = false, pattern = "^([1-5]xx|[1-5][0-9][0-9])?$",
             description = "Only return attempts with this HTTP status, such as `404`, or a class of them, such as `5xx`."),
         ("reason" = Option<String>, Query, nullable = false,
-            pattern = "^(timeout|dns|connect|tls|protocol|status|blocked|unsubscribed|erased)?$",
+            pattern = "^(timeout|dns|connect|tls|protocol|status|blocked|auth|unsubscribed|erased)?$",
             description = "Only return attempts that failed, or events that were skipped, for this reason."),
         ("event_type" = Option<String>, Query, nullable = false,
             description = "Only return attempts for events of this type."),

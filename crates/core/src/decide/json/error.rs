@@ -14,7 +14,7 @@ pub struct JsonError {
     pub at: usize,
 }
 
-/// What can be wrong with a document. `docs/reference/events.md` quotes the messages.
+/// What can be wrong with a document.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum ErrorKind {
     /// There are no bytes.
