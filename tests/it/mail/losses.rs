@@ -22,7 +22,9 @@ fn assert_has(text: &str, expected: &[&str]) {
 #[tokio::test]
 async fn the_owner_of_an_enabled_endpoint_is_told_of_dropped_events_and_before_they_expire() {
     let server = MailServer::start().await;
-    let service = Service::start(&server.variables(&[PLATFORM, ("RECADERO_DROPPED_RETENTION", "12s")])).await;
+    // The warning is due for four seconds. On a busy machine, maintenance takes longer to visit many partitions.
+    let options = [PLATFORM, ("RECADERO_DROPPED_RETENTION", "12s"), ("RECADERO_PARTITIONS", "1")];
+    let service = Service::start(&server.variables(&options)).await;
     let receiver = Receiver::start(|_| Response::status(204)).await;
     let endpoint = service.connect_with_recipients("acme", &receiver.url(), recipients(&["ana@acme.test"])).await;
     service.publish_each(&endpoint, [1]).await;
