@@ -6,22 +6,11 @@ mod receivers;
 mod snippets;
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Command;
 
 /// The path of a file in `docs/examples`.
 fn example(name: &str) -> String {
     format!("{}/docs/examples/{name}", env!("CARGO_MANIFEST_DIR"))
-}
-
-/// Whether a program is installed. Panics if it is not and `tests/run` is used, which installs all of them.
-fn is_installed(program: &str) -> bool {
-    let installed = Command::new("sh").args(["-c", &format!("command -v {program}")]).stdout(Stdio::null()).status();
-    let installed = installed.is_ok_and(|status| status.success());
-    assert!(installed || std::env::var_os("RECADERO_TEST_LANGUAGES").is_none(), "{program} is not installed");
-    if !installed {
-        eprintln!("skipped: {program} is not installed");
-    }
-    installed
 }
 
 /// Cargo's target directory.

@@ -8,7 +8,7 @@ use recadero::webhook::sign::Secret;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use super::{build_go, build_rust_example, example, is_installed};
+use super::{build_go, build_rust_example, example};
 use crate::delivery::hmac;
 use crate::rig::guard::{self, Guarded};
 use crate::rig::ports::Port;
@@ -102,18 +102,13 @@ async fn examples(directory: &Path) -> Vec<Example> {
         let arguments = arguments.iter().map(ToString::to_string).collect();
         Example { program, arguments }
     };
-    let mut examples = vec![
+    vec![
         of(python().await, &[&example("receiver.py")]),
         of("node".into(), &[&example("receiver.js")]),
         of(build_rust_example("receiver"), &[]),
-    ];
-    if is_installed("php") {
-        examples.push(of("php".into(), &["-S", "127.0.0.1:PORT", &example("receiver.php")]));
-    }
-    if is_installed("go") {
-        examples.push(of(build_go(&example("receiver.go"), directory.join("receiver")), &[]));
-    }
-    examples
+        of("php".into(), &["-S", "127.0.0.1:PORT", &example("receiver.php")]),
+        of(build_go(&example("receiver.go"), directory.join("receiver")), &[]),
+    ]
 }
 
 /// A running example receiver.
@@ -302,18 +297,12 @@ async fn console_snippets(scheme: &str, directory: &Path) -> Vec<Example> {
         let folder = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/console/templates/console/snippets");
         format!("{folder}/{scheme}.{extension}")
     };
-    let mut snippets = vec![
+    vec![
         Example { program: python().await, arguments: vec![path("py")] },
         Example { program: "node".into(), arguments: vec![path("js")] },
-    ];
-    if is_installed("php") {
-        let arguments = vec!["-S".to_owned(), "127.0.0.1:PORT".to_owned(), path("php")];
-        snippets.push(Example { program: "php".into(), arguments });
-    }
-    if is_installed("go") {
-        snippets.push(Example { program: build_go(&path("go"), directory.join(scheme)), arguments: Vec::new() });
-    }
-    snippets
+        Example { program: "php".into(), arguments: vec!["-S".to_owned(), "127.0.0.1:PORT".to_owned(), path("php")] },
+        Example { program: build_go(&path("go"), directory.join(scheme)), arguments: Vec::new() },
+    ]
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
