@@ -18,9 +18,12 @@ jobs:
     runs-on: ubuntu-24.04
     # tests/run installs Debian's packages.
     container: rust:1-bookworm
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
+        with:
+          # The long tier builds an earlier release.
+          fetch-depth: 0
       - uses: mamba-org/setup-micromamba@v2
       - uses: taiki-e/install-action@nextest
       - run: rustup component add clippy rustfmt
