@@ -8,7 +8,7 @@ const { after, before, describe } = require("node:test");
 
 const { launch } = require("./rig/browser");
 
-const FILES = [
+const FILES = process.env.RECADERO_TEST_CONSOLE_FILES?.split(",") ?? [
     "story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
     "batches",
 ];

@@ -22,7 +22,9 @@ use super::ports::Port;
 const SHARED_URL: &str = "RECADERO_TEST_AMQP_URL";
 /// The directory in which its virtual hosts are claimed.
 const SHARED_CLAIMS: &str = "RECADERO_TEST_AMQP_CLAIMS";
-/// The number of virtual hosts of a shared node, also in `tests/run`. If none is left, a test starts its own node.
+/// The number of virtual hosts of that node. `tests/run` reads this line.
+const VHOSTS_PER_RUN: usize = 400;
+/// The number of virtual hosts of a node that the tests of one process share. If none is left, a test starts its own.
 const VHOSTS: usize = 150;
 /// The number of virtual hosts if each test runs in its own process. Each of them makes the start longer.
 const VHOSTS_PER_TEST: usize = 4;
@@ -64,7 +66,7 @@ impl Rabbit {
     pub async fn shared() -> Self {
         static NODE: OnceCell<Node> = OnceCell::const_new();
         let (base, claims, vhosts) = match (std::env::var(SHARED_URL), std::env::var_os(SHARED_CLAIMS)) {
-            (Ok(url), Some(claims)) => (url, PathBuf::from(claims), VHOSTS),
+            (Ok(url), Some(claims)) => (url, PathBuf::from(claims), VHOSTS_PER_RUN),
             _ => {
                 // cargo-nextest sets this variable, and runs each test in its own process.
                 let vhosts = if std::env::var_os("NEXTEST").is_some() { VHOSTS_PER_TEST } else { VHOSTS };
@@ -74,7 +76,9 @@ impl Rabbit {
         };
         match claim(&claims, vhosts) {
             Some(vhost) => Self { url: format!("{base}/{vhost}"), own: None },
-            None => Self::start().await,
+            None if vhosts < VHOSTS_PER_RUN => Self::start().await,
+            // A private node for every further test would multiply the time of a run, and nobody would see why.
+            None => panic!("all {vhosts} virtual hosts are used; raise VHOSTS_PER_RUN in {}", file!()),
         }
     }
 
