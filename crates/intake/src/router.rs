@@ -3,9 +3,9 @@
 //! Each batch is received, appended, made durable, and acknowledged as a whole. Unacknowledged messages stay with
 //! RabbitMQ. If a router stops at any point, RabbitMQ redelivers them in order, and the store recognises the ids that
 //! it already has. A router therefore has nothing to save and nothing to undo. Messages that can never be delivered are
-//! published to `recadero.rejected` in parallel, and no event waits for them; see `consume/rejecter.rs`.
+//! published to `recadero.rejected` in parallel, and no event waits for them; see `rejecter.rs`.
 //!
-//! Small batches that follow each other closely share an acknowledgement; see `consume/session.rs`.
+//! Small batches that follow each other closely share an acknowledgement; see `session.rs`.
 //!
 //! There are two kinds of errors:
 //!
@@ -20,14 +20,13 @@
 //!   the socket, so this would save almost nothing.
 //! - Requeueing messages. A message that is returned explicitly could end up behind later ones.
 
-mod options;
-
 use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::Broker;
-use recadero_core::decide::event_types::PlansByType;
+use recadero_core::decide::event_types::{EventTypes, PlansByType};
+use recadero_core::decide::policy::Plans;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::BrokerError;
 use recadero_core::store;
@@ -36,7 +35,6 @@ use recadero_core::store::{AppendStore, StoreError};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-pub use self::options::{Options, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use crate::batch::{AppendContext, Batch, Decoder, Quarantine};
 use crate::condition_tally::ConditionTally;
 use crate::event_buffer::EventBuffer;
@@ -46,6 +44,10 @@ use crate::rejecter::{Progress, Rejecter};
 use crate::routings::RoutingCache;
 use crate::session::{Context, Incoming, Session};
 
+/// How long a router holds messages that the store does not accept.
+pub const STORE_WAIT_MAX: Duration = Duration::from_secs(60);
+/// An event for more lanes is appended in parts. Redis executes no other command during an append.
+pub const WHOLE_LANES_MAX: usize = 128;
 /// Maximum number of events in a batch.
 pub(crate) const BATCH_MAX: usize = 256;
 /// If RabbitMQ delivers nothing for this long, another process's router is probably the active consumer, and takes care
@@ -54,6 +56,33 @@ const IDLE_AFTER: Duration = Duration::from_secs(10);
 /// The shortest and longest delay before the store or RabbitMQ is tried again.
 const BACKOFF_MIN: Duration = Duration::from_millis(100);
 const BACKOFF_MAX: Duration = Duration::from_secs(5);
+
+/// The settings of a router.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// The index of the queue to consume.
+    pub queue: usize,
+    /// Maximum number of unacknowledged events (`RECADERO_AMQP_PREFETCH`).
+    ///
+    /// Lower it only while the queue is empty. When a router is lost, a quorum queue puts its messages back in front of
+    /// all others. But if the next router fails too, its messages are put *behind* those of the first one that it had
+    /// not yet received. The order is only kept if it had received all of them.
+    pub prefetch: u16,
+    /// Maximum body size (`RECADERO_MAX_EVENT_BYTES`).
+    pub event_bytes_max: usize,
+    /// The number of partitions (`RECADERO_PARTITIONS`).
+    pub partitions: u16,
+    /// The accepted event types.
+    pub types: Arc<EventTypes>,
+    /// The plans that include webhooks.
+    pub plans: Plans,
+    /// See [`STORE_WAIT_MAX`].
+    pub store_wait_max: Duration,
+    /// See [`WHOLE_LANES_MAX`].
+    pub whole_lanes_max: usize,
+    /// Seeds the jitter of the delays. Must differ between routers.
+    pub seed: u64,
+}
 
 /// Moves events from one queue to the store.
 pub struct Router {

@@ -4,7 +4,7 @@
 //! first known one decides.
 //!
 //! The detail never contains the URL, which may hold the customer's secrets, or an address that a host name resolved
-//! to. `send/dial_log.rs` names the addresses that may be shown.
+//! to. `dial_log.rs` names the addresses that may be shown.
 
 use std::error::Error;
 use std::io;

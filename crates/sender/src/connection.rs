@@ -1,6 +1,6 @@
 //! The state of one connection, shared by the stream that carries its bytes and the attempts that use it.
 //!
-//! Whether a request may be repeated (`send/repeat.rs`) depends on whether its connection was reused and whether a byte
+//! Whether a request may be repeated (`repeat.rs`) depends on whether its connection was reused and whether a byte
 //! of the response arrived. hyper-util's pool does not report the first, and hyper does not report the second, so the
 //! connection records both.
 

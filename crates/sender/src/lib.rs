@@ -5,7 +5,7 @@
 //!
 //! # Repeated requests
 //!
-//! A request is sent a second time only if its reused connection ended before a response began (`send/repeat.rs`,
+//! A request is sent a second time only if its reused connection ended before a response began (`repeat.rs`,
 //! reasons in `docs/design.md#repeats-on-reused-connections`). The repeat uses a new connection and counts towards
 //! the same time limit, except that the wait on a silent connection does not count. The receiver may have read both
 //! requests, which at-least-once delivery allows.
@@ -13,11 +13,11 @@
 //! Nothing else sends a request twice:
 //!
 //! - Redirects are not followed.
-//! - The body is a stream that cannot be cloned (`send/body.rs`), so no layer of the client can send it again.
+//! - The body is a stream that cannot be cloned (`body.rs`), so no layer of the client can send it again.
 //! - hyper-util's pool retries a request if the pooled connection turns out to be closed, but only while the request is
 //!   still in the connection's queue and not yet encoded. Once hyper has taken it from the queue, a failure does not
 //!   return it (`TrySendError::message` is `None`).
-//! - A receiver that speaks only HTTP/2 needs a second connection (`send/connect.rs`). It is opened before any part of
+//! - A receiver that speaks only HTTP/2 needs a second connection (`connect.rs`). It is opened before any part of
 //!   the request is sent.
 
 use std::fmt;

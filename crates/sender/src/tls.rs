@@ -33,7 +33,7 @@ pub enum SetupError {
     ExtraRoots(String),
 }
 
-/// The TLS configuration of deliveries, without protocols. `send/connect.rs` adds those.
+/// The TLS configuration of deliveries, without protocols. `connect.rs` adds those.
 pub fn config(extra_pem: Option<&[u8]>) -> Result<ClientConfig, SetupError> {
     let system = rustls_native_certs::load_native_certs().certs;
     let roots = roots(system, extra_pem)?;
