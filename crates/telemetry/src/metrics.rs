@@ -123,7 +123,7 @@ impl Metrics {
         let dropped = make.counters("events_dropped_total", "Events dropped without being delivered", &["reason"]);
         let postponed = make.counters(
             "deliveries_postponed_total",
-            "Events returned to their lane without an attempt, because the process lacked a resource",
+            "Events returned to their lane without an attempt, for lack of a resource, the proxy or the name servers",
             &["reason"],
         );
         let skipped = make.counters("events_skipped_total", "Events skipped without an attempt", &["reason"]);
