@@ -24,11 +24,7 @@ jobs:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
-      - name: Install the compiler for arm64
-        run: |
-          rustup target add aarch64-unknown-linux-gnu
-          sudo apt-get update
-          sudo apt-get install --yes gcc-aarch64-linux-gnu
+      - run: deploy/install-arm64-compiler
       - run: deploy/release "$GITHUB_REF_NAME" --target x86_64-unknown-linux-gnu --target aarch64-unknown-linux-gnu
       - run: deploy/publish "$GITHUB_REF_NAME" "ghcr.io/${GITHUB_REPOSITORY_OWNER,,}"
         env:
