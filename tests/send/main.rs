@@ -379,6 +379,7 @@ async fn a_forbidden_address_is_never_dialled() {
     }
     let attempted = closed(Arc::new(resolving_to("::ffff:127.0.0.1"))).post(&format!("http://a.example:{port}")).await;
     assert_failed(&attempted, FailureReason::Blocked, "loopback");
+    assert_failed(&attempted, FailureReason::Blocked, "RECADERO_ALLOW_NETS");
     assert_eq!(inside.connections(), 0);
 }
 

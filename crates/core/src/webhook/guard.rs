@@ -132,7 +132,7 @@ pub enum ResolveError {
     #[error("the host name has no address")]
     NoAddress,
     /// Every address is forbidden. Contains the kind of the first one.
-    #[error("the host name resolves to {0}")]
+    #[error("the host name resolves to {0}; use a public one, or ask the operator to add it to RECADERO_ALLOW_NETS")]
     Blocked(Blocked),
     /// This process lacks a resource that the lookup needs.
     #[error("the host name could not be looked up")]
