@@ -16,11 +16,16 @@
 //!
 //! `docs/reference/contract.md` defines the behaviour. `ARCHITECTURE.md` has the invariants and a map of the code.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 pub mod app;
 mod asyncapi;
+#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
 pub mod cli;
+#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
 pub mod command;
 pub mod config;
+#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
 pub mod dev;
 mod input;
 pub mod public_port;

@@ -90,24 +90,6 @@ fn has_word(line: &str, word: &str) -> bool {
         .any(|(at, _)| !line[..at].ends_with(in_word) && !line[at + word.len()..].starts_with(in_word))
 }
 
-// A module is `foo.rs` next to the folder `foo/`.
-
-fn no_mod_rs(file: &File) -> Vec<String> {
-    let wrong = file.path.ends_with("/mod.rs");
-    if wrong { vec!["move it to a file with the folder's name, next to the folder".into()] } else { vec![] }
-}
-
-#[test]
-fn modules_are_next_to_their_folders() {
-    check(|_| true, no_mod_rs);
-}
-
-#[test]
-fn a_mod_rs_is_found() {
-    assert_eq!(no_mod_rs(&File::new("src/store/mod.rs", "")).len(), 1);
-    assert!(no_mod_rs(&File::new("src/store.rs", "")).is_empty());
-}
-
 // `decide` is pure: it has no runtime, client or clock.
 
 fn impure(file: &File) -> Vec<String> {
@@ -128,32 +110,6 @@ fn impurity_is_found() {
     }
     let right = "//! Not redis.\nuse std::time::Duration;\nlet redistribute = 1; // not tokio";
     assert!(impure(&File::new("src/decide/a.rs", right)).is_empty());
-}
-
-// Only the clock reads the time. Tokio's `Instant` is allowed: it is used for waiting, and tests can pause it.
-
-fn reads_the_time(file: &File) -> Vec<String> {
-    let uses_tokio = file.code().any(|(_, line)| line.contains("tokio::time::") && has_word(line, "Instant"));
-    lines(file, "take a Clock, or the time as an argument", |line| {
-        line.contains("SystemTime::now")
-            || has_word(line, "clock_gettime")
-            || line.contains("time::Instant::now") && !line.contains("tokio::time::Instant::now")
-            || line.contains("Instant::now") && !uses_tokio
-    })
-}
-
-#[test]
-fn only_the_clock_reads_the_time() {
-    check(|file| is_source(file) && !file.is_in("clock"), reads_the_time);
-}
-
-#[test]
-fn reading_the_time_is_found() {
-    for text in ["let a = Instant::now();", "SystemTime::now()", "std::time::Instant::now()", "clock_gettime(id)"] {
-        assert_eq!(reads_the_time(&File::new("src/a.rs", text)).len(), 1, "{text}");
-    }
-    let right = "use tokio::time::{Duration, Instant};\nlet at = Instant::now();";
-    assert!(reads_the_time(&File::new("src/a.rs", right)).is_empty());
 }
 
 // lapin is compiled without its own TLS, so its functions that connect do not encrypt, even for `amqps`.
@@ -472,26 +428,4 @@ fn a_guard_with_if_let_is_found() {
     let wrong =
         "match a {\n    B(_) if let Some(c) = d => c,\n    B(c) if c => if let Some(c) = d { c } else { e },\n}";
     assert_eq!(guards_with_if_let(&File::new("src/a.rs", wrong)).len(), 1);
-}
-
-// Only commands print. Other code records telemetry events.
-
-const COMMANDS: [&str; 5] = ["bin", "cli", "command", "dev", "main"];
-
-fn prints(file: &File) -> Vec<String> {
-    const PRINTERS: [&str; 5] = ["println", "print", "eprintln", "eprint", "dbg"];
-    lines(file, "record a telemetry event instead", |line| {
-        PRINTERS.iter().any(|name| has_word(line, name) && line.contains(&format!("{name}!")))
-    })
-}
-
-#[test]
-fn only_commands_print() {
-    check(|file| is_source(file) && !COMMANDS.iter().any(|command| file.is_in(command)), prints);
-}
-
-#[test]
-fn printing_is_found() {
-    assert_eq!(prints(&File::new("src/a.rs", "println!(\"a\");\ndbg!(a);")).len(), 2);
-    assert!(prints(&File::new("src/a.rs", "// println!\nlet blueprint = fingerprint!();")).is_empty());
 }

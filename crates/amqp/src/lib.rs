@@ -21,6 +21,8 @@
 //! the delivery tags of a lost connection, although RabbitMQ has already requeued their messages. See
 //! `docs/design.md#one-active-consumer`.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 mod content_header;
 mod entity;
 mod error;

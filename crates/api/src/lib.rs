@@ -9,6 +9,8 @@
 //! Rejected: a validation crate that derives the checks of fields. Each error must name the field, say what to do and
 //! carry the contract's code.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 use std::sync::Arc;
 
 use axum::extract::DefaultBodyLimit;

@@ -8,6 +8,8 @@
 //! extractors of `api::path` check access before a handler runs. Handlers call methods of [`Api`].
 //! If they fail with a [`Problem`], `error_page` explains it.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 use std::sync::Arc;
 
 use axum::Router;

@@ -3,6 +3,8 @@
 //!
 //! `ARCHITECTURE.md` has the map of all crates.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 pub mod backoff;
 pub mod batching;
 pub mod broker;

@@ -19,6 +19,8 @@
 //! - An attempt starts only well within its lease.
 //! - The rules are in `decide`: what counts as delivered, and what follows a failure.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 pub mod announce;
 mod batches;
 mod claims;

@@ -5,6 +5,8 @@
 //!
 //! Rejected: several consumers on one queue, or one task per event. Both are simpler, but lose the order.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 mod batch;
 mod condition_tally;
 mod event_buffer;

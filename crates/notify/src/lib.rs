@@ -7,6 +7,8 @@
 //! Rejected: sending from the task that disables the endpoint, because a crash would silence it
 //! (docs/design.md#notices).
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 mod channel_backoff;
 pub mod mail;
 pub mod outcome;

@@ -13,6 +13,8 @@
 //! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
 //! - `format` says which releases can use the data, and [`migrate`] brings it to the newest format.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 mod admin;
 mod all_partitions;
 mod append;

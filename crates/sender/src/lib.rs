@@ -20,6 +20,8 @@
 //! - A receiver that speaks only HTTP/2 needs a second connection (`connect.rs`). It is opened before any part of
 //!   the request is sent.
 
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
 use std::fmt;
 use std::pin::Pin;
 use std::sync::Arc;
