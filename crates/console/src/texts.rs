@@ -14,7 +14,7 @@ use recadero_core::decide::event::RejectReason;
 use recadero_core::failures::FailureCause;
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::sign::Mistake;
-pub use recadero_core::wording::Locale;
+use recadero_core::wording::Locale;
 
 mod audit;
 mod batches;

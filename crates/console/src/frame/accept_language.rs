@@ -1,6 +1,6 @@
 //! The language that a browser prefers.
 
-use crate::texts::Locale;
+use recadero_core::wording::Locale;
 
 /// Selects a language by the header `Accept-Language` (RFC 9110): English unless the browser prefers Spanish.
 pub fn preferred_locale(accept_language: &str) -> Locale {

@@ -9,13 +9,14 @@ use axum::response::{IntoResponse, Response};
 use recadero_api::{Api, Caller, Problem};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::text::{escape_invisible, is_invisible};
+use recadero_core::wording::Locale;
 
 use super::assets;
 use super::flash::{self, Flash};
 use super::request_context::RequestContext;
 use crate::access::form;
 use crate::access::session::Session;
-use crate::texts::{Locale, Texts};
+use crate::texts::Texts;
 
 /// What the templates know as `page`.
 #[derive(Clone)]

@@ -1,8 +1,9 @@
 //! Problems in a person's language.
 
 use recadero_api::{Code, Problem, ProblemReason};
+use recadero_core::wording::Locale;
 
-use crate::texts::{Locale, Texts, sentence_case};
+use crate::texts::{Texts, sentence_case};
 
 /// A problem that the console itself finds.
 pub fn new(code: Code, reason: ProblemReason) -> Problem {

@@ -11,6 +11,7 @@ use cookie::{Cookie, SameSite};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Api, Caller, ConsoleOptions, Problem};
 use recadero_core::decide::input::typed;
+use recadero_core::wording::Locale;
 use url::Url;
 
 use super::accept_language::preferred_locale;
@@ -18,7 +19,6 @@ use super::flash::{self, Flash};
 use crate::CONSOLE_PATH;
 use crate::access::customer_view;
 use crate::access::session::{Credential, NewSession, Session};
-use crate::texts::Locale;
 
 /// The session's cookie. Over https it has another name, see [`RequestContext::cookie_name`].
 pub const SESSION: &str = "recadero_session";

@@ -268,7 +268,7 @@ pub fn percentile_bucket(hours: &[HourStats], percent: u64) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::texts::Locale;
+    use recadero_core::wording::Locale;
 
     #[test]
     fn the_rate_is_rounded_down_and_100_means_all() {
