@@ -1,7 +1,7 @@
 //! The OpenAPI 3.1 document at `/openapi.json`, and the headers of the page to try the API at `/docs`.
 //!
 //! The document is generated from the handlers' annotations. What all operations have in common, authentication and
-//! error responses, is added here. The page itself is a parameter, because its assets take long to compile.
+//! error responses, is added here.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

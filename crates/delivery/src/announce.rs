@@ -80,7 +80,7 @@ impl ReadyNotifier for Announcer {
     }
 }
 
-// For callers that do not import the trait. Routers call the trait's methods.
+// Programs written against earlier releases call these without the trait. Routers call the trait's methods.
 impl Announcer {
     /// See [`ReadyNotifier::may_reserve`].
     pub fn may_reserve(&self, partition: Partition) -> bool {

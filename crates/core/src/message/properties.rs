@@ -2,7 +2,7 @@
 //!
 //! A rejected message must keep all of its properties, so these types can hold everything that a broker sends.
 //!
-//! Rejected: the types of an AMQP client. `recadero dev` would have to compile the client.
+//! Rejected: the types of an AMQP client. The rules would depend on that client.
 
 use std::collections::BTreeMap;
 

@@ -8,8 +8,8 @@ use recadero_core::keyed_permits::{KeyedPermits, Permit};
 use crate::descriptors;
 use crate::resolve::SOCKETS_PER_LOOKUP;
 
-/// The maximum number of concurrent lookups. The name servers of ten thousand endpoints may stop answering at the same
-/// time without delaying others (`docs/reference/contract.md`, section 3, *Isolation*).
+/// The maximum number of concurrent lookups. Some remain if the name servers of ten thousand endpoints stop answering at
+/// the same time.
 const LOOKUPS_MAX: usize = 12_288;
 
 /// Lookups may use one in this many of the process's file descriptors.
