@@ -8,6 +8,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::routing::get;
 use recadero::api::serve;
+use recadero::decide::attempt::FailureReason;
 use recadero::decide::event_types::EventTypes;
 use recadero::observe::health::{Health, Roles, ops_routes};
 use recadero::observe::metrics::Metrics;
@@ -33,6 +34,15 @@ async fn the_openapi_document_lists_the_configured_event_types() {
     for (schema, field) in [("NewEndpoint", "url"), ("EndpointChange", "url"), ("NewEvent", "event_type")] {
         let reference = schemas[schema]["properties"][field]["$ref"].as_str().unwrap();
         assert!(["#/components/schemas/EventTypeName", "#/components/schemas/EndpointUrl"].contains(&reference));
+    }
+}
+
+#[tokio::test]
+async fn the_openapi_document_names_every_reason_of_a_failure() {
+    let document = Service::start(StoreKind::Memory).await.get("/openapi.json").await.body;
+    let text = document["components"]["schemas"]["Attempt"]["properties"]["reason"]["description"].as_str().unwrap();
+    for reason in FailureReason::ALL {
+        assert!(text.contains(&format!("`{reason}`")), "{reason}: {text}");
     }
 }
 

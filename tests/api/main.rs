@@ -30,6 +30,7 @@ mod access;
 mod audit;
 mod batches;
 mod client_certificates;
+mod client_limits;
 mod conditions;
 mod console;
 mod console_url;

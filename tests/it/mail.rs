@@ -324,6 +324,20 @@ async fn a_mail_server_that_hangs_times_out_and_is_tried_again() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_message_that_is_never_confirmed_is_sent_twice_and_then_given_up() {
+    let server = MailServer::start().await;
+    let service = Service::start(&server.variables(&[])).await;
+    let endpoint = service.connect_with_recipients("acme", &closed_url(), recipients(&["ana@acme.test"])).await;
+    server.smtp.set_faults(&["TAKEN hang"]);
+    service.disable(&endpoint).await;
+    until("the first try fails", TIMEOUT, async || outcomes(&service.process, "failed").await == 1.0).await;
+    server.wait_for(2).await;
+    until("the e-mail is given up", TIMEOUT, async || outcomes(&service.process, "given_up").await == 1.0).await;
+    assert_eq!(server.smtp.mails().len(), 2);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_refused_recipient_does_not_affect_the_others() {
     let server = MailServer::start().await;
     let service = Service::start(&server.variables(&[])).await;

@@ -260,7 +260,16 @@ async fn an_idle_connection_is_closed_if_it_blocks_another() {
 
 #[tokio::test]
 async fn two_processes_do_not_lock_each_other_out_of_pythons_http_server() {
-    let receiver = serial_receiver(&OK.replace("OK", "OK\r\nServer: BaseHTTP/0.6 Python/3.11.2")).await;
+    assert_two_processes_reach("BaseHTTP/0.6 Python/3.11.2").await;
+}
+
+#[tokio::test]
+async fn two_processes_do_not_lock_each_other_out_of_perls_http_daemon() {
+    assert_two_processes_reach("libwww-perl-daemon/6.16").await;
+}
+
+async fn assert_two_processes_reach(server: &str) {
+    let receiver = serial_receiver(&OK.replace("OK", &format!("OK\r\nServer: {server}"))).await;
     let setup = Setup::with_timeout(Duration::from_secs(3));
     for sender in &[setup.sender(), setup.sender()] {
         assert_delivered(&post(sender, &receiver.url()).await, false);
