@@ -1,7 +1,7 @@
 //! Shows that the comparison with the memory store finds bugs in the Lua scripts. It takes some minutes:
 //!
 //! ```text
-//! cargo test --features testing --test it -- --ignored --nocapture every_bug_in_a_script_is_found
+//! cargo test --profile long-tests --features testing --test it -- --ignored --nocapture every_bug_in_a_script_is_found
 //! ```
 
 use std::collections::BTreeMap;
@@ -13,185 +13,202 @@ use std::thread::ScopedJoinHandle;
 
 use super::{MUTATION_SEEDS, batches};
 
-/// The seeds up to this one are tried for a bug that [`MUTATION_SEEDS`] miss. Any new operation changes what a seed finds.
+/// The seeds up to this one are tried for a bug that its own seed misses. Any new operation changes what a seed finds.
+/// The test prints the seed that finds each bug. Recording it makes the next run shorter.
 const SEEDS_MAX: u64 = 40;
 
-/// A text that occurs in exactly one place, and the wrong text in its place.
-const BUGS: &[(&str, &str)] = &[
+/// The seed that is tried first, a text that occurs in exactly one place, and the wrong text in its place.
+type Bug = (u64, &'static str, &'static str);
+
+const BUGS: &[Bug] = &[
     // append
-    ("if workspace.is_outdated then return APPEND_OUTDATED end", ""),
-    ("if seen[digest] then return APPEND_DUPLICATE end", ""),
-    ("if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then", "if outcome == APPEND_STORED then"),
-    ("and outcome ~= APPEND_PARTIAL then", "then"),
-    ("if stored_until ~= event.part_after and not seen[digest] then", "if false then"),
-    ("lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
-    ("endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
-    ("endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
+    (61, "if workspace.is_outdated then return APPEND_OUTDATED end", ""),
+    (61, "if seen[digest] then return APPEND_DUPLICATE end", ""),
+    (61, "if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then", "if outcome == APPEND_STORED then"),
+    (61, "and outcome ~= APPEND_PARTIAL then", "then"),
+    (61, "if stored_until ~= event.part_after and not seen[digest] then", "if false then"),
+    (61, "lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
+    (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
+    (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
     // hand_over
-    ("if is_leased(lane) then return {'leased', 0} end", ""),
+    (2, "if is_leased(lane) then return {'leased', 0} end", ""),
     (
+        2,
         "local function was_delivered(event) return event.seq <= last_seq",
         "local function was_delivered(event) return event.seq < last_seq",
     ),
-    ("for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
-    ("is_unfinished or first and was_delivered(first)", "is_unfinished"),
+    (2, "for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
+    (2, "is_unfinished or first and was_delivered(first)", "is_unfinished"),
     // restore
-    ("if is_leased(lane) and not only_counts then", "if false then"),
-    ("if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
-    ("if delivered[lane_of(event.contact, targets)] > event.seq then return true end", ""),
-    ("if generations[i].first_seq <= event.seq then", "if true then"),
-    ("waiting_events + restored < policy.backlog_events", "true"),
-    ("push_ahead(event.seq)", "push_ahead(0)"),
-    ("seq_of(head) < oldest_seq then end_lease(lane) else", "seq_of(head) < oldest_seq then clear_head(lane) else"),
-    ("while newest and seq_of(newest) > seq do", "while false do"),
-    ("call('LREM', endpoint.drops, -1,", "call('LREM', endpoint.dropped_bodies .. '-', -1,"),
-    ("math.max(event.at_ms, list.restored_ms)", "event.at_ms"),
-    ("is_skipped and delivered_below(lane) or read_attempt", "read_attempt"),
-    ("lane.delivered_below = delivered.seq + 1", "lane.delivered_below = 1"),
-    ("if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
+    (61, "if is_leased(lane) and not only_counts then", "if false then"),
+    (61, "if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
+    (61, "if delivered[lane_of(event.contact, targets)] > event.seq then return true end", ""),
+    (61, "if generations[i].first_seq <= event.seq then", "if true then"),
+    (61, "waiting_events + restored < policy.backlog_events", "true"),
+    (61, "push_ahead(event.seq)", "push_ahead(0)"),
+    (61, "seq_of(head) < oldest_seq then end_lease(lane) else", "seq_of(head) < oldest_seq then clear_head(lane) else"),
+    (9, "while newest and seq_of(newest) > seq do", "while false do"),
+    (61, "call('LREM', endpoint.drops, -1,", "call('LREM', endpoint.dropped_bodies .. '-', -1,"),
+    (104, "math.max(event.at_ms, list.restored_ms)", "event.at_ms"),
+    (61, "is_skipped and delivered_below(lane) or read_attempt", "read_attempt"),
+    (61, "lane.delivered_below = delivered.seq + 1", "lane.delivered_below = 1"),
+    (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
     // held events and warnings of drops
-    ("if holds and waits then", "if false then"),
-    ("request.is_last_attempt == 1 and not holds", "request.is_last_attempt == 1 and (not holds or is_disabled == 1)"),
-    ("(reason == 'quota' or reason == 'exhausted')", "reason == 'quota'"),
-    ("if endpoint.is_enabled == 0 or not may_warn(list.warned_ms)", "if not may_warn(list.warned_ms)"),
-    ("if list.events == 0 then list.unwarned_since_ms = 0 end", ""),
-    // seen
-    ("for i = 1, #sets do", "for i = 2, #sets do"),
-    ("(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
-    // claim and lease
-    ("retry_at_ms > now and wants_head(config_of(endpoint), lane)", "retry_at_ms > now"),
-    ("if not is_free and not is_repeat then", "if not is_free then"),
-    ("lane.due_ms <= request.takeover_until_ms or", "true or"),
-    ("retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
-    ("elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
-    ("if event.resent == 1 then return true end", ""),
-    // commit
-    ("lane.waiting_bytes - body_bytes", "lane.waiting_bytes"),
-    ("request.wants_next == 1 and not changes_pool", "request.wants_next == 1"),
-    ("has_failed and SUSPECT or HEALTHY", "HEALTHY"),
-    ("elseif not is_skipped and not is_split then", "elseif not is_split then"),
-    ("== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
-    ("if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
-    ("if saved_hour == hour.hour then", "if false then"),
-    // counts of conditions
-    ("excluded = (excluded or 0) + tonumber", "excluded = tonumber"),
-    // usual deliveries
-    ("lane.attempt == request.attempt and lane.pool", "lane.pool"),
-    ("elseif request.wants_next == 0 then", "elseif false then"),
-    ("and endpoint.generations == 1", ""),
-    ("request.attempt and lane.pool == HEALTHY", "request.attempt"),
-    ("lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
-    ("count_attempt(lane, request.duration_bucket, false, false)", ""),
+    (61, "if holds and waits then", "if false then"),
     (
+        9,
+        "request.is_last_attempt == 1 and not holds",
+        "request.is_last_attempt == 1 and (not holds or is_disabled == 1)",
+    ),
+    (61, "(reason == 'quota' or reason == 'exhausted')", "reason == 'quota'"),
+    (61, "if endpoint.is_enabled == 0 or not may_warn(list.warned_ms)", "if not may_warn(list.warned_ms)"),
+    (61, "if list.events == 0 then list.unwarned_since_ms = 0 end", ""),
+    // seen
+    (61, "for i = 1, #sets do", "for i = 2, #sets do"),
+    (61, "(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
+    // claim and lease
+    (9, "retry_at_ms > now and wants_head(config_of(endpoint), lane)", "retry_at_ms > now"),
+    (61, "if not is_free and not is_repeat then", "if not is_free then"),
+    (61, "lane.due_ms <= request.takeover_until_ms or", "true or"),
+    (61, "retry_cycle = previous.retry_cycle + 1", "retry_cycle = previous.retry_cycle"),
+    (61, "elseif lane.enable_epoch == endpoint.enable_epoch then", "elseif true then"),
+    (7, "if event.resent == 1 then return true end", ""),
+    // commit
+    (61, "lane.waiting_bytes - body_bytes", "lane.waiting_bytes"),
+    (61, "request.wants_next == 1 and not changes_pool", "request.wants_next == 1"),
+    (61, "has_failed and SUSPECT or HEALTHY", "HEALTHY"),
+    (61, "elseif not is_skipped and not is_split then", "elseif not is_split then"),
+    (61, "== request.attempt and repeat_result(lane, token) or LOST", "== '' or LOST"),
+    (61, "if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
+    (61, "if saved_hour == hour.hour then", "if false then"),
+    // counts of conditions
+    (61, "excluded = (excluded or 0) + tonumber", "excluded = tonumber"),
+    // usual deliveries
+    (104, "lane.attempt == request.attempt and lane.pool", "lane.pool"),
+    (61, "elseif request.wants_next == 0 then", "elseif false then"),
+    (9, "and endpoint.generations == 1", ""),
+    (61, "request.attempt and lane.pool == HEALTHY", "request.attempt"),
+    (61, "lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
+    (61, "count_attempt(lane, request.duration_bucket, false, false)", ""),
+    (
+        61,
         "call('HINCRBY', partition, WAITING_EVENTS_FIELD, decimal(-count))",
         "call('HINCRBY', partition, WAITING_EVENTS_FIELD, 0)",
     ),
     // failures and the error quota
-    ("if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
-    ("'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),
-    ("if warned_ms + policy.quota_window_ms <= now then", "if true then"),
-    ("attempt.retry_cycle, attempt.number + 1), 1", "attempt.retry_cycle, attempt.number), 1"),
-    ("ended_ms + request.retry_delay_ms", "now + request.retry_delay_ms"),
-    ("local counts = request.enable_epoch == endpoint.enable_epoch", "local counts = true"),
-    ("if string.match(failures[i], FAILURE_ENDPOINT) == id then", "if true then"),
-    ("audit_automatic(endpoint, 'quota', 'endpoint_disabled')", ""),
-    ("ended_ms - interval_ms + 1, '+inf'", "ended_ms + 1, '+inf'"),
+    (104, "if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
+    (61, "'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),
+    (61, "if warned_ms + policy.quota_window_ms <= now then", "if true then"),
+    (61, "attempt.retry_cycle, attempt.number + 1), 1", "attempt.retry_cycle, attempt.number), 1"),
+    (61, "ended_ms + request.retry_delay_ms", "now + request.retry_delay_ms"),
+    (61, "local counts = request.enable_epoch == endpoint.enable_epoch", "local counts = true"),
+    (61, "if string.match(failures[i], FAILURE_ENDPOINT) == id then", "if true then"),
+    (61, "audit_automatic(endpoint, 'quota', 'endpoint_disabled')", ""),
+    (61, "ended_ms - interval_ms + 1, '+inf'", "ended_ms + 1, '+inf'"),
     // lanes and their generations
-    ("return endpoint.is_enabled == 1 and is_entitled(endpoint.workspace)", "return endpoint.is_enabled == 1"),
-    ("return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy", "return partition.due_healthy"),
-    ("while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
-    ("or is_waiting and is_newly_enabled", ""),
-    ("endpoint.is_enabled = disabled_reason == '' and 1 or 0", "endpoint.is_enabled = 1"),
-    ("if is_external_id_taken(endpoint, external_id) then return 'taken' end", ""),
-    ("call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
+    (61, "return endpoint.is_enabled == 1 and is_entitled(endpoint.workspace)", "return endpoint.is_enabled == 1"),
+    (
+        61,
+        "return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy",
+        "return partition.due_healthy",
+    ),
+    (61, "while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
+    (61, "or is_waiting and is_newly_enabled", ""),
+    (61, "endpoint.is_enabled = disabled_reason == '' and 1 or 0", "endpoint.is_enabled = 1"),
+    (61, "if is_external_id_taken(endpoint, external_id) then return 'taken' end", ""),
+    (61, "call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
     // client certificates
-    ("if not certificate or certificate == fields[2] then", "if not certificate then"),
-    ("if expiry.warn_at_ms > now then return 0 end", ""),
+    (61, "if not certificate or certificate == fields[2] then", "if not certificate then"),
+    (61, "if expiry.warn_at_ms > now then return 0 end", ""),
     // health and pace
-    ("local is_first = lane.failures_at_lease == endpoint.counted_failures", "local is_first = true"),
-    ("    if is_after_prober(lane) then", "    if false then"),
-    ("(position - 1) * 1000 / LANES_PER_SECOND", "0"),
-    ("if retry_after_ms > 0 then", "if false then"),
-    ("if counts and request.scope == SCOPE_GONE then", "if false then"),
-    ("if a.due_ms ~= b.due_ms then return a.due_ms < b.due_ms end", ""),
-    ("if other ~= lane and is_leased(other) then", "if false then"),
-    ("health.taken_until_us = taken_until_us + interval_us", "health.taken_until_us = taken_until_us"),
-    ("health.taken_until_us - token_interval_us(health)", "health.taken_until_us"),
-    ("health.start_pace * 2, 0", "health.start_pace * 3, 0"),
-    ("now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
-    ("health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
-    ("if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
-    ("if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end", ""),
+    (61, "local is_first = lane.failures_at_lease == endpoint.counted_failures", "local is_first = true"),
+    (61, "    if is_after_prober(lane) then", "    if false then"),
+    (61, "(position - 1) * 1000 / LANES_PER_SECOND", "0"),
+    (104, "if retry_after_ms > 0 then", "if false then"),
+    (61, "if counts and request.scope == SCOPE_GONE then", "if false then"),
+    (61, "if a.due_ms ~= b.due_ms then return a.due_ms < b.due_ms end", ""),
+    (61, "if other ~= lane and is_leased(other) then", "if false then"),
+    (61, "health.taken_until_us = taken_until_us + interval_us", "health.taken_until_us = taken_until_us"),
+    (61, "health.taken_until_us - token_interval_us(health)", "health.taken_until_us"),
+    (61, "health.start_pace * 2, 0", "health.start_pace * 3, 0"),
+    (61, "now + wait_ms <= disabled_ms + RECOVERY_MS_MAX", "true"),
+    (61, "health.can_recover == 1 and (reason == 'quota' or reason == 'exhausted')", "health.can_recover == 1"),
+    (61, "if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then", "if policy.gentle_enable == 1 then"),
+    (104, "if lane.state == WAITING_WITH_TOKEN and is_oldest(lane) then make_ready(lane) end", ""),
     // retrying and skipping
-    ("return 0 end\n  lane.is_tried = RETRIED_EARLY", "return 0 end\n  lane.is_tried = 1"),
-    ("if ARGV[18] == '1' then end_pause(endpoint) end", ""),
-    ("if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
-    ("or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
-    ("count_drops(lane.endpoint, 'discarded', 1)", ""),
+    (104, "return 0 end\n  lane.is_tried = RETRIED_EARLY", "return 0 end\n  lane.is_tried = 1"),
+    (61, "if ARGV[18] == '1' then end_pause(endpoint) end", ""),
+    (24, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
+    (104, "or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
+    (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
-    ("call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1)", "true)"),
+    (61, "call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1)", "true)"),
     // dropped events and kept payloads
-    ("while dropped_list(endpoint).events > policy.dropped_events do", "while dropped_list(endpoint).events > 1 do"),
-    ("first[lane].seq < first[oldest].seq", "first[lane].seq > first[oldest].seq"),
-    ("resize_dropped_list(endpoint, 1, event.bytes)", "resize_dropped_list(endpoint, 1, 0)"),
-    ("if event.seq > highest then", "if highest == 0 then"),
-    ("if #waiting_copies(endpoint, id) > 0 then return true end", ""),
-    ("position, lowest = lane, first + (i - 1) / 2, event.seq", "position, lowest = lane, first, event.seq"),
-    ("is_oldest(lane) and 0 or 1, retry_of(lane)", "0, retry_of(lane)"),
+    (
+        61,
+        "while dropped_list(endpoint).events > policy.dropped_events do",
+        "while dropped_list(endpoint).events > 1 do",
+    ),
+    (61, "first[lane].seq < first[oldest].seq", "first[lane].seq > first[oldest].seq"),
+    (61, "resize_dropped_list(endpoint, 1, event.bytes)", "resize_dropped_list(endpoint, 1, 0)"),
+    (104, "if event.seq > highest then", "if highest == 0 then"),
+    (61, "if #waiting_copies(endpoint, id) > 0 then return true end", ""),
+    (61, "position, lowest = lane, first + (i - 1) / 2, event.seq", "position, lowest = lane, first, event.seq"),
+    (61, "is_oldest(lane) and 0 or 1, retry_of(lane)", "0, retry_of(lane)"),
     // erasure
-    ("if event.id ~= id or is_erased(event) then return false end", "if event.id ~= id then return false end"),
-    ("if keep and not is_erased(event) then", "if keep then"),
-    ("lane.state = LEASED_BEFORE_ERASURE", ""),
-    ("row, request.body_bytes = without_contact(row), 0", ""),
-    ("and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
-    ("if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
+    (104, "if event.id ~= id or is_erased(event) then return false end", "if event.id ~= id then return false end"),
+    (61, "if keep and not is_erased(event) then", "if keep then"),
+    (104, "lane.state = LEASED_BEFORE_ERASURE", ""),
+    (104, "row, request.body_bytes = without_contact(row), 0", ""),
+    (23, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
+    (15, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
-    ("if endpoint.workspace.deletes_payloads then", "if false then"),
-    ("+ policy.backlog_age_ms <= now end", "+ policy.backlog_age_ms < now - 60000 end"),
-    ("time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
-    ("keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
-    ("make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
-    ("if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
-    ("if age >= policy.log_payloads then return nil end", ""),
-    ("local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
-    ("call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
+    (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
+    (61, "+ policy.backlog_age_ms <= now end", "+ policy.backlog_age_ms < now - 60000 end"),
+    (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
+    (15, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
+    (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
+    (61, "if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
+    (61, "if age >= policy.log_payloads then return nil end", ""),
+    (61, "local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
+    (61, "call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
     // history and memory
-    ("local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
-    ("push_all(endpoint.log_failures, failures)", ""),
-    ("lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
-    ("is_inactive(endpoint) and behind_heads + dropped or 0", "behind_heads + dropped"),
-    ("return number + count == removed + 1", "return true"),
-    ("summary.contact_high, summary.contact_low = 0, 0", ""),
+    (104, "local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
+    (61, "push_all(endpoint.log_failures, failures)", ""),
+    (61, "lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
+    (61, "is_inactive(endpoint) and behind_heads + dropped or 0", "behind_heads + dropped"),
+    (104, "return number + count == removed + 1", "return true"),
+    (17, "summary.contact_high, summary.contact_low = 0, 0", ""),
 ];
 
 /// The same for the seeds with batches.
-const BATCH_BUGS: &[(&str, &str)] = &[
+const BATCH_BUGS: &[Bug] = &[
     // a partial commit, a skipped member, and a split that counts as a failure of the head
-    ("finish_events(lane, 1 + batch.followers,", "finish_events(lane, batch.followers,"),
-    ("if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
-    ("elseif is_split then", "elseif false then"),
+    (100, "finish_events(lane, 1 + batch.followers,", "finish_events(lane, batch.followers,"),
+    (100, "if room < 0 then return followers end", "if room < 0 then return {unpack(followers, 3)} end"),
+    (100, "elseif is_split then", "elseif false then"),
     // dropped members
-    ("remove_at(lane.queue, 1 + lane.followers)", "remove_at(lane.queue, 1)"),
-    ("if #followers / 2 > lane.followers then", "if true then"),
+    (100, "remove_at(lane.queue, 1 + lane.followers)", "remove_at(lane.queue, 1)"),
+    (100, "if #followers / 2 > lane.followers then", "if true then"),
     // leases of followers
-    ("if resent ~= head_resent then return followers end", ""),
-    ("and lane.state == LEASED and lane.due_ms > now", "and lane.due_ms > now"),
-    ("and endpoint.config_version == request.config_version", ""),
+    (100, "if resent ~= head_resent then return followers end", ""),
+    (100, "and lane.state == LEASED and lane.due_ms > now", "and lane.due_ms > now"),
+    (100, "and endpoint.config_version == request.config_version", ""),
     // commits
-    ("request.body_bytes + batch.follower_bytes", "request.body_bytes"),
-    ("if lane.state ~= LEASED then forget_erased_followers", "if false then forget_erased_followers"),
-    ("if is_before_erasure and shares_request(row) then", "if false then"),
-    ("is_skipped or is_split and request.scope == SCOPE_EVENT", "is_skipped or is_split"),
-    ("then start_probing(lane, now, 0) end", "then end"),
-    ("attempt.retry_cycle = attempt.retry_cycle + 1", ""),
-    ("duration_bucket, events or 1)", "duration_bucket, 1)"),
+    (100, "request.body_bytes + batch.follower_bytes", "request.body_bytes"),
+    (100, "if lane.state ~= LEASED then forget_erased_followers", "if false then forget_erased_followers"),
+    (100, "if is_before_erasure and shares_request(row) then", "if false then"),
+    (100, "is_skipped or is_split and request.scope == SCOPE_EVENT", "is_skipped or is_split"),
+    (100, "then start_probing(lane, now, 0) end", "then end"),
+    (100, "attempt.retry_cycle = attempt.retry_cycle + 1", ""),
+    (100, "duration_bucket, events or 1)", "duration_bucket, 1)"),
     // sizes
-    ("is_split and size.splits < SPLITS_MAX and", "is_split and size.splits < 1 and"),
-    ("2 * (batch.followers + 1)", "1"),
-    ("if size.ceiling_until_ms > now then", "if false then"),
+    (100, "is_split and size.splits < SPLITS_MAX and", "is_split and size.splits < 1 and"),
+    (100, "2 * (batch.followers + 1)", "1"),
+    (100, "if size.ceiling_until_ms > now then", "if false then"),
     // the log
-    ("elseif shares_request(row) and summary_of(row) ~= row then", "elseif false then"),
-    ("tonumber(low, 16), events)", "tonumber(low, 16), 1)"),
+    (100, "elseif shares_request(row) and summary_of(row) ~= row then", "elseif false then"),
+    (100, "tonumber(low, 16), events)", "tonumber(low, 16), 1)"),
 ];
 
 /// The number of times that the scripts contain a text.
@@ -220,7 +237,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (correct, _) in BUGS.iter().chain(BATCH_BUGS) {
+    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS) {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -239,16 +256,18 @@ fn every_bug_in_a_script_is_found_in_batches() {
     assert_found(BATCH_BUGS, &Vec::from_iter(batches::FIRST_SEED..batches::FIRST_SEED + SEEDS_MAX));
 }
 
-fn assert_found(bugs: &[(&'static str, &'static str)], seeds: &[u64]) {
-    let checked: BTreeMap<u64, OnceLock<()>> = seeds.iter().map(|seed| (*seed, OnceLock::new())).collect();
-    let missed = in_parallel(bugs, |bug| {
-        let found = seeds.iter().find(|seed| !compare(Some(*bug), **seed).status.success());
+fn assert_found(bugs: &[Bug], seeds: &[u64]) {
+    let checked: BTreeMap<u64, OnceLock<()>> =
+        bugs.iter().map(|(seed, ..)| seed).chain(seeds).map(|seed| (*seed, OnceLock::new())).collect();
+    let missed = in_parallel(bugs, |&(first, correct, wrong)| {
+        let mut seeds = std::iter::once(&first).chain(seeds.iter().filter(|seed| **seed != first));
+        let found = seeds.find(|seed| !compare(Some((correct, wrong)), **seed).status.success());
         // Otherwise any failure, such as a Redis that does not start, would count as a bug that was found.
         if let Some(seed) = found {
             checked[seed].get_or_init(|| assert_agrees(*seed));
         }
-        println!("{found:?} {}", bug.0);
-        found.is_none().then_some(bug.0)
+        println!("{found:?} {correct}");
+        found.is_none().then_some(correct)
     });
     assert_eq!(missed, [] as [&str; 0], "the comparison misses these bugs");
 }
