@@ -8,7 +8,7 @@
 //! them and a fixed number of mutations, which are always the same. To try new mutations for a longer time:
 //!
 //! ```sh
-//! RECADERO_FUZZ_SECONDS=600 cargo test --release --features testing --test fuzz -- --nocapture
+//! RECADERO_FUZZ_SECONDS=600 cargo test --profile long-tests --features testing --test fuzz -- --nocapture
 //! ```
 //!
 //! This adds inputs to the corpus: those that fail, reduced to the smallest size, and those with a new verdict.

@@ -395,7 +395,7 @@ def main():
     print(f"{len(visits)} receivers; failed: {', '.join(bad) or 'none'}")
     if options.write:
         write(visits, form)
-    return 1 if bad else 0
+    return 1 if bad else 77 if missing else 0  # 77 means skipped.
 
 
 if __name__ == "__main__":

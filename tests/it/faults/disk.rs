@@ -2,7 +2,6 @@
 
 use std::time::Instant;
 
-use super::durability::has_waitaof;
 use super::figures::format_duration;
 use super::installation::{Installation, QUEUE, create_endpoints, metric, queue_depth, until_idle};
 use super::upstream::{Traffic, TrafficPlan};
@@ -136,12 +135,10 @@ async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_power_fail
     assert_eq!(lose_power(Aof::Always, "disk", 0).await, 0);
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
 #[tokio::test]
 async fn disk_by_waitaof_keeps_acknowledged_events_after_a_power_failure() {
-    if has_waitaof(&Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await).await {
-        assert_eq!(lose_power(Aof::Everysec, "disk", 0).await, 0);
-    }
+    assert_eq!(lose_power(Aof::Everysec, "disk", 0).await, 0);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -14,15 +14,6 @@ use crate::rig::until;
 
 const LANES: [u16; 4] = [1, 1, 1, 4];
 
-/// Whether a server supports `WAITAOF` (Redis 7.2). Prints a message if it does not.
-pub(super) async fn has_waitaof(redis: &Redis) -> bool {
-    let has = redis.cli(&["COMMAND", "INFO", "WAITAOF"]).await != redis::Value::Array(vec![redis::Value::Nil]);
-    if !has {
-        println!("skipped: this redis-server does not support WAITAOF");
-    }
-    has
-}
-
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn memory_is_acknowledged_by_a_redis_that_keeps_nothing() {
@@ -43,13 +34,11 @@ async fn disk_by_appendfsync_always_keeps_acknowledged_events_after_a_kill() {
         .await;
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
 #[tokio::test]
 async fn disk_by_waitaof_keeps_acknowledged_events_after_a_kill() {
     let redis = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
-    if has_waitaof(&redis).await {
-        disk_keeps_acknowledged_events_after_a_kill(redis).await;
-    }
+    disk_keeps_acknowledged_events_after_a_kill(redis).await;
 }
 
 async fn disk_keeps_acknowledged_events_after_a_kill(mut redis: Redis) {
@@ -78,7 +67,7 @@ async fn disk_keeps_acknowledged_events_after_a_kill(mut redis: Redis) {
 async fn disk_on_a_server_that_cannot_promise_it_is_refused_at_the_start() {
     let everysec = Redis::start(Options { aof: Aof::Everysec, ..Options::default() }).await;
     let nothing = Redis::start(Options::default()).await;
-    let everysec_is_accepted = has_waitaof(&everysec).await;
+    let everysec_is_accepted = everysec.has_waitaof().await;
     let mut refused = 0;
     for redis in [&everysec, &nothing] {
         if everysec_is_accepted && redis.port() == everysec.port() {

@@ -8,7 +8,7 @@
 //! seconds.
 
 use std::fs::OpenOptions;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use lapin::{Connection, ConnectionProperties};
 use tempfile::TempDir;
@@ -22,8 +22,8 @@ use super::ports::Port;
 const SHARED_URL: &str = "RECADERO_TEST_AMQP_URL";
 /// The directory in which its virtual hosts are claimed.
 const SHARED_CLAIMS: &str = "RECADERO_TEST_AMQP_CLAIMS";
-/// The number of virtual hosts of that node. `tests/run` reads this line.
-const VHOSTS_PER_RUN: usize = 400;
+/// The number of its virtual hosts.
+const SHARED_VHOSTS: &str = "RECADERO_TEST_AMQP_VHOSTS";
 /// The number of virtual hosts of a node that the tests of one process share. If none is left, a test starts its own.
 const VHOSTS: usize = 150;
 /// The number of virtual hosts if each test runs in its own process. Each of them makes the start longer.
@@ -65,20 +65,18 @@ impl Rabbit {
     /// one.
     pub async fn shared() -> Self {
         static NODE: OnceCell<Node> = OnceCell::const_new();
-        let (base, claims, vhosts) = match (std::env::var(SHARED_URL), std::env::var_os(SHARED_CLAIMS)) {
-            (Ok(url), Some(claims)) => (url, PathBuf::from(claims), VHOSTS_PER_RUN),
-            _ => {
-                // cargo-nextest sets this variable, and runs each test in its own process.
-                let vhosts = if std::env::var_os("NEXTEST").is_some() { VHOSTS_PER_TEST } else { VHOSTS };
-                let node = NODE.get_or_init(|| Node::start(vhosts, &[], &[])).await;
-                (node.base(), node.directory.path().to_path_buf(), vhosts)
-            }
-        };
-        match claim(&claims, vhosts) {
-            Some(vhost) => Self { url: format!("{base}/{vhost}"), own: None },
-            None if vhosts < VHOSTS_PER_RUN => Self::start().await,
+        if let [Ok(base), Ok(claims), Ok(vhosts)] = [SHARED_URL, SHARED_CLAIMS, SHARED_VHOSTS].map(std::env::var) {
             // A private node for every further test would multiply the time of a run, and nobody would see why.
-            None => panic!("all {vhosts} virtual hosts are used; raise VHOSTS_PER_RUN in {}", file!()),
+            let vhost = claim(Path::new(&claims), vhosts.parse().expect("a number of virtual hosts"))
+                .unwrap_or_else(|| panic!("all {vhosts} virtual hosts are used; raise their number in tests/run"));
+            return Self::at(&format!("{base}/{vhost}"));
+        }
+        // cargo-nextest sets this variable, and runs each test in its own process.
+        let vhosts = if std::env::var_os("NEXTEST").is_some() { VHOSTS_PER_TEST } else { VHOSTS };
+        let node = NODE.get_or_init(|| Node::start(vhosts, &[], &[])).await;
+        match claim(node.directory.path(), vhosts) {
+            Some(vhost) => Self::at(&format!("{}/{vhost}", node.base())),
+            None => Self::start().await,
         }
     }
 

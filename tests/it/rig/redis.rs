@@ -184,6 +184,11 @@ impl Redis {
         !info.contains("aof_rewrites:0") && info.contains("aof_rewrite_in_progress:0")
     }
 
+    /// Whether the server knows `WAITAOF` (Redis 7.2).
+    pub async fn has_waitaof(&self) -> bool {
+        self.query(&["WAITAOF", "0", "0", "0"]).await.is_ok()
+    }
+
     /// Stops the process with SIGSTOP. Connections stay open, but the server does not reply.
     pub fn pause(&mut self) {
         self.running().signal("STOP");

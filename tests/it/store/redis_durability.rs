@@ -29,22 +29,10 @@ async fn durability_disk_requires_a_server_that_syncs_every_write() {
     store.open_appender().await.expect("appender").persist().await.expect("the events are on disk");
 }
 
-/// Whether a server supports `WAITAOF` (Redis 7.2). Prints a message if it does not.
-async fn has_waitaof(server: &Redis) -> bool {
-    let has = server.query(&["WAITAOF", "0", "0", "0"]).await.is_ok();
-    if !has {
-        println!("skipped: this redis-server does not support WAITAOF");
-    }
-    has
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
 #[tokio::test]
 async fn durability_disk_waits_for_waitaof() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
-    if !has_waitaof(&server).await {
-        return;
-    }
     let fixture =
         StoreFixture::with_store(Arc::new(open(&server, require_disk).await.expect("opens")), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
@@ -60,14 +48,11 @@ async fn durability_disk_waits_for_waitaof() {
     assert!(matches!(appender.persist().await, Err(StoreError::NotDurable(_))), "the server no longer writes to disk");
 }
 
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
 #[tokio::test]
 async fn durability_replica_waits_for_the_disk_of_the_replica() {
     let aof = ["--appendonly", "yes"];
     let primary = Redis::start_with(&aof).await;
-    if !has_waitaof(&primary).await {
-        return;
-    }
     let replica =
         Redis::start_with(&[&aof[..], &["--replicaof", "127.0.0.1", &primary.port().to_string()]].concat()).await;
     let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
@@ -90,9 +75,11 @@ async fn durability_replica_waits_for_the_disk_of_the_replica() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn durability_disk_checks_the_settings_of_the_server_again() {
-    let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
-    if has_waitaof(&server).await {
-        return; // With WAITAOF, the settings do not matter.
+    let aof = ["--appendonly", "yes", "--appendfsync", "always"];
+    let mut server = Redis::start_with(&aof).await;
+    if server.has_waitaof().await {
+        // With WAITAOF, the settings do not matter.
+        server = Redis::start_with(&[&aof[..], &["--rename-command", "WAITAOF", ""]].concat()).await;
     }
     let store = open(&server, require_disk).await.expect("opens");
     server.query(&["CONFIG", "SET", "appendfsync", "everysec"]).await.expect("CONFIG SET");
