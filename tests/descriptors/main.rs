@@ -4,8 +4,8 @@
 #![allow(clippy::disallowed_methods, clippy::unwrap_used)]
 
 #[allow(dead_code, reason = "shared with the tests in tests/send")]
-#[path = "../send/receivers.rs"]
-mod receivers;
+#[path = "../send/receiver_fixture.rs"]
+mod receiver_fixture;
 
 use std::fs::File;
 use std::sync::Arc;
@@ -26,7 +26,7 @@ use tokio::net::TcpListener;
 use tokio::sync::Mutex;
 use tokio::time::timeout;
 
-use self::receivers::{Receiver, answering};
+use self::receiver_fixture::{Receiver, answering};
 
 const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";
 

@@ -1,7 +1,7 @@
 //! Outages of the egress proxy and of the name servers (contract, section 3): they are never a customer's failure, and a
 //! customer's failure is never taken for one.
 
-mod servers;
+mod server_fixture;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use recadero::webhook::challenge;
 use serde_json::{Value, json};
 
-use self::servers::{NameServer, Proxy, ProxyState};
+use self::server_fixture::{NameServer, Proxy, ProxyState};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::until;
 use crate::service::{Endpoint, Service, TIMEOUT, metric};
@@ -161,7 +161,7 @@ async fn what_a_receiver_does_behind_a_working_proxy_is_its_failure() {
         ("a", receiver.url() + "/407", "status"),
         ("b", receiver.url() + "/closes", "protocol"),
         ("c", gone.url(), "connect"),
-        ("d", receiver.url().replace("127.0.0.1", servers::FORBIDDEN), "connect"),
+        ("d", receiver.url().replace("127.0.0.1", server_fixture::FORBIDDEN), "connect"),
     ] {
         let endpoint = service.connect(workspace, &url).await;
         publish(&service, workspace, "1").await;

@@ -11,7 +11,7 @@ use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;
 
-use super::receivers::{Receiver, answering, write};
+use super::receiver_fixture::{Receiver, answering, write};
 use super::{FixedLookup, SHORT_TIMEOUT, Setup, assert_failed, post, status};
 
 const OK: &str = "HTTP/1.1 200 OK\r\ncontent-length: 0\r\n\r\n";

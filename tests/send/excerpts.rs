@@ -4,7 +4,7 @@ use recadero::decide::attempt::AttemptResult;
 use tokio::io::AsyncWriteExt as _;
 
 use super::Setup;
-use super::receivers::Receiver;
+use super::receiver_fixture::Receiver;
 
 #[tokio::test]
 async fn text_is_decompressed_and_decoded_and_other_data_is_shown_by_type_and_size() {

@@ -2,7 +2,7 @@
 
 use tokio::io::AsyncReadExt as _;
 
-use super::receivers::{AnyStream, Log};
+use super::receiver_fixture::{AnyStream, Log};
 
 pub const DATA: u8 = 0;
 pub const HEADERS: u8 = 1;

@@ -14,7 +14,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::receivers::{AnyStream, Log, Receiver, Tls, answering, write};
+use super::receiver_fixture::{AnyStream, Log, Receiver, Tls, answering, write};
 use super::{Setup, assert_failed, keep_open, post, resolving_to, status};
 
 const HOST: &str = "receiver.example";

@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
 use super::frames::{END_HEADERS, END_STREAM, HEADERS, SETTINGS, frame, whole_request};
-use super::receivers::{AnyStream, Receiver, Tls, answering, write};
+use super::receiver_fixture::{AnyStream, Receiver, Tls, answering, write};
 use super::repeats::assert_delivered;
 use super::{ENDS_WITHIN, Setup, post, request_for, resolving_to, status};
 

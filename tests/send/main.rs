@@ -16,7 +16,7 @@ mod hostile;
 mod kept_connections;
 mod names;
 mod protocols;
-mod receivers;
+mod receiver_fixture;
 mod repeats;
 mod repeats_http2;
 mod suspend;
@@ -38,7 +38,7 @@ use recadero::dns::system::SystemLookup;
 use recadero::webhook::guard::Guard;
 use recadero::webhook::{Request, Sender as _};
 
-use receivers::{Receiver, Tls, answering, head_of, write};
+use receiver_fixture::{Receiver, Tls, answering, head_of, write};
 
 /// For attempts that must not time out.
 const LONG_TIMEOUT: Duration = Duration::from_secs(30);
@@ -281,7 +281,7 @@ async fn an_endless_body_is_not_read_to_the_end() {
         log.request(&mut stream).await;
         write(&mut stream, "HTTP/1.1 500 Oh\r\ncontent-length: 1000000000\r\n\r\n").await;
         let kilobytes = "x".repeat(64 * 1024);
-        while log.count(receivers::try_write(&mut stream, &kilobytes).await) {}
+        while log.count(receiver_fixture::try_write(&mut stream, &kilobytes).await) {}
     })
     .await;
     let begun = Instant::now();

@@ -14,7 +14,7 @@ use recadero::dns::Dns;
 use tokio::net::UdpSocket;
 use tokio::task::{AbortHandle, JoinSet};
 
-use super::receivers::{Receiver, answering};
+use super::receiver_fixture::{Receiver, answering};
 use super::{LONG_TIMEOUT, Setup, assert_failed, post, post_for, status};
 
 const OK: &str = "HTTP/1.1 200 OK\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";

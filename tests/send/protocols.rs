@@ -13,7 +13,7 @@ use recadero::webhook::headers::{self, HeaderInput, Traceparent};
 use recadero::webhook::sign::Secret;
 use recadero::webhook::{Request, Sender as _};
 
-use super::receivers::{Receiver, Tls, answering};
+use super::receiver_fixture::{Receiver, Tls, answering};
 use super::{Setup, assert_failed, post, resolving_to, status};
 
 const HOST: &str = "receiver.example";

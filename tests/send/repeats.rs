@@ -18,7 +18,7 @@ use tokio::sync::Barrier;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use super::receivers::{AnyStream, Log, Receiver, Tls, try_write, write};
+use super::receiver_fixture::{AnyStream, Log, Receiver, Tls, try_write, write};
 use super::{LONG_TIMEOUT, SHORT_TIMEOUT, Setup, assert_failed, post, resolving_to, status};
 
 const HOST: &str = "receiver.example";

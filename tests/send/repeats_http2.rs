@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use super::frames::{
     CONTINUATION, END_HEADERS, END_STREAM, GOAWAY, HEADERS, RST_STREAM, SETTINGS, frame, whole_request,
 };
-use super::receivers::{Receiver, Tls};
+use super::receiver_fixture::{Receiver, Tls};
 use super::{Setup, assert_failed, post, resolving_to, status};
 
 const HOST: &str = "receiver.example";

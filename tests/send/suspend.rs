@@ -12,7 +12,7 @@ use recadero::decide::attempt::FailureReason;
 use recadero::deliver::resolve::Lookup;
 use tokio::io::AsyncReadExt as _;
 
-use super::receivers::{Receiver, Tls, answering};
+use super::receiver_fixture::{Receiver, Tls, answering};
 use super::{LONG_TIMEOUT, Setup, assert_failed, post, status};
 
 /// A clock that only advances while the machine is suspended, and a lookup during which this happens.
@@ -48,7 +48,7 @@ fn setup(seconds: u64) -> Setup {
 #[tokio::test]
 async fn nothing_is_sent_after_the_deadline() {
     let tls = Tls::new("receiver.example", &[b"http/1.1"]);
-    let read_all = |log: super::receivers::Log, mut stream: super::receivers::AnyStream| async move {
+    let read_all = |log: super::receiver_fixture::Log, mut stream: super::receiver_fixture::AnyStream| async move {
         let mut bytes = Vec::new();
         let _ = stream.read_to_end(&mut bytes).await;
         log.record(String::from_utf8_lossy(&bytes).into_owned());
