@@ -41,7 +41,7 @@ async fn durability_disk_waits_for_waitaof() {
     appender.persist().await.expect("the event is on disk within a second");
     let stats = server.query(&["INFO", "commandstats"]).await.expect("INFO");
     let stats: String = redis::from_redis_value(stats).expect("a string");
-    assert!(stats.contains("cmdstat_waitaof:calls=2,"), "one call of the test and one of the store: {stats}");
+    assert!(stats.contains("cmdstat_waitaof:calls=1,"), "one call for the batch: {stats}");
 
     server.query(&["CONFIG", "SET", "appendonly", "no"]).await.expect("CONFIG SET");
     appender.append(&event, ReservedPermits::NONE).await.expect("append");
