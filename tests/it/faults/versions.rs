@@ -68,7 +68,7 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
 
     // Kills a random process at a random time, so every run is different.
     let (start, mut processes, mut kills) = (Instant::now(), [old, new], 0);
-    while start.elapsed() < Duration::from_secs(sized(8, 60)) {
+    while kills < 3 || start.elapsed() < Duration::from_secs(sized(8, 60)) {
         tokio::time::sleep(ms(rand::random_range(100..1_500))).await;
         let process = &mut processes[rand::random_range(0..2)];
         process.kill9();
@@ -82,7 +82,6 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
     let findings = ledger.verify(&receiver, &LANES);
     findings.report(&[("kills", kills.into()), ("scripts of one", of_one.into()), ("scripts of both", of_both.into())]);
     assert!(findings.repeats_per_lane_max <= kills, "{findings}");
-    assert!(kills >= 3, "{kills} kills");
     let actual_releases = binary("RECADERO_TEST_OLD").is_some();
     assert!(
         actual_releases || of_both >= of_one + 4,
