@@ -18,6 +18,7 @@ use lapin::{Acker, Channel, Consumer};
 use recadero_core::message::Message;
 use recadero_core::publisher::BrokerError;
 use recadero_core::rejects::{LIST_MAX, REJECTED};
+use tokio::sync::{Mutex, MutexGuard};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::error::{AmqpError, with_timeout};
@@ -38,6 +39,10 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(10);
 /// How long released messages get to return if RabbitMQ does not tell their number. It needs a few milliseconds.
 const REQUEUE_WAIT: Duration = Duration::from_millis(250);
 
+/// The readers of a process take turns. Two that both count no consumer would each get a part of the queue. Against other
+/// processes there is only that count, because quorum queues have no exclusive consumers.
+static TURN: Mutex<()> = Mutex::const_new(());
+
 /// Messages from the head of the queue. Other clients do not receive them while the channel is open.
 pub(super) struct HeldMessages {
     channel: Channel,
@@ -50,18 +55,22 @@ pub(super) struct HeldMessages {
     unread: usize,
     next_wait_max: Duration,
     last: Option<Acker>,
+    _turn: Option<MutexGuard<'static, ()>>,
 }
 
 impl HeldMessages {
     /// Waits for other readers, and starts to consume. Of a body above `body_bytes_max` only an excerpt is read.
     pub(super) async fn open(link: &Link, body_bytes_max: usize) -> Result<Self, BrokerError> {
-        let size = await_size(link, READERS_WAIT_MAX, |size| size.consumers == 0).await?;
+        let started_at = Instant::now();
+        let turn = timeout(READERS_WAIT_MAX, TURN.lock()).await.ok();
+        let wait_max = READERS_WAIT_MAX.saturating_sub(started_at.elapsed());
+        let size = await_size(link, wait_max, |size| size.consumers == 0).await?;
         let (available, next_wait_max) = match size {
             Some(QueueSize { ready, consumers: 0 }) => (ready, NEXT_WAIT_MAX),
             Some(QueueSize { ready, .. }) => (ready, END_AFTER),
             None => (Self::count(link).await?, NEXT_WAIT_MAX),
         };
-        Ok(Self { next_wait_max, ..Self::consume(link, available, body_bytes_max).await? })
+        Ok(Self { next_wait_max, _turn: turn, ..Self::consume(link, available, body_bytes_max).await? })
     }
 
     /// Counts up to [`LIST_MAX`] messages by reading them, for a user who may not ask for their number.
@@ -85,7 +94,7 @@ impl HeldMessages {
         };
         let consumer = if available > 0 { Some(with_timeout(consume()).await?) } else { None };
         let unread = available.min(LIST_MAX);
-        Ok(Self { channel, inbox, consumer, available, unread, next_wait_max: END_AFTER, last: None })
+        Ok(Self { channel, inbox, consumer, available, unread, next_wait_max: END_AFTER, last: None, _turn: None })
     }
 
     /// The number of messages in the queue at the start, minus those that were removed.

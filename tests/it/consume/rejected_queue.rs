@@ -1,5 +1,9 @@
 //! The order of `recadero.rejected`, its size, and the events that expire into it (contract, section 2).
 
+use std::sync::Arc;
+
+use recadero::consume::amqp::{AmqpPublisher, AmqpRejectedMessages};
+use recadero::rejects::RejectedMessages;
 use serde_json::{Value, json};
 
 use super::any_properties::start;
@@ -50,6 +54,23 @@ async fn rejected_messages_are_replayed_in_their_order_after_they_were_listed() 
         while service.call("POST", "/v1/rejected/replay", json!({})).await["left"] != 0 {}
         expected.extend([&ids[7..8], &ids[..7], &ids[8..]].concat());
         assert!(delivered_ids(&receiver, expected.len()).await == expected, "{count} messages arrive in another order");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn two_readers_of_a_process_that_begin_at_once_both_get_the_head_of_the_queue() {
+    let (mut service, ..) = start(&[]).await;
+    assert_eq!(service.process.term(TIMEOUT).await, 0);
+    // More than one reader holds.
+    let messages = (0..1_050).map(|id| (crate::rig::publish::event("acme", &id.to_string()), "{}".to_owned()));
+    service.publisher.all("recadero.rejected", "message.sent", messages.collect()).await;
+    let url = service.rabbit.url().parse().unwrap();
+    let readers = [(); 2].map(|()| AmqpRejectedMessages::new(&url, Arc::new(AmqpPublisher::new(&url))));
+    for _ in 0..3 {
+        for listed in futures_util::future::join_all(readers.iter().map(|reader| reader.list(0, 1))).await {
+            assert_eq!(listed.unwrap()[0].properties.message_id.as_deref(), Some("0"));
+        }
     }
 }
 
