@@ -138,7 +138,7 @@ const BUGS: &[Bug] = &[
     // retrying and skipping
     (104, "return 0 end\n  lane.is_tried = RETRIED_EARLY", "return 0 end\n  lane.is_tried = 1"),
     (61, "if ARGV[18] == '1' then end_pause(endpoint) end", ""),
-    (24, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
+    (23, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
     (104, "or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
     (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
@@ -160,7 +160,7 @@ const BUGS: &[Bug] = &[
     (61, "if keep and not is_erased(event) then", "if keep then"),
     (104, "lane.state = LEASED_BEFORE_ERASURE", ""),
     (104, "row, request.body_bytes = without_contact(row), 0", ""),
-    (23, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
+    (24, "and lane.state == WAITING and lane.due_ms > now then make_ready(lane) end", "and false then end"),
     (15, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
