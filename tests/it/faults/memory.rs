@@ -144,7 +144,8 @@ async fn many_endpoints_deliver_ten_times_the_memory_of_redis() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn each_primary_of_a_cluster_gives_up_its_history() {
-    let (endpoints, maxmemory, times) = sized((60, 8 * MIB, 1), (2_000, 12 * MIB, 10));
+    // What is never evicted has to stay below 80 %. In the full size, it grows to about 10 MiB on each primary.
+    let (endpoints, maxmemory, times) = sized((60, 8 * MIB, 1), (2_000, 14 * MIB, 10));
     let cluster = RedisCluster::start_without_replicas(&["--maxmemory", &maxmemory.to_string()]).await;
     let (rabbit, servers) = (Rabbit::shared().await, cluster.primaries.iter().collect::<Vec<_>>());
     let load = (endpoints, (times * servers.len() * maxmemory / EVENT_BYTES).next_multiple_of(EVENTS_AT_ONCE));
