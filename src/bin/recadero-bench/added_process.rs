@@ -3,7 +3,7 @@
 //! It reads the number of deliveries from the metrics of both processes several times a second. Rejected: identifying
 //! the connections at the receivers, which cannot tell the processes apart.
 
-use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use serde::Serialize;
@@ -31,11 +31,6 @@ pub struct Joined {
     pub share: f64,
     /// The time from its start until it had nine tenths of that share.
     pub seconds: f64,
-}
-
-/// A free loopback address for the metrics of a process.
-pub fn free_address() -> std::io::Result<SocketAddr> {
-    TcpListener::bind((Ipv4Addr::LOCALHOST, 0))?.local_addr()
 }
 
 /// Samples the metrics of two processes, the second of which has just started.

@@ -21,6 +21,7 @@ use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
 use super::plan::Plan;
+use super::reserved_address::ReservedAddress;
 
 /// The refresh interval of a page (`crates/console/templates/console/live.html`).
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
@@ -29,16 +30,16 @@ const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 const TOKEN_CHARS: usize = 32;
 
 /// The console's address and admin token.
-#[derive(Clone, Debug)]
+#[derive(Debug)]
 pub struct Console {
-    pub address: SocketAddr,
+    pub address: ReservedAddress,
     pub token: String,
 }
 
 impl Console {
     /// Chooses a free port and a random token.
     pub fn new() -> anyhow::Result<Self> {
-        let address = std::net::TcpListener::bind("127.0.0.1:0")?.local_addr()?;
+        let address = ReservedAddress::new()?;
         let token = std::iter::repeat_with(|| format!("{:x}", rand::random::<u8>() % 16)).take(TOKEN_CHARS).collect();
         Ok(Self { address, token })
     }
@@ -59,7 +60,7 @@ impl Readers {
         for number in 0..count {
             let (workspace, endpoint, _) = plan.endpoint(u64::from(number) % endpoints);
             let path = format!("/console/workspaces/{workspace}/endpoints/{endpoint}/live?state=healthy");
-            let (address, cookie, pages) = (console.address, Arc::clone(&cookie), Arc::clone(&pages));
+            let (address, cookie, pages) = (console.address.get(), Arc::clone(&cookie), Arc::clone(&pages));
             tasks.spawn(async move {
                 tokio::time::sleep(REFRESH_INTERVAL * number / count).await;
                 refresh(address, &path, &cookie, &pages).await
@@ -96,11 +97,11 @@ async fn refresh(address: SocketAddr, path: &str, cookie: &str, pages: &AtomicU6
 }
 
 async fn sign_in(console: &Console) -> anyhow::Result<String> {
-    let mut requests = connect(console.address).await?;
+    let mut requests = connect(console.address.get()).await?;
     let request = Request::builder()
         .method(Method::POST)
         .uri("/console/sign-in")
-        .header(HOST, console.address.to_string())
+        .header(HOST, console.address.get().to_string())
         .header(CONTENT_TYPE, "application/x-www-form-urlencoded")
         .body(Full::from(format!("token={}", console.token)))?;
     let response = send(&mut requests, request).await?;

@@ -29,6 +29,7 @@ mod load;
 mod plan;
 mod receiver;
 mod report;
+mod reserved_address;
 mod run;
 mod service;
 mod source;

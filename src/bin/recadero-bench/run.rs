@@ -1,6 +1,5 @@
 //! A single run of the service or the forwarder.
 
-use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,13 +8,14 @@ use anyhow::{Context, bail, ensure};
 use tokio_util::sync::CancellationToken;
 
 use super::Load;
-use super::added_process::{self, Sampler};
+use super::added_process::Sampler;
 use super::authority::Authority;
 use super::console_users::{Console, Readers};
 use super::load::Publisher;
 use super::plan::Plan;
 use super::receiver::Receivers;
 use super::report::{Report, Snapshot};
+use super::reserved_address::ReservedAddress;
 use super::service::{self, Environment, Processes};
 use super::source::Source;
 use super::subject::Subject;
@@ -64,6 +64,7 @@ impl Run {
         if let Some(authority) = &authority {
             options = options.with([("ca-file", &*authority.file().to_string_lossy())]);
         }
+        let ops = [ReservedAddress::new()?, ReservedAddress::new()?];
         let settings = options.check()?;
         ensure!(self.load.receiver_delay < settings.policy.timeout, "--receiver-delay must be shorter than --timeout");
         let [redis_url] = settings.store.urls.as_slice() else {
@@ -81,7 +82,7 @@ impl Run {
             authority,
             clock: Clock::system(),
             rabbitmq: self.rabbitmq_pid.map(Process),
-            ops: service::ANY_PORT,
+            ops,
             processes: None,
             console,
             readers: None,
@@ -110,8 +111,8 @@ struct Measurement<'a> {
     authority: Option<Authority>,
     clock: Clock,
     rabbitmq: Option<Process>,
-    /// The address for metrics of the first process.
-    ops: SocketAddr,
+    /// The addresses for metrics of the first process, and of the one that joins later.
+    ops: [ReservedAddress; 2],
     processes: Option<Processes>,
     console: Option<Console>,
     readers: Option<Readers>,
@@ -221,19 +222,12 @@ impl Measurement<'_> {
         })
     }
 
-    fn start(
-        &mut self,
-        environment: &Environment,
-        receivers: &Receivers,
-        amqp_url: &AmqpUrl,
-    ) -> anyhow::Result<Processes> {
+    fn start(&self, environment: &Environment, receivers: &Receivers, amqp_url: &AmqpUrl) -> anyhow::Result<Processes> {
         let load = &self.run.load;
         match self.subject {
             Subject::Service | Subject::Mapped => {
-                if load.joins_after.is_some() {
-                    self.ops = added_process::free_address()?;
-                }
-                Processes::start_service(&self.run.program, &self.options, self.ops, load.processes)
+                let ops = if load.joins_after.is_some() { self.ops[0].get() } else { service::ANY_PORT };
+                Processes::start_service(&self.run.program, &self.options, ops, load.processes)
             }
             Subject::Forwarder => {
                 let endpoints = load.active.unwrap_or(load.endpoints);
@@ -246,10 +240,10 @@ impl Measurement<'_> {
     /// With `--joins-after`, waits for that time and starts another process.
     async fn add_process(&mut self) -> anyhow::Result<Option<Sampler>> {
         let (Some(processes), Some(after)) = (&mut self.processes, self.run.load.joins_after) else { return Ok(None) };
-        let second = added_process::free_address()?;
+        let [first, second] = self.ops.each_ref().map(ReservedAddress::get);
         tokio::time::sleep(Duration::from_secs(after.into())).await;
         processes.add_service(&self.run.program, &self.options, second)?;
-        Sampler::start([self.ops, second], self.clock.clone()).map(Some)
+        Sampler::start([first, second], self.clock.clone()).map(Some)
     }
 
     /// Waits for deliveries. Fails if a process exits before.

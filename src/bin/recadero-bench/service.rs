@@ -59,7 +59,7 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
 
 /// Adds the console to the options.
 pub fn with_console(options: ServeOptions, console: &Console) -> ServeOptions {
-    let address = console.address.to_string();
+    let address = console.address.get().to_string();
     options.with([
         ("roles", "router,deliverer,notifier,api"),
         ("http-addr", address.as_str()),
