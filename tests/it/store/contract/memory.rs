@@ -9,6 +9,7 @@ use recadero::decide::memory_pressure::history::HistoryKind;
 use recadero::decide::memory_pressure::report::{Footprint, MemoryReport};
 use recadero::decide::policy::Policy;
 use recadero::decide::retry::AfterFailure;
+use recadero::store::append::Append;
 use recadero::store::history::LogReach;
 use recadero::store::lease::Commit;
 use recadero::store::records::{Attempt, AttemptRow};
@@ -22,6 +23,7 @@ promises! {
     the_log_says_from_when_it_is_complete_and_when_it_was_cut,
     a_summary_keeps_every_field_whatever_its_id_type_and_duration,
     only_what_is_behind_the_heads_of_inactive_endpoints_is_evictable,
+    bodies_count_as_long_as_one_of_their_endpoints_has_them,
     maintenance_forgets_ids_beyond_the_dedupe_window,
     the_report_of_a_partition_is_read_with_its_node,
 }
@@ -153,6 +155,28 @@ async fn only_what_is_behind_the_heads_of_inactive_endpoints_is_evictable(open: 
     assert_eq!(fixture.store.evict(&candidate, 1 << 20).await.expect("evict").dropped, 2);
     let only_the_head = footprint(&fixture).await;
     assert!(only_the_head.waiting > 0 && only_the_head.evictable == 0, "{only_the_head:?}");
+}
+
+async fn bodies_count_as_long_as_one_of_their_endpoints_has_them(open: &Open) {
+    const EVENTS: u64 = 200;
+    const BODY_BYTES: u64 = 8 << 10;
+    let fixture = StoreFixture::open(open).await;
+    let endpoints = ["ep_a", "ep_b", "ep_c", "ep_d", "ep_e", "ep_f"];
+    for endpoint in endpoints {
+        fixture.create_endpoint(endpoint, 1).await;
+        fixture.disable(endpoint).await;
+    }
+    let body: bytes::Bytes = (0..BODY_BYTES).map(|_| rand::random::<u8>()).collect();
+    for number in 0..EVENTS {
+        fixture.append(&[Append { body: body.clone(), ..fixture.event("w", &number.to_string(), None).await }]).await;
+    }
+    // An eviction that ends before the last endpoint frees no body.
+    for endpoint in &endpoints[1..] {
+        let candidate = EvictionCandidate { bytes: 0, workspace: ws("w"), endpoint: ep(endpoint) };
+        assert_eq!(fixture.store.evict(&candidate, 90 * BODY_BYTES).await.expect("evict").dropped, 90);
+    }
+    let (evictable, bodies) = (footprint(&fixture).await.evictable, EVENTS * BODY_BYTES);
+    assert!(evictable > bodies * 9 / 10, "{evictable} bytes are counted for {bodies}");
 }
 
 async fn maintenance_forgets_ids_beyond_the_dedupe_window(open: &Open) {

@@ -2,19 +2,31 @@
 --@include backlog memory_usage
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
+local EVENTS_PER_SAMPLE, SAMPLES_MAX = 16, 8
 
--- Returns the part of a shared body that falls to each event of a list, judging by one of them.
+-- Returns the part of a shared body that falls to one of its events.
 local function shared_bytes(endpoint, metadata)
   local partition, body_id = endpoint.workspace.partition, metadata and string.match(metadata, METADATA_BODY_ID)
   local uses = body_id and body_id ~= NO_SHARED_BODY and tonumber(call('HGET', partition.body_uses, body_id))
   return uses and (call('HSTRLEN', partition.bodies, body_id) + ENTRY_BYTES) / math.max(uses, 1) or 0
 end
 
+-- Returns the average of that part, from samples at even distances. One is too few: other endpoints may have delivered
+-- or lost the older events, whose bodies then fall to this one alone.
+local function average_shared_bytes(endpoint, events, metadata_at)
+  if endpoint.shares_bodies ~= 1 then return 0 end
+  local samples, sum = math.min(SAMPLES_MAX, math.ceil(events / EVENTS_PER_SAMPLE)), 0
+  for sample = 1, samples do
+    sum = sum + shared_bytes(endpoint, metadata_at(math.floor(events * (sample - 0.5) / samples)))
+  end
+  return sum / samples
+end
+
 -- Returns the average bytes of the events in a list.
 local function bytes_per_event(endpoint, list, events)
   if events == 0 then return 0 end
-  local sample = endpoint.shares_bodies == 1 and call('LINDEX', list, 2 * math.floor(events / 2))
-  return memory_of(list, events, EVENT_BYTES) / events + shared_bytes(endpoint, sample)
+  local function metadata_at(index) return call('LINDEX', list, 2 * index) end
+  return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, metadata_at)
 end
 
 local function dropped_bytes(endpoint)
@@ -23,9 +35,12 @@ local function dropped_bytes(endpoint)
   for _, key in ipairs({endpoint.dropped, endpoint.dropped_by_number, endpoint.dropped_by_time}) do
     bytes = bytes + memory_of(key, events, ENTRY_BYTES)
   end
-  local id = endpoint.shares_bodies == 1 and call('ZRANGE', endpoint.dropped_by_number, 0, 0)[1]
-  local sample = id and metadata_of_dropped(call('HGET', endpoint.dropped, id))
-  return bytes + memory_of(endpoint.dropped_bodies, events, EVENT_BYTES) + events * shared_bytes(endpoint, sample)
+  local function metadata_at(index)
+    local id = call('ZRANGE', endpoint.dropped_by_number, index, index)[1]
+    return id and metadata_of_dropped(call('HGET', endpoint.dropped, id))
+  end
+  bytes = bytes + memory_of(endpoint.dropped_bodies, events, EVENT_BYTES)
+  return bytes + events * average_shared_bytes(endpoint, events, metadata_at)
 end
 
 -- Returns the bytes of a list of rows, and of those beyond `floor` rows.
