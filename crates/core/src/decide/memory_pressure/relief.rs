@@ -9,6 +9,9 @@ use crate::decide::ids::{Partition, WorkspaceId};
 /// valuable goes.
 const HISTORY_MARGIN: u64 = 2;
 
+/// A backlog, too, is assumed to be up to this many times as large as its report says.
+const BACKLOG_MARGIN: u64 = 2;
+
 /// The bytes that a node has to free.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Relief {
@@ -47,11 +50,21 @@ pub fn scale(value: u64, numerator: u64, denominator: u64) -> u64 {
 }
 
 /// Which workspaces of a node lose how many bytes of events, largest first. None loses an event while another has more.
+///
+/// `bytes` includes what has arrived since the reports. If the large workspaces can account for all of it, much smaller
+/// ones keep their events until the large ones were measured again.
 pub fn evictions(node: &NodeMemory, bytes: u64) -> Vec<((Partition, &WorkspaceId), u64)> {
     let workspaces = node.partitions.iter().flat_map(|(partition, report)| {
         report.evictable.iter().map(move |(workspace, size)| ((*partition, workspace), *size))
     });
-    lower_largest(workspaces.collect(), bytes)
+    let sizes = workspaces.clone().map(|(_, size)| size);
+    let large_min = sizes.clone().max().unwrap_or(0) / BACKLOG_MARGIN;
+    let large = sizes.filter(|size| *size >= large_min);
+    let mut losses = lower_largest(workspaces.collect(), bytes);
+    if bytes / BACKLOG_MARGIN <= large.clone().sum() {
+        losses.truncate(large.count());
+    }
+    losses
 }
 
 /// Takes `bytes` from things with these sizes: from the largest until it is as large as the second, then from both, and
@@ -110,17 +123,28 @@ mod tests {
         assert_eq!((first(&node(900, &[(299, 0), (99, 0)])), first(&node(900, &[(0, 0), (0, 0)]))), (75, 50));
     }
 
-    #[test]
-    fn no_workspace_loses_events_while_another_has_more() {
+    /// What the workspaces of two partitions lose.
+    fn losses(first: &[(&str, u64)], second: &[(&str, u64)], bytes: u64) -> String {
         let mut node = node(900, &[(0, 0), (0, 0)]);
         let list = |sizes: &[(&str, u64)]| sizes.iter().map(|(id, size)| (WorkspaceId::trusted(*id), *size)).collect();
-        node.partitions[0].1.evictable = list(&[("medium", 60), ("small", 10)]);
-        node.partitions[1].1.evictable = list(&[("large", 100)]);
-        let lost = |bytes| {
-            let lost = evictions(&node, bytes).into_iter().map(|((_, id), bytes)| format!("{id}={bytes}"));
-            lost.collect::<Vec<_>>().join(" ")
-        };
+        node.partitions[0].1.evictable = list(first);
+        node.partitions[1].1.evictable = list(second);
+        let lost = evictions(&node, bytes).into_iter().map(|((_, id), bytes)| format!("{id}={bytes}"));
+        lost.collect::<Vec<_>>().join(" ")
+    }
+
+    #[test]
+    fn no_workspace_loses_events_while_another_has_more() {
+        let lost = |bytes| losses(&[("medium", 60), ("small", 10)], &[("large", 100)], bytes);
         assert_eq!([0, 40, 60].map(lost), ["", "large=40", "large=50 medium=10"]);
-        assert_eq!([146, 500].map(lost), ["large=92 medium=52 small=2", "large=100 medium=60 small=10"]);
+        assert_eq!([146, 500].map(lost), ["large=92 medium=52", "large=100 medium=60 small=10"]);
+    }
+
+    #[test]
+    fn small_workspaces_keep_their_events_until_a_large_one_was_measured_again() {
+        let lost = |large, bytes| losses(&[("a", 100), ("b", 100)], &[("large", large)], bytes);
+        assert_eq!(lost(300, 260), "large=220");
+        assert_eq!(lost(80 + 260, 40), "large=40", "it had grown since its report");
+        assert_eq!(lost(80, 40), "a=20 b=20", "it had not");
     }
 }
