@@ -2,7 +2,7 @@
 --@include backlog memory_usage
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
-local EVENTS_PER_SAMPLE, SAMPLES_MAX = 16, 8
+local EVENTS_PER_SAMPLE, SAMPLES_FOR_EVICTION = 16, 8
 
 -- Returns the part of a shared body that falls to one of its events.
 local function shared_bytes(endpoint, metadata)
@@ -11,11 +11,10 @@ local function shared_bytes(endpoint, metadata)
   return uses and (call('HSTRLEN', partition.bodies, body_id) + ENTRY_BYTES) / math.max(uses, 1) or 0
 end
 
--- Returns the average of that part, from samples at even distances. One is too few: other endpoints may have delivered
--- or lost the older events, whose bodies then fall to this one alone.
-local function average_shared_bytes(endpoint, events, metadata_at)
+-- Returns the average of that part, from samples at even distances.
+local function average_shared_bytes(endpoint, events, samples_max, metadata_at)
   if endpoint.shares_bodies ~= 1 then return 0 end
-  local samples, sum = math.min(SAMPLES_MAX, math.ceil(events / EVENTS_PER_SAMPLE)), 0
+  local samples, sum = math.min(samples_max, math.ceil(events / EVENTS_PER_SAMPLE)), 0
   for sample = 1, samples do
     sum = sum + shared_bytes(endpoint, metadata_at(math.floor(events * (sample - 0.5) / samples)))
   end
@@ -23,13 +22,13 @@ local function average_shared_bytes(endpoint, events, metadata_at)
 end
 
 -- Returns the average bytes of the events in a list.
-local function bytes_per_event(endpoint, list, events)
+local function bytes_per_event(endpoint, list, events, samples_max)
   if events == 0 then return 0 end
   local function metadata_at(index) return call('LINDEX', list, 2 * index) end
-  return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, metadata_at)
+  return memory_of(list, events, EVENT_BYTES) / events + average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
-local function dropped_bytes(endpoint)
+local function dropped_bytes(endpoint, samples_max)
   local events, bytes = dropped_list(endpoint).events, 0
   if events == 0 then return 0 end
   for _, key in ipairs({endpoint.dropped, endpoint.dropped_by_number, endpoint.dropped_by_time}) do
@@ -40,7 +39,7 @@ local function dropped_bytes(endpoint)
     return id and metadata_of_dropped(call('HGET', endpoint.dropped, id))
   end
   bytes = bytes + memory_of(endpoint.dropped_bodies, events, EVENT_BYTES)
-  return bytes + events * average_shared_bytes(endpoint, events, metadata_at)
+  return bytes + events * average_shared_bytes(endpoint, events, samples_max, metadata_at)
 end
 
 -- Returns the bytes of a list of rows, and of those beyond `floor` rows.
@@ -52,16 +51,19 @@ end
 
 -- Returns {waiting, dropped, history, spare deliveries, spare failures, evictable}. All lanes must be loaded.
 local function footprint_of(endpoint)
+  -- One sample is too few to decide who loses events: other endpoints may have delivered or lost the older ones, whose
+  -- bodies then fall to this endpoint alone.
+  local samples_max = is_inactive(endpoint) and SAMPLES_FOR_EVICTION or 1
   local waiting, behind_heads, payloads = 0, 0, 0
   for _, lane in ipairs(endpoint.lanes) do
-    local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events)
+    local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
     local heads, aside = lane.attempt == NO_ATTEMPT and 0 or 1, call('LLEN', lane.kept) / 2
     waiting = waiting + each * lane.waiting_events
     behind_heads = behind_heads + each * math.max(0, lane.waiting_events - heads)
     if lane.kept_events > 0 and is_complete(lane) then payloads = payloads + each * lane.kept_events end
-    payloads = payloads + aside * bytes_per_event(endpoint, lane.kept, aside)
+    payloads = payloads + aside * bytes_per_event(endpoint, lane.kept, aside, 1)
   end
-  local dropped, summaries = dropped_bytes(endpoint), rows_bytes(endpoint.log_summaries, SUMMARY_BYTES, 0)
+  local dropped, summaries = dropped_bytes(endpoint, samples_max), rows_bytes(endpoint.log_summaries, SUMMARY_BYTES, 0)
   local recent, spare_recent = rows_bytes(endpoint.log, ROW_BYTES, ROWS_FLOOR)
   local failures, spare_failures = rows_bytes(endpoint.log_failures, ROW_BYTES, ROWS_FLOOR)
   local drops, spare_drops = rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
