@@ -51,8 +51,8 @@ pub fn scale(value: u64, numerator: u64, denominator: u64) -> u64 {
 
 /// Which workspaces of a node lose how many bytes of events, largest first. None loses an event while another has more.
 ///
-/// `bytes` includes what has arrived since the reports. If the large workspaces can account for all of it, much smaller
-/// ones keep their events until the large ones were measured again.
+/// `bytes` includes what has arrived since the reports. If the large workspaces can account for all of it, the share
+/// of much smaller ones is therefore left to the next decision, which has new reports of the large ones.
 pub fn evictions(node: &NodeMemory, bytes: u64) -> Vec<((Partition, &WorkspaceId), u64)> {
     let workspaces = node.partitions.iter().flat_map(|(partition, report)| {
         report.evictable.iter().map(move |(workspace, size)| ((*partition, workspace), *size))
