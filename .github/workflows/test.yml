@@ -18,7 +18,7 @@ jobs:
     runs-on: ubuntu-24.04
     # tests/run installs Debian's packages.
     container: rust:1-bookworm
-    timeout-minutes: 180
+    timeout-minutes: 300
     steps:
       - uses: actions/checkout@v4
         with:
