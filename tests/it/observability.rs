@@ -82,7 +82,8 @@ async fn the_log_says_what_runs_and_what_is_in_progress_when_it_stops() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_metrics_count_deliverable_events_and_those_in_rabbitmq() {
-    let mut service = Service::start(&[]).await;
+    // With one partition, maintenance soon reaches the endpoint.
+    let mut service = Service::start(&[("RECADERO_PARTITIONS", "1")]).await;
     let receiver = Receiver::ok().await;
     let endpoint = service.connect("acme", &receiver.url()).await;
     service.publisher.event("message.sent", "acme", "e0", b"{}").await;

@@ -172,7 +172,8 @@ async fn a_crash_while_thousands_of_lanes_resume_loses_and_reorders_nothing() {
     let endpoints = sized(400, 600);
     let receiver = Receiver::ok().await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    // With one partition, maintenance soon finds the interrupted release.
+    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "1");
     let mut first_process = installation.clone().with("RECADERO_ROLES", "router,api").serve().await;
     set_plan(&first_process, "w0").await;
     for number in 0..endpoints {
@@ -190,14 +191,14 @@ async fn a_crash_while_thousands_of_lanes_resume_loses_and_reorders_nothing() {
 
     let mut process = installation.serve().await;
     // A lane becomes held only when it is claimed.
-    let due = key(0, "due_healthy");
-    let held = async || redis::from_redis_value::<usize>(redis.cli(&["ZCARD", &due]).await).unwrap() == 0;
+    let due = "recadero:{p0000}:due_healthy";
+    let held = async || redis::from_redis_value::<usize>(redis.cli(&["ZCARD", due]).await).unwrap() == 0;
     until("all lanes are held", TIMEOUT, held).await;
     assert_eq!(receiver.count(), 0, "nothing is delivered while the plan does not include webhooks");
     let enabled = Instant::now();
     // The endpoints whose lanes must be released are recorded first. The first kill interrupts the release.
-    let releasing = key(0, "releasing");
-    let unreleased = async || redis::from_redis_value::<usize>(redis.cli(&["SCARD", &releasing]).await).unwrap();
+    let releasing = "recadero:{p0000}:releasing";
+    let unreleased = async || redis::from_redis_value::<usize>(redis.cli(&["SCARD", releasing]).await).unwrap();
     let body = json!({"plan": "advanced"});
     let _ = tokio::join!(process.try_api("PUT", "/v1/workspaces/w0", Some(&body)), async {
         until("some endpoints are released", TIMEOUT, async || (1..endpoints).contains(&unreleased().await)).await;

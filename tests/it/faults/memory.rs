@@ -107,9 +107,10 @@ fn installation(redis: &str, rabbit: &Rabbit) -> Installation {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_history_of_healthy_endpoints_costs_no_waiting_event_and_people_are_told() {
-    let (redis, rabbit) = (redis_with(16 * MIB).await, Rabbit::shared().await);
-    let installation = installation(&redis.url(), &rabbit);
-    let (processes, paths) = deliver_beside_a_backlog((&installation, &rabbit), &[&redis], 1, (60, 3_000)).await;
+    let (redis, rabbit) = (redis_with(20 * MIB).await, Rabbit::shared().await);
+    // The gauges need a pass over all partitions. On a busy machine, maintenance visits only one every two seconds.
+    let installation = installation(&redis.url(), &rabbit).with("RECADERO_PARTITIONS", "4");
+    let (processes, paths) = deliver_beside_a_backlog((&installation, &rabbit), &[&redis], 1, (75, 3_750)).await;
     let process = &processes[0];
 
     let logs = stream::iter(&paths).then(async |path| call(process, "GET", &format!("{path}/attempts")).await);
@@ -156,7 +157,8 @@ async fn each_primary_of_a_cluster_gives_up_its_history() {
 #[tokio::test]
 async fn the_many_dead_endpoints_of_one_workspace_cost_another_no_event() {
     let (redis, rabbit) = (redis_with(12 * MIB).await, Rabbit::shared().await);
-    let installation = installation(&redis.url(), &rabbit);
+    // Each eviction waits for a pass over all partitions.
+    let installation = installation(&redis.url(), &rabbit).with("RECADERO_PARTITIONS", "16");
     let processes = [installation.serve().await, installation.serve().await];
     let process = &processes[0];
     // Each endpoint of `w0` has less than those of the others, which are in the partitions of both processes.

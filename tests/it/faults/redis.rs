@@ -208,7 +208,9 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     const MAX: u64 = 24 << 20;
     let (receiver, rabbit) = (Receiver::ok().await, Rabbit::shared().await);
     let redis = Redis::start(Options { maxmemory: Some(MAX), ..Options::default() }).await;
-    let process = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_LOG_PAYLOADS", "2").serve().await;
+    // Each eviction waits for a pass over all partitions.
+    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_PARTITIONS", "4");
+    let process = installation.with("RECADERO_LOG_PAYLOADS", "2").serve().await;
     create_endpoints(&process, &receiver, &[1, 1]).await;
     let (_, listed) = process.api("GET", "/v1/workspaces/w0/endpoints", None).await;
     let dead = format!("/v1/workspaces/w0/endpoints/{}", listed["data"][0]["id"].as_str().unwrap());
