@@ -217,11 +217,14 @@ async fn a_dead_endpoint_makes_room_for_the_intake_of_others() {
     let (status, body) = process.api("POST", &format!("{dead}/disable"), None).await;
     assert!((200..300).contains(&status), "{status} {body}");
 
-    // About 48 MB in Redis, half of it for the disabled endpoint.
-    let plan = TrafficPlan { filler: 48 << 10, ..TrafficPlan::new(2, 1_200) };
-    let mut ledger = Traffic::start(rabbit.url(), plan).finish().await;
-    ledger.0.retain(|entry| entry.tenant == 1);
-    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    // About 48 MB in Redis, half of it for the disabled endpoint. Published at once, the backlog of the healthy one could
+    // fill Redis, and leave the disabled one no event.
+    for id_prefix in ["a", "b", "c", "d", "e", "f"] {
+        let plan = TrafficPlan { filler: 48 << 10, id_prefix, ..TrafficPlan::new(2, 200) };
+        let mut ledger = Traffic::start(rabbit.url(), plan).finish().await;
+        ledger.0.retain(|entry| entry.tenant == 1);
+        ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    }
     until("the queue is empty", TIMEOUT, async || queue_depth(&rabbit, QUEUE).await == 0).await;
     let dropped = async || metric(&process, "events_dropped_total", "reason=\"backlog_bytes\"").await;
     let backlog_events = backlog(&process, 0).await;
