@@ -1,0 +1,91 @@
+"""Runs luacheck on the Lua files that are named as arguments. `tests/lint/run lua` calls it.
+
+A file is only a part of a script: its directives define further names (see crates/redis/src/scripts.rs). Each directive
+is replaced by a comment that declares these names to luacheck, so the line numbers stay as they are.
+"""
+
+import re
+import subprocess
+import sys
+from pathlib import Path
+
+SOURCE = Path("crates/redis/src")
+SCHEMA = "".join(path.read_text() for path in [SOURCE / "schema.rs", *sorted(SOURCE.glob("schema/*.rs"))])
+
+# How the environment of a script differs from Lua 5.1, on all supported servers.
+ADDED_BY_REDIS = """
+    bit cjson cmsgpack struct.pack struct.size struct.unpack
+    redis.call redis.pcall redis.error_reply redis.status_reply redis.sha1hex redis.setresp redis.acl_check_cmd
+    redis.log redis.LOG_DEBUG redis.LOG_VERBOSE redis.LOG_NOTICE redis.LOG_WARNING
+""".split()
+REMOVED_BY_REDIS = "arg debug dofile getfenv io loadfile module newproxy os package print require setfenv".split()
+
+KEY_FUNCTIONS = ["new_partition", "new_workspace", "new_endpoint", "new_lane"]
+
+
+def top_level_locals(text):
+    functions = re.findall(r"^local function (\w+)", text, re.MULTILINE)
+    lists = re.findall(r"^local (?!function )(\w+(?:, \w+)*)", text, re.MULTILINE)
+    return functions + [name for names in lists for name in names.split(", ")]
+
+
+def names_of_record(record):
+    """The names that `schema::lua_definition` defines."""
+    enum = re.search(rf'enum \w+ as "{record}" {{(.*?)}}', SCHEMA, re.DOTALL)
+    if enum:
+        variants = re.findall(r"(\w+) =", enum[1])
+        return [(record + re.sub("([A-Z])", r"_\1", variant)).upper() for variant in variants]
+    struct = re.search(rf'struct (\w+)\S* as "{record}"', SCHEMA)
+    if not struct:
+        sys.exit(f"tests/lint/lua.py: the schema has no record {record}")
+    if re.search(rf"\b{struct[1]}::stored_lua", SCHEMA):
+        return [f"read_{record}", f"pack_{record}"]
+    return [f"read_{record}", f"pack_{record}", f"make_{record}"]
+
+
+def names_of_directive(line, included):
+    """The names that a line provides, if it is a directive. `included` has the files that were inserted already."""
+    directive, *words = line.split(" ")
+    if directive == "--@constants":
+        return words
+    if directive == "--@keys":
+        return KEY_FUNCTIONS
+    if directive == "--@records":
+        return [name for record in words for name in names_of_record(record)]
+    if directive == "--@include":
+        return [name for include in words for name in names_of_include(include, included)]
+    return []
+
+
+def names_of_include(include, included):
+    if include in included:
+        return []
+    included.add(include)
+    text = (SOURCE / "lua" / "include" / f"{include}.lua").read_text()
+    inherited = [name for line in text.splitlines() for name in names_of_directive(line, included)]
+    return inherited + top_level_locals(text)
+
+
+def text_for_luacheck(path):
+    text = path.read_text()
+    included = set()
+    lines = []
+    for line in text.splitlines():
+        names = names_of_directive(line, included)
+        lines.append(f"-- luacheck: globals {' '.join(names)}" if names else line)
+    if path.parent.name == "include":
+        # Other files use them.
+        lines.append(f"return {', '.join(top_level_locals(text))}")
+    return "\n".join(lines) + "\n"
+
+
+def passes(path):
+    command = ["luacheck", "-", "--filename", str(path), "--no-config", "--formatter", "plain", "--codes"]
+    command += ["--no-max-line-length", "--std", "lua51", "--globals", "KEYS", "ARGV"]
+    command += ["--read-globals", *ADDED_BY_REDIS, "--not-globals", *REMOVED_BY_REDIS]
+    return subprocess.run(command, input=text_for_luacheck(path), text=True).returncode == 0
+
+
+if __name__ == "__main__":
+    results = [passes(Path(argument)) for argument in sys.argv[1:]]
+    sys.exit(0 if all(results) else 1)
