@@ -144,9 +144,9 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::LateFailureCounts,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "is_same_epoch && !is_recovery",
-        wrong: "true",
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "if «!is_same_epoch» => Class::LateFailure",
+        wrong: "false",
     },
     Patch {
         bug: Bug::FailuresKeptAfterDisable,
@@ -274,9 +274,9 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::SkipsAsFailure,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "Outcome::Skipped(_) => «false»",
-        wrong: "commit.outcome != Outcome::Delivered",
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "self.endpoint.health.pace.return_token()",
+        wrong: "self.exceeds_quota();",
     },
     Patch {
         bug: Bug::SkipsAsFailure,
@@ -360,9 +360,9 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::RecoveryUsesAttempt,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "current.was_attempted = true",
-        wrong: "current.attempt += 1; current.was_attempted = true",
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "self.head().was_attempted = true",
+        wrong: "self.head().attempt += 1; self.head().was_attempted = true",
     },
     Patch {
         bug: Bug::RecoversManual,
@@ -444,7 +444,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::HeldWithoutDisabling,
-        file: "crates/memory/src/store/lease/commit.rs",
+        file: "crates/memory/src/store/lease/classes.rs",
         correct: "commit.next == AfterFailure::Hold",
         wrong: "false",
     },
@@ -501,17 +501,18 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::PartialBatchCommit,
         file: "crates/memory/src/store/lease/followers.rs",
-        correct: "commit.finished_followers()",
+        correct: "for follower in «commit.finished_followers()»",
         wrong: "&commit.finished_followers()[..commit.finished_followers().len().min(2)]",
     },
     Patch {
         bug: Bug::DroppedBatch,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "dropped = true",
-        wrong: "for (seq, event) in commit.followers.iter().filter_map(|it| lane.queue.remove_entry(&it.seq)) {
-                    endpoint.drop_event(seq, event, DropReason::Retries, operation);
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "self.drop_head()",
+        wrong:
+            "for (seq, event) in self.commit.followers.iter().filter_map(|it| self.lane.queue.remove_entry(&it.seq)) {
+                    self.endpoint.drop_event(seq, event, DropReason::Retries, self.operation);
                 }
-                dropped = true",
+                self.drop_head()",
     },
     Patch {
         bug: Bug::SkippedBatchMember,
@@ -521,9 +522,9 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::SplitUsesAttempt,
-        file: "crates/memory/src/store/lease/commit.rs",
-        correct: "current.retry_cycle += 1",
-        wrong: "current.attempt += 1",
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "head.retry_cycle += 1",
+        wrong: "head.attempt += 1",
     },
     Patch {
         bug: Bug::NeverAlone,

@@ -144,7 +144,9 @@ includes!(
     "endpoint_counts",
     "endpoint_state",
     "ephemeral",
+    "error_quota",
     "external_ids",
+    "failures",
     "fenced_commands",
     "followers",
     "footprint",
@@ -171,6 +173,7 @@ includes!(
     "states",
     "statistics",
     "subscription",
+    "successes",
     "time",
     "token_generation",
     "waiting",
@@ -191,28 +194,71 @@ impl Script {
         let mut text = format!("#!lua{flags}\n{}", keys.lua());
         let mut included = BTreeSet::new();
         expand(source, &mut included, &mut text);
-        let text = with_constants(&changed_for_test(without_unused(&text)), &included);
+        let text = with_constants(&with_few_locals(changed_for_test(without_unused(&text))), &included);
         let hash = redis::Script::new(&text).get_hash().to_owned();
         Self { text, hash, keys }
     }
 }
 
+/// A script may have 200 locals in scope. With more functions than this, it comes close.
+const FUNCTIONS_IN_SCOPE_MAX: usize = 150;
+
+/// The statements of a script, last first. Each begins at a line without indentation.
+fn statements_from_end(text: &str) -> Vec<String> {
+    let mut lines: Vec<_> = text.lines().collect();
+    let mut statements = Vec::new();
+    while !lines.is_empty() {
+        let begins_statement = |line: &&str| !line.is_empty() && !line.starts_with(' ') && *line != "end";
+        let statement = lines.split_off(lines.iter().rposition(begins_statement).unwrap_or(0));
+        statements.push(statement.join("\n") + "\n");
+    }
+    statements
+}
+
+/// The name of the function that a statement defines.
+fn function_of(statement: &str) -> Option<&str> {
+    statement.strip_prefix("local function ")?.split('(').next()
+}
+
 /// Leaves out the functions that a script includes but does not use. Redis would create them on each call.
 fn without_unused(text: &str) -> String {
     // A function is defined before its uses, so one pass from the end finds all of them.
-    let (mut lines, mut kept) = (text.lines().collect::<Vec<_>>(), Vec::new());
+    let statements = statements_from_end(text);
+    let mut kept = Vec::new();
     let mut used_names = BTreeSet::new();
-    while !lines.is_empty() {
-        // A statement begins at a line without indentation.
-        let begins_statement = |line: &&str| !line.is_empty() && !line.starts_with(' ') && *line != "end";
-        let statement = lines.split_off(lines.iter().rposition(begins_statement).unwrap_or(0));
-        let function = statement[0].strip_prefix("local function ").and_then(|rest| rest.split('(').next());
-        if function.is_none_or(|name| used_names.contains(name)) {
-            used_names.extend(statement.iter().flat_map(|line| line.split(ends_name)));
-            kept.push(statement.join("\n") + "\n");
+    for statement in &statements {
+        if function_of(statement).is_none_or(|name| used_names.contains(name)) {
+            used_names.extend(statement.split(ends_name));
+            kept.push(statement.as_str());
         }
     }
     kept.into_iter().rev().collect()
+}
+
+/// Keeps a long script within Lua's limit on locals. Each run of functions gets a block of its own, and only those that are
+/// used behind it are declared outside.
+fn with_few_locals(text: String) -> String {
+    let statements = statements_from_end(&text);
+    if statements.iter().filter_map(|statement| function_of(statement)).count() <= FUNCTIONS_IN_SCOPE_MAX {
+        return text;
+    }
+    let mut parts = Vec::new();
+    let mut used_later = BTreeSet::new();
+    for run in statements.chunk_by(|one, other| function_of(one).is_some() && function_of(other).is_some()) {
+        let mut declarations = String::new();
+        let mut body = String::new();
+        for statement in run.iter().rev() {
+            if let Some(name) = function_of(statement).filter(|name| used_later.contains(name)) {
+                declarations += &format!("local {name}\n");
+                body += statement.trim_start_matches("local ");
+            } else {
+                body += statement;
+            }
+        }
+        parts.push(if function_of(&run[0]).is_some() { format!("{declarations}do\n{body}end\n") } else { body });
+        used_later.extend(run.iter().flat_map(|statement| statement.split(ends_name)));
+    }
+    parts.into_iter().rev().collect()
 }
 
 /// Replaces the constants that a script has requested by their values.
@@ -359,6 +405,17 @@ mod tests {
         let used = "local function inner() end\nlocal function outer()\n  inner()\nend\n";
         let unused = "local function out() end\nlocal function unused()\n  if true then\n\n    out()\n  end\nend\n";
         assert_eq!(without_unused(&format!("{used}{unused}outer()\n")), format!("{used}outer()\n"));
+    }
+
+    #[test]
+    fn in_a_long_script_only_functions_that_are_used_later_stay_in_scope() {
+        let helpers = "local function helper() end\n".repeat(FUNCTIONS_IN_SCOPE_MAX);
+        let long = format!("{helpers}local function main() helper() end\nmain()\n");
+        assert_eq!(
+            with_few_locals(long),
+            format!("local main\ndo\n{helpers}function main() helper() end\nend\nmain()\n")
+        );
+        assert_eq!(with_few_locals(helpers.clone()), helpers);
     }
 
     #[test]

@@ -1,6 +1,8 @@
 //! Leases lanes to workers.
 
+mod classes;
 mod commit;
+mod error_quota;
 mod followers;
 
 use std::time::Duration;

@@ -13,6 +13,5 @@
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue kept
-local record_failure, record_split, record_recovery
---@include commit
-return commit_all()
+--@include commit successes
+return commit_all({delivery = record_delivery, skip = record_skip})

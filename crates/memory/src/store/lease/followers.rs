@@ -4,7 +4,7 @@ use recadero_core::decide::batch::BatchLimits;
 use recadero_core::store::lease::{Commit, Follower, Lease};
 use recadero_core::store::records::AttemptRow;
 
-use crate::store::state::{EndpointState, Lane};
+use crate::store::state::{EndpointState, Lane, Operation};
 
 /// Extends a lease. The rules are in the documentation of `LeaseStore::lease_followers`.
 pub fn lease(endpoint: &mut EndpointState, lease: &Lease, limits: BatchLimits, now_ms: u64) -> Vec<Follower> {
@@ -27,23 +27,25 @@ pub fn lease(endpoint: &mut EndpointState, lease: &Lease, limits: BatchLimits, n
     followers
 }
 
-/// Moves the followers of a delivered batch to the kept payloads. Returns their numbers and rows.
-pub fn finish(
-    endpoint: &mut EndpointState,
-    lane: &mut Lane,
-    commit: &Commit,
-    payloads_max: u64,
-) -> Vec<(u64, AttemptRow)> {
+/// The numbers and rows of the followers of a delivered batch, which are still in their lane.
+pub fn rows(lane: &Lane, commit: &Commit) -> Vec<(u64, AttemptRow)> {
     let mut rows = Vec::new();
-    for follower in commit.finished_followers() {
-        let Some((seq, event)) = lane.queue.pop_first() else { break };
+    for (follower, (seq, event)) in commit.finished_followers().iter().zip(&lane.queue) {
         let row = follower.row(&commit.row, &commit.config);
-        if !row.outcome.is_skip() {
-            lane.delivered_seq = seq;
-        }
-        rows.push((seq, if event.is_erased() { row.without_contact() } else { row }));
-        endpoint.remove_from_backlog(&event);
-        lane.keep_payload(seq, event, payloads_max);
+        rows.push((*seq, if event.is_erased() { row.without_contact() } else { row }));
     }
     rows
+}
+
+/// Moves the followers of a delivered batch to the kept payloads, and counts those that were sent.
+pub fn finish(endpoint: &mut EndpointState, lane: &mut Lane, commit: &Commit, operation: &Operation<'_>) {
+    for follower in commit.finished_followers() {
+        let Some((seq, event)) = lane.queue.pop_first() else { break };
+        if follower.skip_reason(&commit.config).is_none() {
+            lane.delivered_seq = seq;
+            endpoint.statistics.count_attempt(operation.now_ms, commit.row.duration_ms, false, false);
+        }
+        endpoint.remove_from_backlog(&event);
+        lane.keep_payload(seq, event, operation.policy.limits.log_payloads);
+    }
 }

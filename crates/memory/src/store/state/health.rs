@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::audit::{ActorKind, AuditAction, AuditEntry};
 use recadero_core::decide::health::{Probe, Turn, recovery_ms, resume_ms};
 use recadero_core::decide::ids::LaneId;
@@ -73,36 +72,8 @@ impl EndpointState {
         Admission::Admitted
     }
 
-    /// Records what the outcome of an attempt says about the endpoint, other than that it is failing.
-    pub fn update_health(
-        &mut self,
-        lane: &Lane,
-        outcome: Outcome,
-        is_recovery: bool,
-        is_dropped: bool,
-        operation: &mut Operation<'_>,
-    ) {
-        let is_prober = self.health.is_prober(number(&lane.id));
-        match outcome {
-            Outcome::Delivered if is_recovery => self.enable(EnableReason::Recovered, operation),
-            Outcome::Delivered => {
-                if is_prober {
-                    self.end_probing(operation.now_ms);
-                }
-                self.change_pace(operation.now_ms, |pace| pace.record_delivery(operation.now_ms));
-            }
-            Outcome::Skipped(_) => self.health.pace.return_token(),
-            Outcome::Failed(_) if is_recovery => {
-                self.health.failed_recoveries += 1;
-                self.schedule_recovery(operation);
-            }
-            Outcome::Failed(_) if is_dropped && is_prober => {
-                self.health.probe = self.health.probe.map(|probe| Probe { lane: None, ..probe });
-                self.choose_prober(operation);
-            }
-            Outcome::Failed(_) => {}
-        }
-        // A gentle start ends when the backlog has been delivered.
+    /// A gentle start ends when no event waits.
+    pub fn end_start_if_empty(&mut self) {
         if self.backlog_events == 0 {
             self.health.pace.start = None;
         }
@@ -126,7 +97,7 @@ impl EndpointState {
     }
 
     /// The prober has delivered its event. The other lanes continue one after another.
-    fn end_probing(&mut self, now_ms: u64) {
+    pub fn end_probing(&mut self, now_ms: u64) {
         self.health.probe = None;
         for (position, id) in self.lanes_in_order_of_waiting().into_iter().enumerate() {
             if let Some(lane) = self.lanes.get_mut(&id) {

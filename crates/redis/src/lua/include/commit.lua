@@ -1,64 +1,38 @@
 -- Records the outcomes of attempts, and continues their lanes.
 --
--- `record_failure(lane, request)`, `record_split(lane, request)` and `record_recovery(lane, has_failed)` must be defined
--- before. They are nil in the script for groups without a failure.
---@include lease statistics attempts_log release delivered batch_size followers
---@records commit_request commit_result step outcome scope batch
+-- `classify` puts each outcome into a class. The function `record_<class>(lane, request)` in `successes` or `failures`
+-- changes the lane and its endpoint. It returns the effect, a table with those of these fields that apply:
+--
+-- is_disabled   as in the record `commit_result`
+-- is_dropped    the head was dropped
+-- is_recovered  the endpoint was enabled
+-- retry_at_ms   when the head is attempted again
+-- is_unwanted   the head does not wait for that, because it will be skipped
+--
+-- The memory store has the same classes and functions.
+--@include lease attempts_log release batch_size followers
+--@records commit_request commit_result step outcome batch
 
--- The head is delivered or skipped, and so are its followers. These events stay in the list as kept payloads.
-local function finish_events(lane, events, body_bytes)
-  count_waiting(lane.endpoint, -events)
-  lane.waiting_events, lane.waiting_bytes = lane.waiting_events - events, math.max(0, lane.waiting_bytes - body_bytes)
-  lane.kept_events, lane.attempt, lane.is_tried = lane.kept_events + events, NO_ATTEMPT, 0
-  if lane.kept_events > KEPT_MAX then
-    delete_oldest(lane.endpoint, lane.queue, lane.kept_events - policy.log_payloads)
-    lane.kept_events = policy.log_payloads
-  end
+local function classify(lane, request)
+  local is_same_epoch = request.enable_epoch == lane.endpoint.enable_epoch
+  local is_delivered = request.outcome == OUTCOME_DELIVERED
+  if request.outcome == OUTCOME_SKIPPED then return 'skip' end
+  -- A disabled endpoint makes attempts only to find out whether it has recovered.
+  if is_same_epoch and lane.endpoint.is_enabled == 0 then return is_delivered and 'recovery' or 'failed_recovery' end
+  if is_delivered then return 'delivery' end
+  if request.batch and request.batch.is_split == 1 then return 'split' end
+  if not is_same_epoch then return 'late_failure' end
+  return 'failure'
 end
 
--- The prober has delivered its event. The other lanes continue one after another.
-local function end_probing(endpoint)
-  endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
-  for position, lane in ipairs(lanes_in_order_of_waiting(endpoint)) do
-    local due_ms = now + math.floor((position - 1) * 1000 / LANES_PER_SECOND)
-    end_lease(lane)
-    set_state(lane, due_ms > now and WAITING or READY, due_ms)
+-- Lets a lane wait for the retry of its head. Only the prober of a failing endpoint does so. Returns the step.
+local function await_retry(lane, retry_at_ms)
+  if is_after_prober(lane) then
+    set_state(lane, HELD)
+    return STEP_HELD
   end
-end
-
--- Counts a delivery in a gentle start.
-local function speed_up(health)
-  if health.start_pace == 0 or now < health.steady_until_ms then return end
-  health.start_delivered = health.start_delivered + 1
-  if health.start_delivered >= health.start_pace then
-    health.start_pace, health.start_delivered = health.start_pace * 2, 0
-  end
-  if health.start_pace >= FULL_PACE or math.floor(1000000 / health.start_pace) <= health.interval_us then
-    end_start(health)
-  end
-end
-
--- Records what the outcome of an attempt says about its endpoint, other than that it is failing.
-local function update_health(lane, outcome, is_dropped)
-  local endpoint, health = lane.endpoint, health_of(lane.endpoint)
-  local is_prober = health.is_probing == 1 and health.prober == lane.id
-  if outcome == OUTCOME_DELIVERED then
-    if is_prober then end_probing(endpoint) end
-    local interval_us = token_interval_us(health)
-    speed_up(health)
-    renew_tokens(endpoint, interval_us)
-  elseif outcome == OUTCOME_SKIPPED then
-    health.taken_until_us = math.max(0, health.taken_until_us - token_interval_us(health))
-  elseif is_dropped and is_prober then
-    health.prober = ''
-    choose_prober(endpoint)
-  end
-  if health.start_pace > 0 then
-    load_all_lanes(endpoint)
-    -- A gentle start ends when the backlog has been delivered.
-    if sum_backlog(endpoint.lanes) == 0 then end_start(health) end
-  end
-  save_health(endpoint)
+  set_state(lane, WAITING, retry_at_ms)
+  return STEP_WAITING
 end
 
 -- Decides how a lane continues whose attempt is over and that does not wait for a retry. Returns the step, and when the lane
@@ -112,90 +86,78 @@ local function repeat_result(lane, token)
   return pack_commit_result(result)
 end
 
-local function commit(lane, request, row)
-  local endpoint, token = lane.endpoint, token_of(request.attempt)
-  if not exists(endpoint) then return GONE end
+-- Takes out of the row what was erased during the attempt, although the worker had it.
+local function forget_erased(lane, request)
+  if lane.state == LEASED then return end
+  if request.body_bytes > 0 and is_erased(read_metadata(waiting_metadata(lane, 0))) then
+    request.row, request.body_bytes = without_contact(request.row), 0
+  end
+  if lane.state == LEASED_BEFORE_ERASURE and shares_request(request.row) then request.row = summary_of(request.row) end
+end
+
+-- Adds the rows of a request to the attempts log. Returns whether it has too many.
+local function log_rows(endpoint, request, next_attempt_ms)
+  local is_skipped, batch = request.outcome == OUTCOME_SKIPPED, request.batch
+  local has_old_rows = log_attempt(endpoint, request.ended_ms, next_attempt_ms, request.row, is_skipped)
+  if request.outcome ~= OUTCOME_DELIVERED or not batch or batch.followers == 0 then return has_old_rows end
+  return log_followers(endpoint, batch, request.batch_at + 1, request.ended_ms)
+end
+
+-- Records the outcome of the current attempt with the function of its class, and continues the lane.
+local function record(lane, request, record_class)
+  -- A lane can be held during its attempt. From now on, it is no longer one of those that wait for the prober.
+  if lane.state == HELD then set_state(lane, READY) end
+  local previous_pool, is_before_erasure = lane.pool, lane.state == LEASED_BEFORE_ERASURE
+  forget_erased(lane, request)
+  if request.batch then record_batch(lane, request.batch) end
+  lane.followers = 0
+
+  local effect = record_class(lane, request)
+
+  local step, due_ms
+  local next_attempt_ms = 0
+  if effect.retry_at_ms and not effect.is_unwanted then
+    step = await_retry(lane, effect.retry_at_ms)
+    if step == STEP_WAITING then next_attempt_ms = effect.retry_at_ms end
+  else
+    local may_continue = lane.pool == previous_pool and not effect.is_unwanted and not is_before_erasure
+    step, due_ms = continue_lane(lane, token_of(request.attempt), request.wants_next == 1 and may_continue)
+  end
+  if step ~= STEP_NEXT then end_lease(lane) end
+  local result = make_commit_result(step, effect.is_disabled or 0, effect.is_dropped and 1 or 0,
+    effect.is_recovered and 1 or 0, effect.retry_at_ms or due_ms or 0)
+  lane.last_commit = request.attempt .. result
+  if step == STEP_NEXT then result = result .. lease_of(lane) end
+  return result, log_rows(lane.endpoint, request, next_attempt_ms)
+end
+
+local function commit(lane, request, classes)
+  if not exists(lane.endpoint) then return GONE end
   -- An attempt begins with its fencing token, so this also refuses those who no longer hold the lease.
   if lane.attempt ~= request.attempt then
-    return string.sub(lane.last_commit, 1, #lane.attempt) == request.attempt and repeat_result(lane, token) or LOST
+    local is_repeat = string.sub(lane.last_commit, 1, #lane.attempt) == request.attempt
+    return is_repeat and repeat_result(lane, token_of(request.attempt)) or LOST
   end
   if not is_complete(lane) then
     repair_missing_head(lane)
     return LOST
   end
-
-  local batch = request.batch_at > 0 and read_batch(ARGV[request.batch_at])
-  if batch and batch.followers > lane.followers then return LOST end
-
-  -- A disabled endpoint makes attempts only to find out whether it has recovered.
-  local is_recovery = endpoint.is_enabled == 0 and request.enable_epoch == endpoint.enable_epoch
-  if is_recovery and not record_recovery then return '' end
-  -- A lane can be held during its attempt. From now on, it is no longer one of those that wait for the prober.
-  if lane.state == HELD then set_state(lane, READY) end
-  local has_failed, is_skipped = request.outcome == OUTCOME_FAILED, request.outcome == OUTCOME_SKIPPED
-  local is_before_erasure = lane.state == LEASED_BEFORE_ERASURE
-  -- The worker had the body, but the event was erased during the attempt.
-  if lane.state ~= LEASED and request.body_bytes > 0 and is_erased(read_metadata(waiting_metadata(lane, 0))) then
-    row, request.body_bytes = without_contact(row), 0
-  end
-  local is_disabled, is_dropped, retry_at_ms, waits = 0, 0, 0, false
-  local is_split, has_followers = batch and batch.is_split == 1, batch and batch.followers > 0 and not has_failed
-  if batch then record_batch(lane, batch) end
-  if is_before_erasure and shares_request(row) then row = summary_of(row) end
-  lane.followers = 0
-  local keeps_pool = is_skipped or is_split and request.scope == SCOPE_EVENT
-  local changes_pool = not keeps_pool and set_pool(lane, has_failed and SUSPECT or HEALTHY)
-  if has_followers then
-    if lane.state ~= LEASED then forget_erased_followers(lane, batch, request.batch_at + 1) end
-    lane.delivered_below = batch.last_seq + 1
-    finish_events(lane, 1 + batch.followers, request.body_bytes + batch.follower_bytes)
-  elseif not has_failed then
-    lane.delivered_below = is_skipped and delivered_below(lane) or read_attempt(request.attempt).seq + 1
-    finish_events(lane, 1, request.body_bytes)
-  elseif is_split then
-    record_split(lane, request)
-  elseif not is_recovery then
-    is_disabled, is_dropped, retry_at_ms, waits = record_failure(lane, request)
-  end
-  if is_recovery and not is_skipped then
-    retry_at_ms = record_recovery(lane, has_failed)
-    waits = retry_at_ms > 0
-  elseif endpoint.is_restricted == 1 then
-    update_health(lane, request.outcome, is_dropped == 1)
-  end
-  local step, due_ms = STEP_WAITING, retry_at_ms
-  if waits and is_after_prober(lane) then
-    set_state(lane, HELD)
-    step = STEP_HELD
-  elseif waits then
-    set_state(lane, WAITING, retry_at_ms)
-  else
-    local is_retry_skipped = retry_at_ms > 0
-    local may_continue = request.wants_next == 1 and not changes_pool and not is_retry_skipped and not is_before_erasure
-    step, due_ms = continue_lane(lane, token, may_continue)
-  end
-  if step ~= STEP_NEXT then end_lease(lane) end
-  local is_recovered = is_recovery and request.outcome == OUTCOME_DELIVERED and 1 or 0
-  if retry_at_ms == 0 then retry_at_ms = due_ms or 0 end
-  local result = make_commit_result(step, is_disabled, is_dropped, is_recovered, retry_at_ms)
-  lane.last_commit = request.attempt .. result
-  local next_attempt_ms = waits and step == STEP_WAITING and retry_at_ms or 0
-  local has_old_rows = log_attempt(endpoint, now - request.ended_ago_ms, next_attempt_ms, row, is_skipped)
-  if has_followers then
-    has_old_rows = log_followers(endpoint, batch, request.batch_at + 1, now - request.ended_ago_ms)
-    count_attempt(lane, request.duration_bucket, false, false, batch.events)
-  elseif not is_skipped and not is_split then
-    count_attempt(lane, request.duration_bucket, has_failed, is_dropped == 1)
-  end
-  return step == STEP_NEXT and result .. lease_of(lane) or result, has_old_rows
+  if request.batch and request.batch.followers > lane.followers then return LOST end
+  local record_class = classes[classify(lane, request)]
+  if not record_class then return '' end
+  return record(lane, request, record_class)
 end
 
-local function commit_all()
+-- `classes` has the function of each class that the script has the keys for. Other outcomes get an empty result.
+local function commit_all(classes)
   local results, long_logs, at = {}, {}, 1
   for i = 1, #lanes do
     local request
     request, at = read_commit_request(ARGV[4], at)
-    local result, has_old_rows = commit(lanes[i], request, ARGV[4 + i])
+    request.row, request.ended_ms = ARGV[4 + i], now - request.ended_ago_ms
+    request.batch = request.batch_at > 0 and read_batch(ARGV[request.batch_at])
+    if policy.may_hold == 0 then request.holds = 0 end
+    local result, has_old_rows = commit(lanes[i], request, classes)
     results[i] = result
     if has_old_rows then long_logs[#long_logs + 1] = i end
   end

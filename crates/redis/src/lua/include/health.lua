@@ -82,6 +82,13 @@ local function end_start(health)
   health.start_pace, health.start_delivered, health.steady_until_ms, health.start_failures = 0, 0, 0, 0
 end
 
+-- A gentle start ends when no event waits.
+local function end_start_if_empty(endpoint)
+  if endpoint.health.start_pace == 0 then return end
+  load_all_lanes(endpoint)
+  if sum_backlog(endpoint.lanes) == 0 then end_start(endpoint.health) end
+end
+
 -- Lanes that wait for a token of the previous pace give it back and ask again. `previous_us` was the time between two
 -- tokens.
 local function renew_tokens(endpoint, previous_us)
