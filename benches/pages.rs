@@ -227,6 +227,7 @@ fn delivered(lease: &Lease) -> Commit {
         batch: None,
         resend: false,
         config_version: 1,
+        kept_whole: false,
     };
     Commit::of(lease, row, AfterFailure::Drop)
 }

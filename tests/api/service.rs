@@ -384,6 +384,7 @@ impl Service {
                     batch: None,
                     resend: false,
                     config_version: 1,
+                    kept_whole: false,
                 },
                 next,
             )

@@ -7,6 +7,7 @@ use hmac::{Hmac, Mac as _};
 use serde_json::{Value, json};
 use sha2::Sha256;
 
+use crate::rig::nginx::Nginx;
 use crate::rig::receiver::{Receiver, Request, Response};
 use crate::rig::until;
 use crate::service::{Endpoint, Service, TIMEOUT, metric};
@@ -15,12 +16,18 @@ const QUICK: [(&str, &str); 2] = [("RECADERO_RETRY_DELAYS", "10ms,10ms,10ms"), (
 
 /// A disabled endpoint with these fields, at which the events `1` to `count` wait. Every third is a comment.
 async fn with_backlog(service: &Service, receiver: &Receiver, mut fields: Value, count: u64) -> Endpoint {
-    (fields["url"], fields["events"]) = (json!(receiver.url()), json!(["*"]));
-    let endpoint = service.connect_with("acme", fields).await;
+    fields["url"] = json!(receiver.url());
+    with_backlog_of(service, "acme", fields, count, br#"{"n":1.50}"#).await
+}
+
+/// The same for a workspace, a URL among the fields, and a body.
+async fn with_backlog_of(service: &Service, workspace: &str, mut fields: Value, count: u64, body: &[u8]) -> Endpoint {
+    fields["events"] = json!(["*"]);
+    let endpoint = service.connect_with(workspace, fields).await;
     service.call_endpoint(&endpoint, "POST", "/disable", Value::Null).await;
     let ids: Vec<String> = (1..=count).map(|number| number.to_string()).collect();
     let types = ["message.sent", "message.sent", "comment.created"].into_iter().cycle();
-    service.publisher.events(types.zip(&ids).map(|(of, id)| (of, "acme", id.as_str(), &br#"{"n":1.50}"#[..]))).await;
+    service.publisher.events(types.zip(&ids).map(|(of, id)| (of, workspace, id.as_str(), body))).await;
     service.until_endpoint(&endpoint, "all events wait", |shown| shown["backlog"]["events"] == count).await;
     endpoint
 }
@@ -95,6 +102,77 @@ async fn a_receiver_with_a_lower_limit_gets_smaller_batches_without_a_failure() 
     assert!((9_800..=10_000).contains(&refused[0].body.len()));
     assert_eq!((refused.len(), service.failures("acme").await), (3, 0));
     assert_eq!(batches(&accepted).concat(), Vec::from_iter(1..=600));
+}
+
+/// What a firewall lets through.
+const FIREWALL_BYTES: usize = 8 << 10;
+
+/// Sends 100 events of 1 KB to a URL that refuses large requests, and checks that this costs nothing.
+async fn assert_passes_firewall(service: &Service, workspace: &str, url: &str, receiver: &Receiver) {
+    let body = json!({"text": "x".repeat(1_000)}).to_string();
+    let endpoint = with_backlog_of(service, workspace, json!({"url": url, "batch": {}}), 100, body.as_bytes()).await;
+    drain(service, &endpoint).await;
+    let accepted: Vec<_> = receiver.requests().into_iter().filter(|it| it.body.len() <= FIREWALL_BYTES).collect();
+    assert_eq!(batches(&accepted).concat(), Vec::from_iter(1..=100));
+    let shown = service.get_endpoint(&endpoint).await;
+    assert_eq!((&shown["dropped"]["events"], service.failures(workspace).await), (&json!(0), 0));
+    let page = service.call_endpoint(&endpoint, "GET", "/attempts?limit=200", Value::Null).await;
+    let failed: Vec<_> = page["data"].as_array().unwrap().iter().filter(|row| row["outcome"] == "failed").collect();
+    assert!((1..=3).contains(&failed.len()) && failed.iter().all(|row| row["split"] == true), "{failed:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_limit_on_size_costs_no_event_and_no_quota_however_it_answers() {
+    let service = &Service::start(&[QUICK[0], QUICK[1], ("RECADERO_TIMEOUT", "2s")]).await;
+    let refusals =
+        [("firewall", Response::status(403)), ("gateway", Response::status(504)), ("reset", Response::close())];
+    let limited = refusals.map(async |(workspace, refusal)| {
+        let script = move |it: &Request| if it.body.len() > FIREWALL_BYTES { refusal.clone() } else { Response::ok() };
+        let receiver = Receiver::start(script).await;
+        assert_passes_firewall(service, workspace, &receiver.url(), &receiver).await;
+    });
+    futures_util::future::join_all(limited).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn batches_pass_an_nginx_that_answers_403_to_large_bodies() {
+    let (service, receiver) = (Service::start(&QUICK).await, Receiver::ok().await);
+    let nginx = Nginx::start(&format!(
+        "client_max_body_size {FIREWALL_BYTES};
+         error_page 413 = @forbidden;
+         location @forbidden {{ return 403; }}
+         location / {{ proxy_pass {}; }}",
+        receiver.url()
+    ))
+    .await;
+    assert_passes_firewall(&service, "acme", &nginx.url(), &receiver).await;
+    assert!(nginx.log().contains(" 403 "), "{}", nginx.log());
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_firewall_that_dislikes_one_event_costs_only_that_event() {
+    let service = Service::start(&QUICK).await;
+    let receiver = Receiver::start(|it| Response::status(if members(it).contains(&20) { 403 } else { 200 })).await;
+    let endpoint = with_backlog(&service, &receiver, json!({"batch": {}}), 30).await;
+    drain(&service, &endpoint).await;
+    let accepted = batches(&receiver.requests()).into_iter().filter(|it| !it.contains(&20)).flatten();
+    assert_eq!(Vec::from_iter(accepted), Vec::from_iter((1..=30).filter(|id| *id != 20)));
+    assert_eq!(service.get_endpoint(&endpoint).await["dropped"]["events"], 1);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_batch_that_is_answered_with_retry_after_is_not_split() {
+    let service = Service::start(&QUICK).await;
+    let receiver =
+        Receiver::with_responses(vec![Response::status(503).header("Retry-After", "1"), Response::ok()]).await;
+    let endpoint = with_backlog(&service, &receiver, json!({"batch": {}}), 4).await;
+    drain(&service, &endpoint).await;
+    assert_eq!(batches(&receiver.requests()), [[1, 2, 3, 4], [1, 2, 3, 4]]);
+    assert_eq!((&service.attempts(&endpoint).await[0]["split"], service.failures("acme").await), (&json!(false), 1));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

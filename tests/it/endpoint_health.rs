@@ -11,7 +11,7 @@ use serde_json::{Value, json};
 
 use crate::faults::figures::{format_duration, report};
 use crate::faults::sized;
-use crate::rig::receiver::{Receiver, Response};
+use crate::rig::receiver::{Receiver, Request, Response};
 use crate::service::{Endpoint, Service, TIMEOUT};
 
 const CONTACTS: usize = 500;
@@ -97,6 +97,24 @@ async fn retry_after_delays_all_lanes_of_an_endpoint() {
     let requests = receiver.requests();
     assert!(requests[1].at - requests[0].at >= Duration::from_secs(2), "{:?}", requests[1].at - requests[0].at);
     assert_eq!(requests.len(), 51);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn while_one_event_waits_for_its_retry_the_other_lanes_deliver() {
+    // Each contact has one event. The retry is never due, so all that arrive have passed the failed one.
+    let service = Service::start(&[("RECADERO_RETRY_DELAYS", "1h"), ("RECADERO_TIMEOUT", "2s")]).await;
+    for (workspace, failure) in [("hangs", Response::hang()), ("unavailable", Response::status(503))] {
+        let is_bad = |request: &Request| request.header("webhook-id") == Some("0");
+        let receiver = Receiver::start(move |it| if is_bad(it) { failure.clone() } else { Response::ok() }).await;
+        let endpoint = service.connect_lanes(workspace, &receiver.url(), Value::Null).await;
+        service.publish_for_contacts(workspace, 1).await;
+        service.until_endpoint(&endpoint, "the attempt is recorded", |shown| shown["last_attempt"].is_object()).await;
+        service.publish_for_contacts(workspace, CONTACTS).await;
+        receiver.wait_for(CONTACTS * 97 / 100, TIMEOUT).await;
+        let shown = service.get_endpoint(&endpoint).await;
+        assert_eq!((&shown["health"]["state"], service.failures(workspace).await), (&json!("ok"), 1));
+    }
 }
 
 /// The number of arrivals in the second that begins with each arrival, except in the last second.

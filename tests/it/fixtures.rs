@@ -59,5 +59,6 @@ pub fn attempt_row(lease: &Lease, outcome: Outcome) -> AttemptRow {
         batch: None,
         resend: lease.event.resend,
         config_version: 1,
+        kept_whole: false,
     }
 }

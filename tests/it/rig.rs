@@ -13,6 +13,7 @@ pub mod amqp_bytes;
 pub mod ca;
 pub mod cluster;
 pub mod guard;
+pub mod nginx;
 pub mod node;
 pub mod ports;
 pub mod publish;

@@ -66,7 +66,7 @@ fn a_batch_takes_what_waits_and_the_rate_counts_requests() {
 
 #[test]
 fn one_bad_event_costs_only_itself_and_the_size_grows_again() {
-    for status in [400, 422, 500] {
+    for status in [400, 403, 422, 500, 503] {
         let behaviour = Behaviour::RefusesEvent { event: 5, status };
         let trace = send_backlog(Action::SetBehaviour { endpoint: 0, behaviour });
         assert_eq!(costs(&trace), (vec!["e5"], 4));
@@ -77,10 +77,12 @@ fn one_bad_event_costs_only_itself_and_the_size_grows_again() {
 
 #[test]
 fn a_batch_that_was_too_large_costs_nothing_and_is_remembered() {
-    for behaviour in [Behaviour::RefusesAbove(1_000), Behaviour::HangsAbove(1_000)] {
+    // After a 413, half of the bytes are remembered. Payloads contain their ids, so later ones are longer.
+    let refused = (Behaviour::RefusesAbove(1_000), vec![16, 8, 7, 7, 7, 7, 7, 5]);
+    let unanswered = (Behaviour::HangsAbove(1_000), [&[16, 1, 2, 4, 8, 1, 2, 4][..], &[3; 11], &[1]].concat());
+    for (behaviour, sizes) in [refused, unanswered] {
         let trace = send_backlog(Action::SetBehaviour { endpoint: 0, behaviour });
         assert_eq!(costs(&trace), (Vec::new(), 0));
-        // Half of the bytes are remembered. Payloads contain their ids, so later ones are longer.
-        assert_eq!(batches(&trace).1, [16, 8, 7, 7, 7, 7, 7, 5]);
+        assert_eq!(batches(&trace).1, sizes);
     }
 }

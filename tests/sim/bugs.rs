@@ -325,7 +325,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::ProbeNotPassedOn,
         file: "crates/memory/src/store/state/health.rs",
-        correct: "let next = «self.lanes_in_order_of_waiting().into_iter().next()»",
+        correct: "self.release_longest_waiting(operation, |_| true)",
         wrong: "None",
     },
     Patch {

@@ -3,7 +3,7 @@
 //!
 //! - [`model`] follows the trace entry by entry, and reports a violation where it happens.
 //! - [`attempts`] is the part of the model for claims, requests and outcomes. [`health`] decides which attempts are
-//!   possible, and [`quota`] counts failures.
+//!   possible, [`outage`] which failures are excused, and [`quota`] counts the others.
 //! - [`batches`] follows the events that share a request with the head of their lane.
 //! - [`memory`] follows the memory of the store.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
@@ -16,6 +16,7 @@ mod handover;
 mod health;
 mod memory;
 mod model;
+mod outage;
 mod quota;
 mod restoration;
 mod state;
@@ -76,8 +77,8 @@ pub enum Invariant {
     /// Section 3, *Retries*: retries take place at the right time, and the event is dropped or held after the last one. While
     /// the endpoint is failing, they can be later, but never earlier.
     Retries,
-    /// Section 3, *Failing endpoints* and *Retries*: while an endpoint is failing, only one of its events is attempted,
-    /// and not before the time that the receiver has asked for.
+    /// Section 3, *Failing endpoints* and *Retries*: while an endpoint is failing, only one of its events uses attempts,
+    /// and not before the time that the receiver has asked for. Others are tried one at a time, ever more rarely.
     FailingEndpoints,
     /// Section 3, *Pace*: an endpoint gets no more requests than its rate allows. After it was enabled, the number of
     /// attempts in progress grows from one.
@@ -86,7 +87,8 @@ pub enum Invariant {
     /// follows from them. Success delivers all of them in one commit, each with its row. Only the first can be dropped.
     Batches,
     /// Section 3, *Batches*: after a failure that content or size may have caused, a smaller batch follows, and no attempt
-    /// or quota is used. After two of these in a row, the first event goes alone.
+    /// or quota is used. After two of these in a row, the first event goes alone. After one that is unanswered, it does
+    /// so after a pause.
     Splits,
     /// Section 3, *Changed subscriptions*: an event is skipped if, and only if, its endpoint is not subscribed to its
     /// type when its turn comes.

@@ -138,6 +138,7 @@ impl SimStore {
                     exhausted: result.exhausted,
                     dropped,
                     recovered,
+                    excused: result.excused,
                 }
             }
         });

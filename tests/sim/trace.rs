@@ -269,7 +269,7 @@ pub enum TraceEvent {
         dropped: bool,
     },
     /// The store recorded the outcome of an attempt. `exhausted` says whether this disabled the endpoint because the event
-    /// is held, and `recovered` whether it enabled the endpoint.
+    /// is held, `recovered` whether it enabled the endpoint, and `excused` whether a failure was put down to an outage.
     AttemptRecorded {
         lease: u64,
         delivered: bool,
@@ -277,6 +277,7 @@ pub enum TraceEvent {
         exhausted: bool,
         dropped: bool,
         recovered: bool,
+        excused: bool,
     },
     /// The store recorded that an event was skipped.
     EventSkipped {

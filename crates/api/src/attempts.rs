@@ -66,7 +66,7 @@ pub struct AttemptView {
     pub tcp_ms: Option<u64>,
     /// How long the TLS handshake took, in milliseconds. Null if there was none.
     pub tls_ms: Option<u64>,
-    /// When the next attempt is due. Null if there will be none, and after a split.
+    /// When the next attempt is due. Null if there will be none, and if a smaller batch follows at once.
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
     /// Whether the event was resent or recovered.

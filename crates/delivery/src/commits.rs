@@ -299,5 +299,11 @@ impl Drop for Retrying<'_> {
     }
 }
 
-const LOST: CommitResult =
-    CommitResult { next_step: NextStep::Lost, disabled: false, exhausted: false, dropped: false, recovered: false };
+const LOST: CommitResult = CommitResult {
+    next_step: NextStep::Lost,
+    disabled: false,
+    exhausted: false,
+    dropped: false,
+    recovered: false,
+    excused: false,
+};

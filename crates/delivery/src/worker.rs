@@ -119,12 +119,14 @@ async fn deliver(
         requested_at = clock.monotonic();
         let commit = commit_of(&lease, &handled, takes_next, context.policy.retry_after_max);
         let pool = commit.pool_after(lease.pool);
+        let is_split = commit.row.is_split();
         let committed = context.commits.commit(partition, commit, handled.ended_at).await;
         Report {
             context,
             lease: &lease,
             handled: &handled,
             committed: &committed,
+            is_split,
             predecessor_ended_at: *predecessor_ended_at,
         }
         .emit();
@@ -231,9 +233,10 @@ pub fn skipped_commit_for_tests(context: &WorkerContext, lease: &Lease) -> Commi
 
 fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, retry_after_max: Duration) -> Commit {
     let attempted = handled.attempted.as_ref();
+    let retry_after = attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(retry_after_max));
     let mut row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
     row.batch = handled.batch.as_ref().map(|batch| batch.label);
+    row.kept_whole = row.is_split() && retry_after.is_some_and(|wait| !wait.is_zero());
     let followers = handled.batch.as_ref().map(|batch| batch.followers.clone()).unwrap_or_default();
-    let retry_after = attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(retry_after_max));
     Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }
 }

@@ -10,9 +10,10 @@ use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::health::outage::Evidence;
 use recadero_core::decide::health::{FailureScope, failure_scope};
 use recadero_core::decide::ids::LaneId;
-use recadero_core::decide::policy::GoneRule;
+use recadero_core::decide::policy::Policy;
 use recadero_core::decide::retry::AfterFailure;
 use recadero_core::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep};
 use recadero_core::store::records::{Config, DURATION_BUCKETS_MS};
@@ -24,9 +25,10 @@ use crate::event_reader::HeadRequest;
 use crate::lease::token_bytes;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
-use crate::schema::constants::DISABLED_EXHAUSTED;
+use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
 use crate::schema::{
-    AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, LeaseReply, OutcomeCode, ScopeCode, Step,
+    AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, EvidenceCode, LeaseReply, OutcomeCode, ScopeCode,
+    Step,
 };
 use crate::scripts::Script;
 use crate::{RedisStore, followers, frame, scripts};
@@ -75,7 +77,7 @@ impl RedisStore {
             let workspace_at =
                 *workspaces.entry(workspace).or_insert_with(|| share(self.keys.workspace(partition, workspace)));
             let CommitArguments { attempt, ended_ago_ms, duration_bucket, body_bytes, wants_next, .. } =
-                commit_arguments(commit, self.policy.gone);
+                commit_arguments(commit, &self.policy);
             let delivery = DeliveryArguments {
                 attempt,
                 ended_ago_ms,
@@ -148,7 +150,7 @@ impl RedisStore {
         self.add_rows(call.arg(Vec::new()), &in_order);
         for commit in &in_order {
             let batch_at = followers::add_batch(&mut call, commit);
-            CommitArguments { batch_at, ..commit_arguments(commit, self.policy.gone) }.encode(&mut records);
+            CommitArguments { batch_at, ..commit_arguments(commit, &self.policy) }.encode(&mut records);
         }
         call.arguments[records_at] = records.into();
         let (results, now_ms) = self.run_commits(&call, &in_order).await?;
@@ -206,6 +208,7 @@ impl RedisStore {
                 exhausted: lane.result.is_disabled == DISABLED_EXHAUSTED,
                 dropped: lane.result.is_dropped == 1,
                 recovered: lane.result.is_recovered == 1,
+                excused: lane.result.is_dropped == KEPT_EXCUSED,
             });
         }
         Ok(results)
@@ -298,7 +301,7 @@ impl CommittedLane {
     }
 }
 
-fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
+fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
     let (is_last_attempt, retry_delay) = match commit.next {
         AfterFailure::RetryAfter(delay) => (false, delay),
         AfterFailure::Drop | AfterFailure::Hold => (true, Duration::ZERO),
@@ -308,11 +311,16 @@ fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
         Outcome::Delivered => OutcomeCode::Delivered,
         Outcome::Skipped(_) => OutcomeCode::Skipped,
     };
-    let scope = match failure_scope(commit.outcome, commit.row.status, gone) {
+    let scope = match failure_scope(commit.outcome, commit.row.status, policy.gone) {
         FailureScope::Event => ScopeCode::Event,
         FailureScope::Endpoint => ScopeCode::Endpoint,
         FailureScope::Gone => ScopeCode::Gone,
         FailureScope::TokenServer => ScopeCode::TokenServer,
+    };
+    let evidence = match commit.evidence() {
+        Evidence::None => EvidenceCode::None,
+        Evidence::Weak => EvidenceCode::Weak,
+        Evidence::Conclusive => EvidenceCode::Conclusive,
     };
     let duration_ms = commit.row.duration_ms;
     let bucket = DURATION_BUCKETS_MS.iter().take_while(|bound_ms| duration_ms > **bound_ms).count();
@@ -326,10 +334,12 @@ fn commit_arguments(commit: &Commit, gone: GoneRule) -> CommitArguments {
         enable_epoch: commit.enable_epoch,
         outcome: outcome as u8,
         scope: scope as u8,
+        evidence: evidence as u8,
         retry_after_ms: commit.retry_after.map_or(0, millis),
         is_last_attempt: is_last_attempt.into(),
         holds: (commit.next == AfterFailure::Hold).into(),
         retry_delay_ms: millis(retry_delay),
+        repeat_delay_ms: millis(commit.repeat_delay(policy)),
         ended_ago_ms: millis(commit.ended_ago),
         duration_bucket: u8::try_from(bucket).expect("there are few buckets"),
         body_bytes: u32::try_from(commit.body_bytes).unwrap_or(u32::MAX),

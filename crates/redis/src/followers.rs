@@ -62,6 +62,7 @@ pub(super) fn add_batch(call: &mut ScriptCall, commit: &Commit) -> u32 {
         BatchVerdict::BadContent => VerdictCode::Content,
         BatchVerdict::TooLarge => VerdictCode::Size,
         BatchVerdict::Unrelated => VerdictCode::Unrelated,
+        BatchVerdict::Unanswered => VerdictCode::Unanswered,
     };
     let last_sent = commit.followers.iter().rfind(|follower| follower.skip_reason(&commit.config).is_none());
     let record = BatchArguments {

@@ -1,12 +1,13 @@
 //! Rows of the attempts log, as text: a line with the summary, and the other fields as JSON, which may be encrypted.
 //!
 //! The summary is the record [`RowText`]. For an event of a batch, the word `<id of the batch>:<events>` follows.
+//! Behind it, the word `split` marks a batch that was split for a failure at which not every release splits.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use base64::prelude::*;
-use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::decide::batch::{BatchId, BatchLabel};
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::signing::SignedBy;
@@ -43,6 +44,8 @@ struct Details<'a> {
 /// The fields of a row without [`Details`].
 const NO_DETAILS: &str = r#"{"signed_ms":0,"config_version":0}"#;
 
+const SPLIT_MARK: &str = "split";
+
 /// Reads and writes the rows of an endpoint's log.
 pub(super) struct LogRows<'a> {
     pub encryption: &'a Encryption,
@@ -68,6 +71,7 @@ impl LogRows<'_> {
     pub fn decode(&self, number: u64, text: &str) -> Result<Option<Attempt>> {
         let (summary, details) = text.split_once('\n').unwrap_or((text, NO_DETAILS));
         let batch = batch_of(summary);
+        let is_marked = summary.split(' ').nth(RowText::FORMAT.fields.len() + 1) == Some(SPLIT_MARK);
         let summary = RowText::parse(summary).ok_or_else(|| corrupt("an attempt"))?;
         let (name, reason) = summary.outcome.split_once(':').unzip();
         let Some(outcome) = Outcome::parse(name.unwrap_or(summary.outcome), reason) else { return Ok(None) };
@@ -76,7 +80,9 @@ impl LogRows<'_> {
             None => Cow::Borrowed(details.as_bytes()),
             Some(encrypted) => self.encryption.decrypt(self.owner(&event), encrypted)?.into(),
         };
-        parse(number, &summary, outcome, batch, &details).map(Some).ok_or_else(|| corrupt("an attempt"))
+        let mut attempt = parse(number, &summary, outcome, batch, &details).ok_or_else(|| corrupt("an attempt"))?;
+        attempt.row.kept_whole = needs_split_mark(&attempt.row) && !is_marked;
+        Ok(Some(attempt))
     }
 
     /// Reads a row with its number and times.
@@ -123,6 +129,13 @@ fn batch_of(summary: &str) -> Option<BatchLabel> {
     Some(BatchLabel { id: BatchId::parse(id)?, events: events.parse().ok()? })
 }
 
+/// Whether a row is about a split that cannot be told from its outcome alone.
+fn needs_split_mark(row: &AttemptRow) -> bool {
+    let is_always_split =
+        row.outcome == Outcome::Failed(FailureReason::Timeout) || matches!(row.status, Some(400 | 413 | 422 | 500));
+    row.is_split() && !is_always_split
+}
+
 /// The first line of a row, which is all of a summary.
 pub(super) fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
     let outcome = match row.outcome.reason() {
@@ -145,6 +158,9 @@ pub(super) fn summary(row: &AttemptRow, seq: u64) -> Vec<u8> {
     let mut text = summary.text_from("seq");
     if let Some(BatchLabel { id, events }) = row.batch {
         write!(text, " {id}:{events}").expect("a String accepts all text");
+    }
+    if needs_split_mark(row) {
+        write!(text, " {SPLIT_MARK}").expect("a String accepts all text");
     }
     text.into_bytes()
 }
@@ -195,6 +211,7 @@ fn parse(
         signed_by: details.signed_by,
         config_version: details.config_version,
         batch,
+        kept_whole: false,
     };
     let next_attempt_ms = Some(summary.retry_at_ms).filter(|at_ms| *at_ms > 0);
     Some(Attempt { number, seq: summary.seq, at_ms: summary.ended_ms, next_attempt_ms, row })
@@ -202,7 +219,6 @@ fn parse(
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::attempt::FailureReason;
     use recadero_core::decide::ids::ContactHash;
 
     use super::*;
@@ -225,6 +241,7 @@ mod tests {
             signed_ms: 1_700_000_000_000,
             signed_by: SignedBy::default(),
             config_version: 3,
+            kept_whole: false,
             batch: None,
         }
     }
@@ -235,6 +252,20 @@ mod tests {
         let text = String::from_utf8(summary(&AttemptRow { batch, ..row() }, 7)).expect("text");
         assert_eq!(text, "7 failed:status 500 2 70 1 00000000000000ff message.sent a:1 batch_00000000000000ab:12");
         assert_eq!(batch_of(&format!("1000 0 {text} later")), batch);
+    }
+
+    #[test]
+    fn a_batch_refused_with_403_reads_as_split_only_if_it_is_marked() {
+        let (workspace, endpoint) = (WorkspaceId::trusted("w"), EndpointId::trusted("ep_a"));
+        let rows = LogRows { encryption: &Encryption::default(), workspace: &workspace, endpoint: &endpoint };
+        let batch = Some(BatchLabel { id: BatchId(0xab), events: 12 });
+        for (kept_whole, ending) in [(false, "ab:12 split"), (true, "ab:12")] {
+            let row = AttemptRow { batch, status: Some(403), kept_whole, ..row() }.summary();
+            let text = String::from_utf8(summary(&row, 7)).expect("text");
+            assert!(text.ends_with(ending), "{text}");
+            let read = rows.decode(1, &format!("1000 0 {text}")).expect("a row").expect("a known outcome").row;
+            assert_eq!((read.is_split(), read), (!kept_whole, row));
+        }
     }
 
     #[test]

@@ -52,6 +52,7 @@ pub(super) fn decode(mut packed: &[u8], event_types: &[EventType]) -> Option<Att
         signed_ms: 0,
         signed_by: SignedBy::default(),
         config_version: 0,
+        kept_whole: false,
         batch,
     };
     Some(Attempt {

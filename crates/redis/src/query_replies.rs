@@ -4,7 +4,8 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use recadero_core::clock::HOUR_MS;
-use recadero_core::decide::health::{Health, Probe};
+use recadero_core::decide::health::outage::{LastFailure, Trials};
+use recadero_core::decide::health::{Health, LaneNumber, Probe};
 use recadero_core::decide::ids::{EventId, EventType, LaneId};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::pace::{GentleStart, Pace};
@@ -81,8 +82,18 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
         return Ok(Health { counted_failures, ..Health::default() });
     }
     let health = HealthRecord::decode_stored(record).ok_or_else(|| corrupt("the health of an endpoint"))?;
-    let lane = health.prober.split_once('.');
-    let lane = lane.and_then(|(generation, index)| Some((generation.parse().ok()?, index.parse().ok()?)));
+    let trials =
+        Trials { witness: lane_number(&health.witness), not_before_ms: health.trial_ms, wait_ms: health.trial_wait_ms };
+    let probe = Probe {
+        lane: lane_number(&health.prober),
+        not_before_ms: health.not_before_ms,
+        trials: (health.trial_ms > 0).then_some(trials),
+    };
+    let last_failure = LastFailure {
+        at_ms: health.last_failure_ms,
+        awaits_delivery: health.awaits_delivery == 1,
+        charged: lane_number(&health.charged),
+    };
     let start = GentleStart {
         pace: health.start_pace,
         delivered: health.start_delivered,
@@ -91,7 +102,8 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
     };
     Ok(Health {
         counted_failures,
-        probe: (health.is_probing == 1).then_some(Probe { lane, not_before_ms: health.not_before_ms }),
+        probe: (health.is_probing == 1).then_some(probe),
+        last_failure: (health.last_failure_ms > 0).then_some(last_failure),
         failed_recoveries: health.failed_recoveries,
         pace: Pace {
             interval_us: health.interval_us,
@@ -100,6 +112,12 @@ fn read_health(record: &[u8], counted_failures: u32) -> Result<Health> {
             start: (start.pace > 0).then_some(start),
         },
     })
+}
+
+/// Reads `<generation>.<index>`.
+fn lane_number(id: &str) -> Option<LaneNumber> {
+    let (generation, index) = id.split_once('.')?;
+    Some((generation.parse().ok()?, index.parse().ok()?))
 }
 
 /// Reads a page of the attempts log, newest first.

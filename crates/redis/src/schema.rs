@@ -171,7 +171,7 @@ record! {
         shares_bodies: u8,
         /// The number of failures that have counted in the error quota, ever.
         counted_failures: u32,
-        /// 1 if the record `health` restricts the attempts of the endpoint.
+        /// 1 if the record `health` restricts the attempts of the endpoint, or awaits a delivery.
         is_restricted: u8,
     }
 }
@@ -202,6 +202,14 @@ record! {
         steady_until_ms: u64,
         /// The lane that makes attempts, as `<generation>.<index>`, or empty.
         prober: String,
+        /// The fields of `Trials`. The time is 0 if there are none, and the lane may be empty.
+        trial_ms: u64,
+        trial_wait_ms: u64,
+        witness: String,
+        /// The fields of `LastFailure`. The time is 0 if there is none, and the lane may be empty.
+        last_failure_ms: u64,
+        awaits_delivery: u8,
+        charged: String,
     }
 }
 
@@ -284,7 +292,8 @@ record! {
         waiting_bytes: u64,
         /// Delivered and skipped events at the beginning of the queue.
         kept_events: u32,
-        /// 1 if an attempt of the head was recorded, `RETRIED_EARLY` if its next one does not wait for the retry.
+        /// 1 if an attempt of the head was recorded, `RETRIED_EARLY` if its next one does not wait for the retry,
+        /// `REPEATED` if it waits without having used an attempt.
         is_tried: u8,
         /// The endpoint's enable epoch at the time of the lease.
         enable_epoch: u64,
@@ -307,6 +316,7 @@ record! {
         splits: u8,
         ceiling_bytes: u32,
         ceiling_until_ms: u64,
+        accepted_bytes: u32,
     }
 }
 
@@ -333,6 +343,7 @@ record! {
         step: u8,
         /// 1 if the failure disabled the endpoint, `DISABLED_EXHAUSTED` if that is because the event is held.
         is_disabled: u8,
+        /// 1 if the event was dropped, `KEPT_EXCUSED` if its failure was excused.
         is_dropped: u8,
         /// 1 if the delivery enabled the endpoint.
         is_recovered: u8,
@@ -353,7 +364,12 @@ lua_enum! {
 
 lua_enum! {
     /// What the outcome of a request says about its batch.
-    pub(super) enum VerdictCode as "verdict" { Accepted = 0, Content = 1, Size = 2, Unrelated = 3 }
+    pub(super) enum VerdictCode as "verdict" { Accepted = 0, Content = 1, Size = 2, Unrelated = 3, Unanswered = 4 }
+}
+
+lua_enum! {
+    /// What a failure says about an outage.
+    pub(super) enum EvidenceCode as "evidence" { None = 0, Weak = 1, Conclusive = 2 }
 }
 
 lua_enum! {
@@ -368,7 +384,7 @@ type Definition = (&'static str, fn() -> String);
 
 /// The Lua code for a record or enum, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let definitions: [Definition; 24] = [
+    let definitions: [Definition; 25] = [
         (PolicyRecord::NAME, PolicyRecord::lua),
         (EndpointRecord::NAME, EndpointRecord::stored_lua),
         (LaneRecord::NAME, LaneRecord::stored_lua),
@@ -392,6 +408,7 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
         (FollowersArguments::NAME, FollowersArguments::lua),
         (BatchArguments::NAME, BatchArguments::lua),
         (VerdictCode::NAME, VerdictCode::lua),
+        (EvidenceCode::NAME, EvidenceCode::lua),
         (Step::NAME, Step::lua),
     ];
     let binary = definitions.into_iter().find(|(known, _)| *known == name).map(|(_, lua)| lua());

@@ -160,6 +160,7 @@ includes!(
     "limits",
     "memory_usage",
     "old_rows",
+    "outage",
     "outbox",
     "packed_summary",
     "partial_events",

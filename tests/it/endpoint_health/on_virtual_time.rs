@@ -4,6 +4,9 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 use std::time::Duration;
 
+use rand::rngs::StdRng;
+use rand::{RngExt as _, SeedableRng as _};
+use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::{EndpointId, WorkspaceId};
 use recadero::decide::pace::Rate;
 use recadero::decide::policy::Policy;
@@ -39,13 +42,34 @@ impl InProcessService {
         }
     }
 
-    async fn set_rate(&self, target: &Target, rate: Rate) {
+    async fn configure(&self, target: &Target, change: impl Fn(Config) -> Config) {
         let current = self.store.endpoint(&target.workspace, &target.endpoint).await.unwrap().unwrap().config;
-        let config = Config { version: current.version + 1, rate: Some(rate), ..current };
+        let config = Config { version: current.version + 1, ..change(current) };
         assert_eq!(
             self.store.put_endpoint(&target.workspace, &target.endpoint, &config).await.unwrap(),
             PutResult::Done
         );
+    }
+
+    async fn set_rate(&self, target: &Target, rate: Rate) {
+        self.configure(target, |config| Config { rate: Some(rate), ..config }).await;
+    }
+
+    /// Publishes 15 events per second for this long, as [`Self::publish_events`] names them. Returns when each was published.
+    async fn publish_steadily(&self, target: &Target, duration: Duration) -> Vec<Duration> {
+        let mut times = Vec::new();
+        for number in 0..15 * duration.as_secs() {
+            times.push(self.now());
+            self.publish(&target.workspace, &format!("e{number}"), number % CONTACTS).await;
+            advance(SECOND / 15).await;
+        }
+        times
+    }
+
+    /// How long each event waited for its first request. `published` has the times of publishing.
+    fn delays(&self, path: &str, published: &[Duration]) -> Vec<Duration> {
+        let first: BTreeMap<_, _> = self.requests(path).into_iter().rev().map(|it| (it.event, it.at)).collect();
+        published.iter().enumerate().map(|(number, at)| first[&format!("e{number}")] - *at).collect()
     }
 
     /// The numbers of failures in the error quota, dropped events and waiting events. The endpoint must be enabled.
@@ -116,9 +140,94 @@ async fn a_new_process_continues_with_the_same_prober() {
     let requests = service.requests("a");
     let probes: Vec<_> = requests.iter().filter(|request| request.at > 10 * SECOND).collect();
     let attempts: Vec<_> = probes.iter().map(|probe| (probe.at.as_secs(), probe.attempt)).collect();
-    assert_eq!(attempts, [(30, 2), (90, 3)]);
+    assert_eq!(attempts, [(16, 1), (30, 2), (32, 1), (64, 1), (90, 3)], "the retries of the prober, and trials");
     advance(100 * SECOND).await;
     assert_eq!(service.consequences(&target).await, (3, 0, 0));
+}
+
+/// A receiver that fails for the events with these numbers, and accepts all others.
+fn failing_for(numbers: &'static [u64], reply: Reply) -> impl Fn(&ReceivedRequest) -> Reply + Send + Sync + 'static {
+    move |request| match numbers.iter().any(|number| request.event == format!("e{number}")) {
+        true => reply,
+        false => Reply::Status(200, DELIVERY_TIME),
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_event_that_always_fails_delays_only_its_own_lane() {
+    for reply in [Reply::Hang, Reply::Status(503, DELIVERY_TIME)] {
+        let service = InProcessService::new(Policy::default(), failing_for(&[10], reply));
+        let target = service.create_target("a", 64).await;
+        let published = service.publish_steadily(&target, 210 * SECOND).await;
+        advance(10 * SECOND).await;
+        assert_eq!(service.consequences(&target).await, (4, 1, 0));
+        let delayed = service.delays("a", &published).into_iter().filter(|delay| *delay > SECOND / 2).count();
+        assert!(delayed * 100 < 3 * published.len(), "{delayed} of {} events waited", published.len());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_few_bad_events_at_once_delay_the_other_lanes_by_seconds_and_are_dropped() {
+    const BAD: &[u64] = &[0, 1, 2, 3];
+    for reply in [Reply::Hang, Reply::Status(500, DELIVERY_TIME)] {
+        let service = InProcessService::new(Policy::default(), failing_for(BAD, reply));
+        let target = service.create_target("a", 64).await;
+        let published = service.publish_steadily(&target, 3 * MINUTE).await;
+        advance(10 * MINUTE).await;
+        assert_eq!(service.consequences(&target).await, (16, BAD.len(), 0));
+        let delayed = service.delays("a", &published).into_iter().filter(|delay| *delay > 5 * SECOND).count();
+        assert!(delayed * 64 <= 2 * BAD.len() * published.len(), "{delayed} of {} events waited", published.len());
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_overload_of_a_minute_in_which_half_of_the_requests_fail_disables_nothing() {
+    for (failure, backlog) in
+        [(Reply::Status(500, DELIVERY_TIME), 0), (Reply::Status(503, SECOND), 3_000), (Reply::Hang, 0)]
+    {
+        let random = Mutex::new(StdRng::seed_from_u64(backlog));
+        let service = InProcessService::new(Policy::default(), move |request| {
+            let fails = request.at < MINUTE && random.lock().unwrap().random_bool(0.5);
+            if fails { failure } else { Reply::Status(200, DELIVERY_TIME) }
+        });
+        let target = service.create_target("a", 64).await;
+        service.publish_events(&target, backlog).await;
+        service.publish_steadily(&target, MINUTE).await;
+        advance(2 * MINUTE).await;
+        let (failures, dropped, waiting) = service.consequences(&target).await;
+        println!("{failure:?}: {failures} failures");
+        assert!(
+            failures <= 5 && (dropped, waiting) == (0, 0),
+            "{failures} failures, {dropped} dropped, {waiting} wait"
+        );
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dead_receiver_costs_many_lanes_and_batches_what_it_costs_one_lane() {
+    let service = InProcessService::new(Policy::default(), |_| Reply::Status(500, DELIVERY_TIME));
+    let mut targets = Vec::new();
+    for (path, lanes, batch) in [("one", 1, None), ("many", 64, None), ("batches", 8, Some(BatchLimits::default()))] {
+        let target = service.create_target(path, lanes).await;
+        service.configure(&target, |config| Config { batch, ..config }).await;
+        service.publish_events(&target, 1_000).await;
+        targets.push((path, lanes, target));
+    }
+    advance(25 * MINUTE).await;
+    for (path, lanes, Target { workspace, endpoint }) in targets {
+        let state = service.store.endpoint(&workspace, &endpoint).await.unwrap().unwrap();
+        let requests = service.requests(path);
+        let minutes = requests.last().unwrap().at.as_secs() / 60;
+        println!(
+            "{path}: {} requests, {} dropped, disabled after {minutes} minutes",
+            requests.len(),
+            state.dropped.events
+        );
+        assert_eq!((state.disabled.is_some(), state.dropped.events, minutes), (true, 7, 22), "{path}");
+        // Each lane may have a request in progress, or split two batches, before the outage is known.
+        let at_first = if path == "batches" { 3 * lanes } else { lanes };
+        assert!(requests.len() <= 31 + 7 + usize::from(at_first), "{path}: {} requests", requests.len());
+    }
 }
 
 /// The number of requests in the second that begins with each request between two times.

@@ -16,6 +16,7 @@ mod lane_generations;
 mod leases;
 mod limits;
 mod memory;
+mod outages;
 mod outbox;
 mod outcomes;
 mod pace;

@@ -165,6 +165,8 @@ const EXPECTED_RESULTS: &[&str] = &[
     "reason: Gone",
     "reason: Unverified",
     "probe: Some(Probe { lane: Some(",
+    "excused: true",
+    "witness: Some(",
     "start: Some(GentleStart { pace: 2",
     "kind: Dropped",
     "eviction_candidates: [EvictionCandidate",

@@ -18,6 +18,17 @@ const STATUS_GONE: u16 = 410;
 /// How old `webhook-timestamp` may be when the request arrives.
 const TIMESTAMP_AGE_MS: i64 = 7_000;
 
+/// What the store says that an outcome has done.
+#[derive(Clone, Copy)]
+pub struct Recorded {
+    pub delivered: bool,
+    pub disabled: bool,
+    pub exhausted: bool,
+    pub dropped: bool,
+    pub recovered: bool,
+    pub excused: bool,
+}
+
 impl Model {
     /// The copy of an event that is leased, and whether its endpoint wants it.
     pub fn leased_copy(&self, endpoint: &str, event: &str, resend: bool) -> (DeliveryKey, bool) {
@@ -35,7 +46,7 @@ impl Model {
         let endpoint = self.endpoint(&lease.endpoint);
         let is_disabled = endpoint.disabled.is_some();
         let mut problems = Vec::new();
-        if let Err(problem) = endpoint.take_turn(&lease.delivery, now_ms) {
+        if let Err(problem) = endpoint.take_turn(&lease, now_ms) {
             let invariant = match (is_disabled, endpoint.health.probe.is_some()) {
                 (true, true) => Invariant::Recovery,
                 (true, false) => Invariant::Attempts,
@@ -204,15 +215,8 @@ impl Model {
         endpoint.update_gentle_start();
     }
 
-    pub fn apply_outcome(
-        &mut self,
-        number: u64,
-        delivered: bool,
-        disabled: bool,
-        exhausted: bool,
-        dropped: bool,
-        recovered: bool,
-    ) {
+    pub fn apply_outcome(&mut self, number: u64, recorded: Recorded) {
+        let Recorded { delivered, disabled, exhausted, dropped, recovered, excused } = recorded;
         let (at, now_ms) = (self.at, self.now_ms);
         let Some(lease) = usize::try_from(number).ok().and_then(|number| self.leases.get_mut(number)) else {
             self.violation(Invariant::AttemptLog, "an outcome is recorded without a lease".to_owned());
@@ -224,7 +228,7 @@ impl Model {
         if is_repeated {
             self.violation(Invariant::AttemptLog, format!("{attempt} is recorded twice"));
         }
-        let Some(EndedAttempt { at_ms: ended_ms, status, retry_after_s, .. }) = lease.ended else {
+        let Some(EndedAttempt { at_ms: ended_ms, status, .. }) = lease.ended else {
             self.violation(Invariant::AttemptLog, format!("{attempt} is recorded before its end"));
             return;
         };
@@ -233,10 +237,10 @@ impl Model {
             self.violation(Invariant::AttemptLog, text);
         }
         if let Some(events) = lease.ended.as_ref().and_then(EndedAttempt::split_events) {
-            if disabled || exhausted || dropped || recovered {
+            if disabled || exhausted || dropped || recovered || excused {
                 self.violation(Invariant::Splits, format!("{attempt} is split, but changes its event or endpoint"));
             }
-            return self.apply_split(&lease, events, ended_ms, status);
+            return self.apply_split(&lease, events);
         }
         let endpoint = self.endpoint(&lease.endpoint);
         let is_current = endpoint.enable_epoch == lease.enable_epoch;
@@ -247,6 +251,13 @@ impl Model {
         }
         let has_failed = !delivered && is_current && !is_recovery;
         let is_gone = has_failed && status == Some(STATUS_GONE);
+        self.check_excuse(&lease, has_failed && !is_gone, excused);
+        if excused {
+            if disabled || dropped {
+                self.violation(Invariant::FailingEndpoints, format!("{attempt} is excused, but has consequences"));
+            }
+            return self.apply_excused(&lease, ended_ms);
+        }
         let (may_disable, may_stay_enabled) = match has_failed && !is_gone && self.counts_in_quota(&lease) {
             true => self.quota.add_failure(&self.endpoints, &lease.endpoint, ended_ms, now_ms),
             false => (is_gone, !is_gone),
@@ -292,9 +303,19 @@ impl Model {
             (false, true) if recovered => self.enable(&lease.endpoint, "recovered"),
             (false, true) => self.apply_success(&lease),
             (false, false) if is_recovery => self.apply_failed_recovery(&lease.endpoint),
-            (false, false) if has_failed => self.apply_failure(&lease, ended_ms, status, retry_after_s),
+            (false, false) if has_failed => self.apply_failure(&lease, false),
             (false, false) => {}
         }
         self.endpoint(&lease.endpoint).update_gentle_start();
+    }
+
+    /// The event keeps its attempt, and waits as for a first retry. The quota counts nothing.
+    fn apply_excused(&mut self, lease: &Lease, ended_ms: u64) {
+        let at = self.at;
+        let endpoint = self.endpoint(&lease.endpoint);
+        endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, "failed"));
+        let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
+        (delivery.splits, delivery.due_ms, delivery.due_since) = (None, ended_ms + RETRY_DELAYS_MS[0], at);
+        self.apply_failure(lease, true);
     }
 }

@@ -5,13 +5,13 @@
 
 use std::iter::once;
 
-use super::Invariant;
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
+use super::{Invariant, TIMEOUT_MS};
 use crate::trace::{Batch, BatchLimits, BatchRow, Member};
 
-/// The statuses that the content or size of a batch may have caused (section 3, *Batches*).
-const SPLITTING_STATUSES: [u16; 4] = [400, 413, 422, 500];
+/// The statuses at which a batch is not split (section 3, *Batches*).
+const WHOLE_STATUSES: [u16; 3] = [200, 410, 429];
 
 /// After this many splits in a row, the first event goes alone.
 const SPLITS_MAX: usize = 2;
@@ -42,7 +42,8 @@ impl Lease {
 impl EndedAttempt {
     /// The number of events, if the request was a batch that has to be split.
     pub fn split_events(&self) -> Option<usize> {
-        let splits = self.timed_out || self.status.is_some_and(|status| SPLITTING_STATUSES.contains(&status));
+        let is_refused = self.status.is_some_and(|status| !WHOLE_STATUSES.contains(&status));
+        let splits = self.timed_out || is_refused && self.retry_after_s.unwrap_or(0) == 0;
         self.batch.as_ref().map(|batch| batch.events).filter(|events| splits && *events > 1)
     }
 }
@@ -164,16 +165,20 @@ impl Model {
         }
     }
 
-    /// The first event keeps its attempt, which is due at once. The quota counts nothing.
-    pub fn apply_split(&mut self, lease: &Lease, events: usize, ended_ms: u64, status: Option<u16>) {
+    /// The first event keeps its attempt, and the quota counts nothing. If the receiver may still be working, the event goes
+    /// alone after a pause.
+    pub fn apply_split(&mut self, lease: &Lease, events: usize) {
         let (at, now_ms) = (self.at, self.now_ms);
+        let ended = lease.ended.as_ref().expect("a split has ended");
+        let is_unanswered = ended.timed_out || ended.status == Some(504);
         let endpoint = self.endpoint(&lease.endpoint);
         endpoint.recorded.push((lease.delivery.0.clone(), lease.attempt, "failed"));
         let delivery = endpoint.deliveries.get_mut(&lease.delivery).expect("the claim added it");
-        delivery.splits = Some(Splits { count: delivery.splits.map_or(0, |splits| splits.count) + 1, events });
+        let count = if is_unanswered { SPLITS_MAX } else { delivery.splits.map_or(0, |splits| splits.count) + 1 };
+        delivery.splits = Some(Splits { count, events });
         if endpoint.enable_epoch == lease.enable_epoch {
-            (delivery.due_ms, delivery.due_since) = (now_ms, at);
-            self.apply_failure(lease, ended_ms, status, None);
+            delivery.due_ms = if is_unanswered { now_ms.max(ended.at_ms + TIMEOUT_MS) } else { now_ms };
+            delivery.due_since = at;
         }
     }
 

@@ -4,12 +4,10 @@
 //! The trace does not show lanes. The event whose attempt failed stands for the lane of the prober.
 
 use super::model::Model;
+use super::outage::{LastFailure, Trials};
 use super::state::{DeliveryKey, DeliveryState, Endpoint, Lease};
 use super::{Invariant, Settings};
 use crate::trace::Rate;
-
-/// The statuses that say something about the endpoint, and not only about one event (section 3, *Failing endpoints*).
-const FAILING_STATUSES: [u16; 6] = [408, 425, 429, 502, 503, 504];
 
 /// A gentle start ends at this pace (section 3, *Pace*).
 const FULL_PACE: u32 = 1_000;
@@ -19,10 +17,11 @@ const FULL_PACE: u32 = 1_000;
 pub struct Health {
     /// When a failure of the endpoint last counted in the error quota.
     pub last_counted: Option<usize>,
-    /// Set while only one event may be attempted: the endpoint is failing, or it is disabled and may recover.
+    pub last_failure: Option<LastFailure>,
+    /// Set while only one event may use attempts: the endpoint is failing, or it is disabled and may recover.
     pub probe: Option<Probe>,
     /// When another event could last be attempted after that.
-    resumed_ms: u64,
+    pub resumed_ms: u64,
     /// Whether the endpoint may recover after the quota has disabled it, and how often that has failed.
     recover: bool,
     failed_recoveries: usize,
@@ -34,15 +33,20 @@ pub struct Health {
     was_paced: bool,
 }
 
-/// Only one event may be attempted.
+/// Only one event may use attempts.
+#[derive(Default)]
 pub struct Probe {
     /// When this event is finished, the next one that is claimed takes its place.
-    event: Option<DeliveryKey>,
+    pub event: Option<DeliveryKey>,
     /// No attempt may be claimed before this time.
-    not_before_ms: u64,
+    pub not_before_ms: u64,
     /// Whether the endpoint may have recovered. A lane can become the prober while a paused process still attempts its
     /// event, and the trace does not show which lane that is.
-    may_be_over: bool,
+    pub may_be_over: bool,
+    /// Whether the witness may have been chosen while the prober was unknown.
+    pub is_unsure: bool,
+    /// Set while other events are tried.
+    pub trials: Option<Trials>,
 }
 
 /// The attempts of an endpoint that was enabled with a backlog.
@@ -68,6 +72,9 @@ impl Health {
     pub fn forget_prober(&mut self) {
         if let Some(probe) = &mut self.probe {
             probe.event = None;
+        }
+        if let Some(last) = &mut self.last_failure {
+            last.charged = None;
         }
     }
 
@@ -104,20 +111,34 @@ impl Health {
 impl Endpoint {
     /// Checks whether an event may be attempted now. If no other is, it is the one that shows whether the endpoint has
     /// recovered.
-    pub fn take_turn(&mut self, event: &DeliveryKey, now_ms: u64) -> Result<(), &'static str> {
+    pub fn take_turn(&mut self, lease: &Lease, now_ms: u64) -> Result<(), &'static str> {
+        let event = &lease.delivery;
         let is_waiting = |event: &DeliveryKey| self.deliveries[event].state == DeliveryState::Pending;
-        match &mut self.health.probe {
-            None if self.disabled.is_some() => Err("the endpoint is disabled"),
-            None => Ok(()),
-            Some(probe) if probe.may_be_over => Ok(()),
-            Some(probe) if now_ms < probe.not_before_ms => Err("it is too early for this endpoint"),
-            Some(probe) if probe.event.as_ref() == Some(event) => Ok(()),
-            Some(probe) if probe.event.as_ref().is_some_and(is_waiting) => Err("the endpoint has not recovered yet"),
-            Some(probe) => {
-                (probe.event, self.health.resumed_ms) = (Some(event.clone()), now_ms);
-                Ok(())
+        let Some(probe) = &mut self.health.probe else {
+            return if self.disabled.is_some() { Err("the endpoint is disabled") } else { Ok(()) };
+        };
+        if probe.may_be_over {
+            self.health.resumed_ms = now_ms;
+            return Ok(());
+        }
+        if now_ms < probe.not_before_ms {
+            return Err("it is too early for this endpoint");
+        }
+        if probe.event.as_ref() == Some(event) {
+            return Ok(());
+        }
+        match (probe.event.as_ref().is_some_and(is_waiting), &mut probe.trials) {
+            (true, None) => return Err("the endpoint has not recovered yet"),
+            (true, Some(trials)) => trials.begin(lease, &self.deliveries, now_ms)?,
+            (false, None) => probe.event = Some(event.clone()),
+            // The outcome shows whether this is the prober or a trial.
+            (false, Some(trials)) => {
+                trials.forget_witness();
+                probe.is_unsure = true;
             }
         }
+        self.health.resumed_ms = now_ms;
+        Ok(())
     }
 
     /// Ends a pause that the receiver has asked for: the prober's event is due now, and no other waits for its retry.
@@ -143,7 +164,7 @@ impl Endpoint {
         let wait_s = waits_s.get(health.failed_recoveries).or(waits_s.last());
         let wait_s = wait_s.filter(|_| health.recover && matches!(self.disabled, Some("quota" | "exhausted")));
         let event = health.probe.take().and_then(|probe| probe.event).filter(|_| health.failed_recoveries > 0);
-        let probe = |wait_s: u64| Probe { event, not_before_ms: now_ms + wait_s * 1000, may_be_over: false };
+        let probe = |wait_s: u64| Probe { event, not_before_ms: now_ms + wait_s * 1000, ..Probe::default() };
         health.probe = wait_s.copied().map(probe);
     }
 
@@ -196,29 +217,23 @@ impl Model {
         let (now_ms, had_faults) = (self.now_ms, !self.on_schedule);
         let endpoint = self.endpoint(&lease.endpoint);
         endpoint.health.speed_up();
+        if let Some(last) = &mut endpoint.health.last_failure {
+            last.awaits_delivery = false;
+        }
         if endpoint.disabled.is_some() {
             return;
         }
         let is_waiting = |event: &DeliveryKey| endpoint.deliveries[event].state == DeliveryState::Pending;
-        if let Some(probe) = &mut endpoint.health.probe {
-            if probe.event.as_ref() == Some(&lease.delivery) {
-                (endpoint.health.probe, endpoint.health.resumed_ms) = (None, now_ms);
-            } else {
-                probe.may_be_over |= had_faults && !probe.event.as_ref().is_some_and(is_waiting);
-            }
-        }
-    }
-
-    /// Applies a failed attempt to the health of its endpoint, which is enabled.
-    pub fn apply_failure(&mut self, lease: &Lease, ended_ms: u64, status: Option<u16>, retry_after_s: Option<u64>) {
-        if status.is_some_and(|status| !FAILING_STATUSES.contains(&status)) {
-            return;
-        }
-        let wait_s = retry_after_s.unwrap_or(0).min(self.settings.retry_after_max_s);
-        let probe = Probe { event: Some(lease.delivery.clone()), not_before_ms: 0, may_be_over: false };
-        let probe = self.endpoint(&lease.endpoint).health.probe.get_or_insert(probe);
-        if wait_s > 0 {
-            probe.not_before_ms = probe.not_before_ms.max(ended_ms + wait_s * 1000);
+        let Some(probe) = &mut endpoint.health.probe else { return };
+        let knows_prober = probe.event.as_ref().is_some_and(is_waiting);
+        let is_trial = probe.trials.as_ref().is_some_and(|trials| trials.is_witness(&lease.delivery));
+        if probe.event.as_ref() == Some(&lease.delivery) || knows_prober && is_trial {
+            (endpoint.health.probe, endpoint.health.resumed_ms) = (None, now_ms);
+        } else if probe.trials.is_some() {
+            // A lane can become the witness during its attempt.
+            probe.may_be_over |= had_faults || !knows_prober || probe.is_unsure;
+        } else {
+            probe.may_be_over |= had_faults && !knows_prober;
         }
     }
 

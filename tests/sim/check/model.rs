@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use super::attempts::Recorded;
 use super::memory::MemoryModel;
 use super::quota::QuotaModel;
 use super::state::{Delivery, DeliveryState, EndedAttempt, Endpoint, Event, Lease, Pause, Poison, ProcessFaults};
@@ -137,6 +138,7 @@ impl Model {
             }
             TraceEvent::LanesChanged { endpoint, lanes } => {
                 let endpoint = self.endpoint(endpoint);
+                endpoint.lanes = *lanes;
                 endpoint.lanes_max = endpoint.lanes_max.max(*lanes);
             }
             TraceEvent::RateChanged { endpoint, rate } => self.endpoint(endpoint).health.change_rate(*rate),
@@ -179,6 +181,7 @@ impl Model {
                     attempt: *attempt,
                     url: url.clone(),
                     subscribed,
+                    lanes: known.lanes,
                     batch_limits: known.batch_limits,
                     followers: Vec::new(),
                     enable_epoch: known.enable_epoch,
@@ -224,8 +227,8 @@ impl Model {
             TraceEvent::BatchRecorded { lease, rows, removed, dropped } => {
                 self.apply_batch_outcome(*lease, rows, *removed, *dropped);
             }
-            TraceEvent::AttemptRecorded { lease, delivered, disabled, exhausted, dropped, recovered } => {
-                self.apply_outcome(*lease, *delivered, *disabled, *exhausted, *dropped, *recovered);
+            &TraceEvent::AttemptRecorded { lease, delivered, disabled, exhausted, dropped, recovered, excused } => {
+                self.apply_outcome(lease, Recorded { delivered, disabled, exhausted, dropped, recovered, excused });
             }
             TraceEvent::EventSkipped { lease, disabled, dropped } => self.apply_skip(*lease, *disabled, *dropped),
 

@@ -39,6 +39,7 @@ pub struct Endpoint {
     pub subscription: (String, usize),
     /// The only contact whose events it wants, or `None` for all, and since when.
     pub condition: (Option<u64>, usize),
+    pub lanes: u16,
     pub lanes_max: u16,
     pub batch_limits: Option<BatchLimits>,
     /// The batches that its receiver got.
@@ -136,6 +137,8 @@ pub struct Lease {
     pub url: String,
     /// Whether the endpoint was subscribed to the event at the time of the claim, and the event was not erased.
     pub subscribed: bool,
+    /// The settings of the endpoint at that time.
+    pub lanes: u16,
     pub batch_limits: Option<BatchLimits>,
     pub followers: Vec<Follower>,
     pub enable_epoch: u32,
@@ -223,6 +226,7 @@ impl Endpoint {
             url: url.to_owned(),
             subscription: ("*".to_owned(), at),
             condition: (None, at),
+            lanes,
             lanes_max: lanes,
             batch_limits: None,
             batches: Vec::new(),

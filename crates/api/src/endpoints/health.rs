@@ -23,7 +23,7 @@ pub enum HealthState {
     Paced,
     /// The endpoint was enabled, and events are sent slowly at first.
     Starting,
-    /// The endpoint is failing. One event is tried, and the others wait until it is delivered.
+    /// The endpoint is failing. Single events are tried, and the others wait until one is delivered.
     Failing,
     /// The endpoint is disabled, and is tried again automatically.
     Recovering,
@@ -110,7 +110,7 @@ pub struct HealthView {
     /// - `ok`: events are sent as they arrive.
     /// - `paced`: events wait because of the rate.
     /// - `starting`: the endpoint was enabled, and its events are sent slowly at first.
-    /// - `failing`: one event is tried, and the others wait until it is delivered.
+    /// - `failing`: the endpoint has an outage. Single events are tried, and the others wait until one is delivered.
     /// - `recovering`: the endpoint is disabled, and is tried again automatically.
     /// - `stopped`: the endpoint is disabled or paused.
     #[schema(value_type = String)]

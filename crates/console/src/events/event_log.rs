@@ -227,6 +227,7 @@ mod tests {
             signed_by: SignedBy::default(),
             batch: None,
             config_version: 1,
+            kept_whole: false,
         };
         Attempt { number: number.parse().unwrap(), seq: 1, at_ms: 1, next_attempt_ms: is_failed.then_some(2), row }
     }

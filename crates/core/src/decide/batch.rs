@@ -23,7 +23,7 @@ pub const BATCH_BYTES_MAX: u32 = 768 << 10;
 /// After this many splits in a row, the head goes alone.
 pub const SPLITS_MAX: u8 = 2;
 
-/// How long a lane remembers that a batch was too large. Each further try can cost a timeout.
+/// How long a lane keeps to the size that works before it tries a larger one. Each try can cost a timeout.
 pub const CEILING_MS: u64 = 120_000;
 
 /// What the id of a batch begins with.
@@ -88,30 +88,39 @@ pub struct BatchLabel {
 pub enum BatchVerdict {
     /// It was delivered.
     Accepted,
-    /// One of its events may have caused the failure.
+    /// One of its events or its size may have caused the failure.
     BadContent,
-    /// Its size may have caused the failure.
+    /// The receiver says that it is too large.
     TooLarge,
-    /// The failure says nothing about it.
+    /// The failure cannot depend on the content.
     Unrelated,
+    /// As [`Self::BadContent`], but the receiver may still be working on it.
+    Unanswered,
 }
 
 impl BatchVerdict {
-    /// `status` is that of the response, if there was one.
+    /// `status` is that of the response, if there was one. A response with `Retry-After` is unrelated, whatever this returns.
     pub fn of(outcome: Outcome, status: Option<u16>) -> Self {
-        match (outcome, status) {
-            (Outcome::Delivered, _) => Self::Accepted,
-            (Outcome::Failed(FailureReason::Status), Some(400 | 422 | 500)) => Self::BadContent,
-            (Outcome::Failed(FailureReason::Status), Some(413)) | (Outcome::Failed(FailureReason::Timeout), _) => {
-                Self::TooLarge
+        let reason = match outcome {
+            Outcome::Delivered => return Self::Accepted,
+            Outcome::Skipped(_) => return Self::Unrelated,
+            Outcome::Failed(reason) => reason,
+        };
+        match (reason, status) {
+            (FailureReason::Timeout | FailureReason::Protocol, _) | (FailureReason::Status, Some(504)) => {
+                Self::Unanswered
             }
-            _ => Self::Unrelated,
+            (FailureReason::Status, Some(413)) => Self::TooLarge,
+            (FailureReason::Status, Some(410 | 429)) => Self::Unrelated,
+            (FailureReason::Status, _) => Self::BadContent,
+            (FailureReason::Dns | FailureReason::Connect | FailureReason::Tls, _) => Self::Unrelated,
+            (FailureReason::Blocked | FailureReason::Auth, _) => Self::Unrelated,
         }
     }
 
     /// Whether a batch with this number of events is split.
     pub fn splits(self, events: u16) -> bool {
-        events > 1 && matches!(self, Self::BadContent | Self::TooLarge)
+        events > 1 && matches!(self, Self::BadContent | Self::TooLarge | Self::Unanswered)
     }
 }
 
@@ -138,6 +147,8 @@ pub struct BatchSize {
     /// The maximum size of the payloads until `ceiling_until_ms`, in Unix milliseconds.
     ceiling_bytes: u32,
     ceiling_until_ms: u64,
+    /// The size of the largest batch that was delivered since the lane last had to start learning, or 0.
+    accepted_bytes: u32,
 }
 
 impl BatchSize {
@@ -146,7 +157,8 @@ impl BatchSize {
         if self.events_max > 0 {
             limits.max_events = limits.max_events.min(self.events_max);
         }
-        if self.ceiling_until_ms > now_ms {
+        // A later end is from before a step of the clock.
+        if (now_ms + 1..=now_ms + CEILING_MS).contains(&self.ceiling_until_ms) {
             limits.max_bytes = limits.max_bytes.min(self.ceiling_bytes);
         }
         limits
@@ -159,23 +171,36 @@ impl BatchSize {
         match batch.verdict {
             BatchVerdict::Accepted if self.events_max > 0 => {
                 self.events_max = self.events_max.max(2 * (batch.followers + 1));
+                self.accepted_bytes = self.accepted_bytes.max(batch.bytes);
             }
             BatchVerdict::Accepted | BatchVerdict::Unrelated => {}
-            BatchVerdict::BadContent | BatchVerdict::TooLarge => {
-                self.events_max = if is_split && self.splits < SPLITS_MAX { batch.events / 2 } else { 1 };
+            BatchVerdict::BadContent | BatchVerdict::TooLarge | BatchVerdict::Unanswered => {
+                let is_halved = is_split && self.splits < SPLITS_MAX && batch.verdict != BatchVerdict::Unanswered;
+                self.events_max = if is_halved { batch.events / 2 } else { 1 };
+                self.learn_ceiling(batch, now_ms);
             }
         }
-        if batch.verdict == BatchVerdict::TooLarge {
-            // If one event alone fails too, the size was not the cause.
-            (self.ceiling_bytes, self.ceiling_until_ms) =
-                if is_split { (batch.bytes / 2, now_ms + CEILING_MS) } else { (0, 0) };
+    }
+
+    /// A failure points to a limit if only smaller batches were delivered. If one as large was, or a single event fails, the
+    /// cause is another one or the limit has changed, and learning starts again.
+    fn learn_ceiling(&mut self, batch: SentBatch, now_ms: u64) {
+        if batch.events == 1 || batch.bytes <= self.accepted_bytes {
+            self.accepted_bytes = 0;
+        }
+        let is_too_large = batch.events > 1 && batch.verdict == BatchVerdict::TooLarge;
+        if is_too_large || self.accepted_bytes > 0 {
+            self.ceiling_bytes = self.accepted_bytes.max(batch.bytes / 2);
+            self.ceiling_until_ms = now_ms + CEILING_MS;
+        } else {
+            self.ceiling_until_ms = 0;
         }
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::BatchVerdict::{Accepted, BadContent, TooLarge, Unrelated};
+    use super::BatchVerdict::{Accepted, BadContent, TooLarge, Unanswered, Unrelated};
     use super::*;
 
     const EVENT_BYTES: u32 = 100;
@@ -216,12 +241,40 @@ mod tests {
     }
 
     #[test]
-    fn only_failures_that_content_or_size_may_have_caused_split_a_batch() {
+    fn a_limit_behind_any_status_is_learned_and_costs_one_request_now_and_then() {
+        let size = &mut BatchSize::default();
+        assert_eq!(send(size, 0, &[BadContent, BadContent, Accepted, Accepted, Accepted]), [100, 50, 1, 2, 4]);
+        assert_eq!(send(size, 0, &[BadContent, Accepted, Accepted, Accepted]), [8, 4, 4, 4]);
+        assert_eq!(send(size, CEILING_MS, &[BadContent, Accepted, Accepted]), [8, 4, 4]);
+        assert_eq!(send(size, 2 * CEILING_MS, &[Accepted; 3]), [8, 16, 32], "the limit was raised");
+    }
+
+    #[test]
+    fn a_failure_of_a_size_that_has_worked_is_no_limit() {
+        let size = &mut BatchSize::default();
+        assert_eq!(send(size, 0, &[BadContent, Accepted, BadContent, Accepted]), [100, 50, 100, 50]);
+        assert_eq!(send(size, 0, &[BadContent, Accepted, Accepted, Accepted]), [50, 25, 50, 100]);
+    }
+
+    #[test]
+    fn after_an_unanswered_batch_the_head_goes_alone() {
+        assert_eq!(send(&mut BatchSize::default(), 0, &[Unanswered, Accepted, Accepted]), [100, 1, 2]);
+    }
+
+    #[test]
+    fn a_step_back_of_the_clock_does_not_prolong_a_ceiling() {
+        let size = &mut BatchSize::default();
+        send(size, 10 * CEILING_MS, &[TooLarge, Accepted]);
+        assert_eq!(send(size, 0, &[Accepted]), [100]);
+    }
+
+    #[test]
+    fn only_failures_that_cannot_depend_on_the_content_leave_a_batch_whole() {
         let splits = |reason, status| BatchVerdict::of(Outcome::Failed(reason), status).splits(2);
-        let statuses: Vec<u16> = (201..600).filter(|status| splits(FailureReason::Status, Some(*status))).collect();
-        assert_eq!(statuses, [400, 413, 422, 500]);
+        let statuses: Vec<u16> = (201..600).filter(|status| !splits(FailureReason::Status, Some(*status))).collect();
+        assert_eq!(statuses, [410, 429]);
         let reasons: Vec<_> = FailureReason::ALL.into_iter().filter(|reason| splits(*reason, None)).collect();
-        assert_eq!(reasons, [FailureReason::Timeout]);
+        assert_eq!(reasons, [FailureReason::Timeout, FailureReason::Protocol, FailureReason::Status]);
         assert!(!TooLarge.splits(1));
     }
 

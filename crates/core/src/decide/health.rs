@@ -1,17 +1,19 @@
 //! The health of an endpoint: which of its lanes may make an attempt, and when (contract, section 3, *Failing endpoints*).
 //!
-//! An endpoint is *failing* after an attempt that says something about the endpoint, and not only about one event: it
-//! could not be reached, did not answer in time, or said that it is unavailable. Then only one lane makes attempts, the
-//! *prober*. The others wait until it succeeds, which costs them neither attempts nor failures. An outage of an endpoint
-//! with 64 lanes therefore has the same consequences as that of an endpoint with one.
+//! An endpoint is *failing* during an [`outage`]. Then only one lane uses attempts and quota, the *prober*. The others wait
+//! until an event is delivered. An outage of an endpoint with 64 lanes therefore has the same consequences as that of an
+//! endpoint with one.
 //!
 //! A disabled endpoint that may recover automatically is probed in the same way, after the waits of the policy.
 //!
 //! Rejected: a circuit breaker with a percentage of failures. It needs enough attempts to be meaningful, and most endpoints
 //! have few.
 
+pub mod outage;
+
 use std::time::Duration;
 
+use self::outage::{LastFailure, Trials};
 use super::attempt::{FailureReason, Outcome};
 use super::pace::Pace;
 use super::policy::GoneRule;
@@ -38,6 +40,8 @@ pub struct Health {
     pub failed_recoveries: u32,
     /// How fast events are sent.
     pub pace: Pace,
+    /// The last failure that may be part of an outage.
+    pub last_failure: Option<LastFailure>,
 }
 
 /// Only one lane makes attempts.
@@ -47,9 +51,11 @@ pub struct Probe {
     pub lane: Option<LaneNumber>,
     /// No attempt is made before this time, in Unix milliseconds.
     pub not_before_ms: u64,
+    /// Set while lanes that have not failed are tried too.
+    pub trials: Option<Trials>,
 }
 
-/// What a failed attempt says about the other events of the endpoint.
+/// What a failed attempt says about the other events of an endpoint with one lane. See also [`outage::Evidence`].
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum FailureScope {
     /// Nothing. Only the event's own lane waits.
@@ -99,21 +105,23 @@ pub fn recovery_ms(waits: &[Duration], failed_recoveries: u32, disabled_ms: u64,
 }
 
 impl Health {
-    /// Whether anything restricts the attempts of the endpoint.
+    /// Whether anything restricts the attempts of the endpoint, or its next delivery has to be noticed.
     pub fn is_restricted(&self) -> bool {
-        self.probe.is_some() || self.pace.is_limited()
+        let awaits_delivery = self.last_failure.is_some_and(|last| last.awaits_delivery);
+        self.probe.is_some() || self.pace.is_limited() || awaits_delivery
     }
 
     /// Asks whether a lane may make an attempt. If there is no prober, the lane becomes it.
     pub fn turn_of(&mut self, lane: LaneNumber, now_ms: u64) -> Turn {
         let Some(probe) = &mut self.probe else { return Turn::Now };
+        let mut not_before_ms = probe.not_before_ms;
         if *probe.lane.get_or_insert(lane) != lane {
-            Turn::AfterProber
-        } else if probe.not_before_ms > now_ms {
-            Turn::From(probe.not_before_ms)
-        } else {
-            Turn::Now
+            let Some(trials) = probe.trials.filter(|trials| trials.witness == Some(lane)) else {
+                return Turn::AfterProber;
+            };
+            not_before_ms = not_before_ms.max(trials.due_ms(now_ms));
         }
+        if not_before_ms > now_ms { Turn::From(not_before_ms) } else { Turn::Now }
     }
 
     /// Whether a lane is the prober.
@@ -131,7 +139,7 @@ impl Health {
     /// Records that the endpoint is failing, as an attempt of `lane` has shown. If it was failing already, the prober stays.
     /// `not_before_ms` is what the receiver asked for, or 0.
     pub fn start_probing(&mut self, lane: LaneNumber, not_before_ms: u64) {
-        let probe = self.probe.get_or_insert(Probe { lane: Some(lane), not_before_ms: 0 });
+        let probe = self.probe.get_or_insert(Probe { lane: Some(lane), not_before_ms: 0, trials: None });
         probe.not_before_ms = probe.not_before_ms.max(not_before_ms);
     }
 
@@ -179,7 +187,7 @@ mod tests {
         assert_eq!(health.turn_of((1, 2), 5), Turn::Now);
         health.start_probing((1, 0), 9);
         assert_eq!(health.turn_of((1, 2), 5), Turn::From(9));
-        health.probe = Some(Probe { lane: None, not_before_ms: 0 });
+        health.probe = Some(Probe { lane: None, not_before_ms: 0, trials: None });
         assert_eq!(health.turn_of((1, 0), 5), Turn::Now);
         assert_eq!(health.turn_of((1, 2), 5), Turn::AfterProber);
     }

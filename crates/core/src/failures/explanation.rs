@@ -5,7 +5,6 @@
 
 use super::FailureCause;
 use crate::decide::attempt::{FailureReason, Outcome, SuccessRule};
-use crate::decide::batch::BatchVerdict;
 use crate::decide::policy::Policy;
 use crate::store::records::AttemptRow;
 use crate::wording::Locale;
@@ -31,10 +30,11 @@ impl Explanation {
     pub fn of_row(locale: Locale, row: &AttemptRow, policy: &Policy) -> Option<Self> {
         let Outcome::Failed(reason) = row.outcome else { return None };
         let cause = FailureCause { reason, status: row.status };
-        let entry = match BatchVerdict::of(row.outcome, row.status) {
-            BatchVerdict::BadContent if row.batch.is_some() => &BATCH_CONTENT,
-            BatchVerdict::TooLarge if row.is_split() && reason == FailureReason::Timeout => &BATCH_TIMEOUT,
-            BatchVerdict::TooLarge if row.is_split() => &BATCH_TOO_LARGE,
+        let entry = match (reason, row.status) {
+            (FailureReason::Status, Some(400 | 422 | 500)) if row.batch.is_some() => &BATCH_CONTENT,
+            (FailureReason::Status, Some(403)) if row.is_split() => &BATCH_FORBIDDEN,
+            (FailureReason::Status, Some(413)) if row.is_split() => &BATCH_TOO_LARGE,
+            (FailureReason::Timeout, _) if row.is_split() => &BATCH_TIMEOUT,
             _ => return Some(Self::with_detail(locale, cause, &row.detail, policy)),
         };
         Some(Self::of_entry(locale, entry, cause, policy))
@@ -354,6 +354,19 @@ const BATCH_CONTENT: Entry = Entry {
         "Tu servidor respondió {status} a un lote.",
         "Es probable que fallara con un evento del lote o que no espere ese cuerpo, que es una lista de eventos.",
         "Busca el error en su respuesta y en su propio registro. Si no puede leer lotes, desactívalos.",
+    ],
+};
+
+const BATCH_FORBIDDEN: Entry = Entry {
+    en: [
+        "Your server answered 403 to a batch.",
+        "A firewall in front of it probably refuses large requests, or something in one of the events.",
+        "If this happens often, look at the firewall's log, or lower the maximum bytes per request in the webhook's settings.",
+    ],
+    es: [
+        "Tu servidor respondió 403 a un lote.",
+        "Es probable que un cortafuegos rechace las solicitudes grandes o algo que contiene uno de los eventos.",
+        "Si ocurre a menudo, revisa el registro del cortafuegos o reduce el máximo de bytes por solicitud del webhook.",
     ],
 };
 

@@ -47,11 +47,11 @@ pub trait LeaseStore: Send + Sync {
     /// - **The token already holds the lease.** The request gets the same lease again, with its full duration from now.
     ///   A token holds its lease past the end, until another token takes the lane over.
     /// - **Another token holds the lease past its end, and the request may not take over.** Nothing changes.
-    /// - **The endpoint is disabled, the workspace's plan has no webhooks, or another lane is the prober of the failing
-    ///   endpoint.** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
+    /// - **The endpoint is disabled, the workspace's plan has no webhooks, or the endpoint is failing and the lane
+    ///   is neither its prober nor its [witness](crate::decide::health::outage).** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
     ///   taken over, so the holder can still commit.
-    /// - **The lane is the prober, and it is too early for the next probe.** The lane becomes *waiting*. The reason is
-    ///   `Retry-After`, or the wait before a disabled endpoint is probed.
+    /// - **The lane is the prober or the witness, and it is too early.** The lane becomes *waiting*. The reason is
+    ///   `Retry-After`, the wait between two trials, or the wait before a disabled endpoint is probed.
     /// - **The endpoint has no valid token.** The lane becomes *waiting*.
     /// - **The endpoint's enable epoch has changed since the lane's last claim.** The event starts a new retry cycle,
     ///   at attempt 1.
@@ -178,8 +178,8 @@ pub struct Lease {
     pub token: Token,
     /// The number of the event at its endpoint. Numbers increase and are never reused.
     pub seq: u64,
-    /// The number of the retry cycle of this event, from 1. A split raises it too, and keeps `attempt`, so that no two
-    /// requests have the same numbers.
+    /// The number of the retry cycle of this event, from 1. A split or an excused failure raises it too, and
+    /// keeps `attempt`, so that no two requests have the same numbers.
     pub retry_cycle: u32,
     /// The number of this attempt in its retry cycle, from 1.
     pub attempt: u32,

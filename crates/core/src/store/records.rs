@@ -322,6 +322,9 @@ pub struct AttemptRow {
     pub config_version: u64,
     /// The batch in which the event was sent. The rows of its followers are summaries.
     pub batch: Option<BatchLabel>,
+    /// Whether the batch was not split although its [verdict](BatchVerdict::of) says so: the receiver asked to wait, or the
+    /// release that sent it split fewer failures.
+    pub kept_whole: bool,
 }
 
 impl AttemptRow {
@@ -354,9 +357,14 @@ impl AttemptRow {
         self.batch.is_some_and(|batch| batch.events > 1)
     }
 
+    /// What the outcome says about the batch, if the request was one.
+    pub fn verdict(&self) -> BatchVerdict {
+        if self.kept_whole { BatchVerdict::Unrelated } else { BatchVerdict::of(self.outcome, self.status) }
+    }
+
     /// Whether the request was a batch that was [split](crate::decide::batch), which uses no attempt of the event.
     pub fn is_split(&self) -> bool {
-        self.batch.is_some_and(|batch| BatchVerdict::of(self.outcome, self.status).splits(batch.events))
+        self.batch.is_some_and(|batch| self.verdict().splits(batch.events))
     }
 
     /// Whether this is a summary.

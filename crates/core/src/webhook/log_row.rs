@@ -40,5 +40,6 @@ pub fn attempt_row(
         batch: None,
         resend: lease.event.resend,
         config_version: lease.config.version,
+        kept_whole: false,
     }
 }

@@ -114,6 +114,7 @@ mod tests {
             batch: None,
             resend: false,
             config_version: 1,
+            kept_whole: false,
         };
         let event = QueuedEvent {
             id: row.event_id.clone(),

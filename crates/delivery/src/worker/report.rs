@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use recadero_core::decide::attempt::{FailureReason, FinishedAttempt, Outcome};
-use recadero_core::decide::batch::BatchVerdict;
 use recadero_core::decide::health::{FailureScope, failure_scope};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::subscription::SkipReason;
@@ -20,6 +19,8 @@ pub(super) struct Report<'a> {
     pub lease: &'a Lease,
     pub handled: &'a HandledEvent,
     pub committed: &'a CommitResult,
+    /// Whether its batch was split.
+    pub is_split: bool,
     /// As in [`Predecessors`](crate::predecessors::Predecessors).
     pub predecessor_ended_at: Option<Duration>,
 }
@@ -37,7 +38,7 @@ impl Report<'_> {
             return self.skipped(head, reason);
         }
         if let Some(batch) = &handled.batch {
-            let (split, status) = (self.split(batch.label.events), self.status());
+            let (split, status) = (self.split(), self.status());
             telemetry.emit(&TelemetryEvent::BatchSent { lane, batch: batch.label, event_id: &head.id, split, status });
             if split.is_some() {
                 return;
@@ -55,10 +56,10 @@ impl Report<'_> {
         self.handled.attempted.as_ref().and_then(FinishedAttempt::status)
     }
 
-    /// The failure for which a batch with this number of events was split, if it was.
-    fn split(&self, events: u16) -> Option<FailureReason> {
+    /// The failure for which the batch was split, if it was.
+    fn split(&self) -> Option<FailureReason> {
         let Outcome::Failed(reason) = self.handled.outcome else { return None };
-        BatchVerdict::of(self.handled.outcome, self.status()).splits(events).then_some(reason)
+        self.is_split.then_some(reason)
     }
 
     fn follower(&self, follower: &Follower) {
@@ -104,7 +105,7 @@ impl Report<'_> {
     }
 
     fn attempted(&self, event: &QueuedEvent, attempt: u32, reconnected: bool) {
-        let Self { context, lease, handled, committed, predecessor_ended_at } = self;
+        let Self { context, lease, handled, committed, predecessor_ended_at, .. } = self;
         let is_delivered = handled.outcome == Outcome::Delivered;
         let received = Duration::from_millis(event.at_ms);
         let retry_in = match committed.next_step {

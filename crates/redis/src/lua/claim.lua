@@ -17,8 +17,9 @@
 -- that, because the event was no longer wanted.
 local function scheduled_retry(lane)
   if lane.is_tried == RETRIED_EARLY then return 0 end
-  local has_failed = read_attempt(lane.attempt).number > 1 and lane.enable_epoch == lane.endpoint.enable_epoch
-  return has_failed and read_commit_result(lane.last_commit, #lane.attempt + 1).retry_at_ms or 0
+  local has_retry = read_attempt(lane.attempt).number > 1 or lane.is_tried == REPEATED
+  if not has_retry or lane.enable_epoch ~= lane.endpoint.enable_epoch then return 0 end
+  return read_commit_result(lane.last_commit, #lane.attempt + 1).retry_at_ms
 end
 
 local function claim(lane, request)

@@ -18,5 +18,6 @@ return commit_all({
   failed_recovery = record_failed_recovery,
   split = record_split,
   late_failure = record_late_failure,
+  excused_failure = record_excused_failure,
   failure = record_failure,
 })

@@ -73,6 +73,7 @@ record! {
         outcome: u8,
         /// What a failure says about the endpoint.
         scope: u8,
+        evidence: u8,
         /// How long the receiver asks to wait, or 0.
         retry_after_ms: u64,
         is_last_attempt: u8,
@@ -80,6 +81,8 @@ record! {
         holds: u8,
         /// The time from the end of a failed attempt until the next one.
         retry_delay_ms: u64,
+        /// The same if the failure uses no attempt.
+        repeat_delay_ms: u64,
         /// How long before the call the attempt ended.
         ended_ago_ms: u64,
         duration_bucket: u8,

@@ -3,6 +3,7 @@
 use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::decide::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
 use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
+use recadero_core::decide::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
 use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::decide::notice::Channel;
@@ -30,6 +31,8 @@ pub const QUEUE_KIND: &str = "queue";
 
 /// A value of `is_disabled` in the result of a commit.
 pub const DISABLED_EXHAUSTED: u8 = 2;
+/// A value of `is_dropped` in it.
+pub const KEPT_EXCUSED: u8 = 2;
 
 /// Fields of a partition's hash, for the gauges.
 pub const WAITING_EVENTS_FIELD: &str = "waiting_events";
@@ -101,6 +104,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
         ("CEILING_MS", CEILING_MS.to_string()),
+        ("CLOSE_MS", CLOSE_MS.to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
@@ -116,6 +120,8 @@ fn rules() -> Vec<(&'static str, String)> {
         ("STEADY_MS", STEADY_MS.to_string()),
         ("STEADY_MS_MAX", STEADY_MS_MAX.to_string()),
         ("TOKEN_FAILURE_INTERVAL_MS", TOKEN_FAILURE_INTERVAL_MS.to_string()),
+        ("TRIAL_WAIT_MS", TRIAL_WAIT_MS.to_string()),
+        ("TRIAL_WAIT_MS_MAX", TRIAL_WAIT_MS_MAX.to_string()),
     ]
 }
 
@@ -137,6 +143,9 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("SUSPECT", SUSPECT.to_string()),
         // The value of a lane's `is_tried` if the next attempt does not wait until the retry is due.
         ("RETRIED_EARLY", 2.to_string()),
+        // Its value if the head waits to make the same attempt again.
+        ("REPEATED", 3.to_string()),
+        ("KEPT_EXCUSED", KEPT_EXCUSED.to_string()),
         ("DISABLED_EXHAUSTED", DISABLED_EXHAUSTED.to_string()),
         ("ATTEMPT_BYTES", size::<AttemptRecord>().to_string()),
         ("TOKEN_BYTES", field_size::<AttemptRecord>("token").to_string()),

@@ -49,9 +49,15 @@ fn stored_format_of_health() {
         start_failures: 11,
         steady_until_ms: 12,
         prober: "1.2".to_owned(),
+        trial_ms: 13,
+        trial_wait_ms: 14,
+        witness: "1.3".to_owned(),
+        last_failure_ms: 15,
+        awaits_delivery: 16,
+        charged: "1.4".to_owned(),
     };
     let hex = "01 0000000000000002 00000003 04 05 0000000000000006 00000007 0000000000000008 00000009 0000000a 0000000b \
-               000000000000000c 312e3200";
+               000000000000000c 312e3200 000000000000000d 000000000000000e 312e3300 000000000000000f 10 312e3400";
     assert_stored(&health, hex);
 }
 
@@ -106,8 +112,8 @@ fn stored_format_of_a_lane() {
 
 #[test]
 fn stored_format_of_batches() {
-    let size = BatchSizeRecord { events_max: 1, splits: 2, ceiling_bytes: 3, ceiling_until_ms: 4 };
-    assert_stored(&size, "0001 02 00000003 0000000000000004");
+    let size = BatchSizeRecord { events_max: 1, splits: 2, ceiling_bytes: 3, ceiling_until_ms: 4, accepted_bytes: 5 };
+    assert_stored(&size, "0001 02 00000003 0000000000000004 00000005");
     assert_stored(&SummaryBatchRecord { id_high: 1, id_low: 2, events: 3 }, "00000001 00000002 0003");
 }
 

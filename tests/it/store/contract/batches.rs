@@ -18,8 +18,9 @@ use crate::store::store_fixture::{LEASE, StoreFixture, ep, erase_contact, expect
 promises! {
     one_commit_delivers_the_largest_batch_and_each_row_names_it,
     a_split_uses_no_attempt_and_after_two_the_head_goes_alone,
-    a_timeout_makes_the_lane_suspect_and_the_endpoint_failing_and_is_remembered,
-    any_other_failure_counts_once_and_drops_only_the_head,
+    after_an_unanswered_batch_the_lane_pauses_and_the_head_goes_alone,
+    a_lane_keeps_to_the_size_that_works_and_seldom_tries_a_larger_one,
+    a_failure_that_cannot_depend_on_the_content_counts_once_and_drops_only_the_head,
     backlog_limits_drop_no_event_of_a_batch_in_flight,
     a_batch_whose_lease_was_taken_over_records_nothing,
     erased_events_are_left_out_and_responses_to_batches_are_erased,
@@ -101,22 +102,36 @@ async fn a_split_uses_no_attempt_and_after_two_the_head_goes_alone(open: &Open) 
     assert_eq!(rows(&fixture).await.iter().filter(|it| it.row.is_split()).count(), 2);
 }
 
-async fn a_timeout_makes_the_lane_suspect_and_the_endpoint_failing_and_is_remembered(open: &Open) {
-    let (fixture, lease) = leased_with_events(open, 30).await;
-    fixture.commit(&send(&fixture, &lease, EIGHT, None).await).await;
-    assert_eq!((fixture.due(Pool::Suspect).await, fixture.quota_used().await), (vec![lane("ep_a")], 0));
-    assert!(fixture.endpoint("ep_a").await.health.probe.is_some());
-    for (wait_ms, events) in [(0, 4), (CEILING_MS - 1, 4), (1, 8)] {
-        fixture.advance(Duration::from_millis(wait_ms));
-        let commit = send(&fixture, &fixture.lease(&lane("ep_a")).await, EIGHT, Some(200)).await;
-        assert_eq!((commit.attempt, commit.followers.len() + 1), (1, events));
-        fixture.commit(&Commit { wants_next: false, ..commit }).await;
+async fn after_an_unanswered_batch_the_lane_pauses_and_the_head_goes_alone(open: &Open) {
+    for status in [None, Some(504)] {
+        let (fixture, lease) = leased_with_events(open, 30).await;
+        let step = fixture.commit(&send(&fixture, &lease, EIGHT, status).await).await.next_step;
+        let pause = Policy::default().timeout;
+        assert!(matches!(step, NextStep::Waiting { wait, .. } if wait == pause), "{step:?}");
+        fixture.advance(pause);
+        assert_eq!((fixture.due(Pool::Suspect).await, fixture.quota_used().await), (vec![lane("ep_a")], 0));
+        assert!(fixture.endpoint("ep_a").await.health.probe.is_none());
+        let alone = send(&fixture, &fixture.lease(&lane("ep_a")).await, EIGHT, Some(200)).await;
+        assert_eq!((alone.seq, alone.attempt, alone.followers.len()), (1, 1, 0));
     }
 }
 
-async fn any_other_failure_counts_once_and_drops_only_the_head(open: &Open) {
+async fn a_lane_keeps_to_the_size_that_works_and_seldom_tries_a_larger_one(open: &Open) {
+    let (fixture, mut lease) = leased_with_events(open, 60).await;
+    let mut sent = Vec::new();
+    for (status, wait_ms) in [(403, 0), (200, 0), (403, 0), (200, 0), (200, CEILING_MS - 1), (200, 1), (200, 0)] {
+        let commit = send(&fixture, &lease, EIGHT, Some(status)).await;
+        sent.push(commit.followers.len() + 1);
+        fixture.commit(&Commit { wants_next: false, ..commit }).await;
+        fixture.advance(Duration::from_millis(wait_ms));
+        lease = fixture.lease(&lane("ep_a")).await;
+    }
+    assert_eq!((sent, fixture.quota_used().await), (vec![8, 4, 8, 4, 4, 4, 8], 0));
+}
+
+async fn a_failure_that_cannot_depend_on_the_content_counts_once_and_drops_only_the_head(open: &Open) {
     let (fixture, lease) = leased_with_events(open, 9).await;
-    fixture.commit(&Commit { next: AfterFailure::Drop, ..send(&fixture, &lease, EIGHT, Some(404)).await }).await;
+    fixture.commit(&Commit { next: AfterFailure::Drop, ..send(&fixture, &lease, EIGHT, Some(429)).await }).await;
     assert_eq!((fixture.dropped_ids("ep_a").await, fixture.quota_used().await), (vec!["0001".to_owned()], 1));
     let next = send(&fixture, &fixture.lease(&lane("ep_a")).await, EIGHT, Some(200)).await;
     assert_eq!((next.seq, next.attempt, next.followers.len()), (2, 1, 7));

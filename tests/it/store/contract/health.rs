@@ -49,12 +49,12 @@ promises! {
 const MS: Duration = Duration::from_millis(1);
 
 /// A lane of `ep_a`.
-fn nth(index: u16) -> LaneId {
+pub fn nth(index: u16) -> LaneId {
     lane_of("w", "ep_a", 1, index)
 }
 
 /// The endpoint `ep_a`. Each lane has one event, whose id is the index of the lane.
-async fn fixture_with_lanes(open: &Open, lanes: u16) -> StoreFixture {
+pub async fn fixture_with_lanes(open: &Open, lanes: u16) -> StoreFixture {
     let fixture = StoreFixture::open(open).await;
     fixture.create_endpoint("ep_a", lanes).await;
     publish_to_lanes(&fixture, lanes).await;
@@ -76,18 +76,18 @@ fn failure(fixture: &StoreFixture, lease: &Lease, status: u16) -> Commit {
     Commit { row: row.into(), ..commit }
 }
 
-async fn fail_with(fixture: &StoreFixture, lease: &Lease, status: u16) -> CommitResult {
+pub async fn fail_with(fixture: &StoreFixture, lease: &Lease, status: u16) -> CommitResult {
     fixture.commit(&failure(fixture, lease, status)).await
 }
 
-/// Makes the endpoint fail. The lane becomes the prober.
+/// Lets the receiver ask for a pause. The lane becomes the prober, and no other is tried.
 async fn start_failing(fixture: &StoreFixture, index: u16) {
     let lease = fixture.lease(&nth(index)).await;
-    assert!(matches!(fail_with(fixture, &lease, 503).await.next_step, NextStep::Waiting { .. }));
+    assert!(matches!(fail_with(fixture, &lease, 429).await.next_step, NextStep::Waiting { .. }));
 }
 
 /// Claims lanes of a failing endpoint one after another. They have to wait for the prober.
-async fn hold(fixture: &StoreFixture, indexes: impl IntoIterator<Item = u16>) {
+pub async fn hold(fixture: &StoreFixture, indexes: impl IntoIterator<Item = u16>) {
     for index in indexes {
         assert!(matches!(fixture.claim(&nth(index)).await, Claim::Held), "lane {index}");
         fixture.advance(MS);
@@ -95,12 +95,12 @@ async fn hold(fixture: &StoreFixture, indexes: impl IntoIterator<Item = u16>) {
 }
 
 /// All lanes that are due.
-async fn due(fixture: &StoreFixture) -> Vec<u16> {
+pub async fn due(fixture: &StoreFixture) -> Vec<u16> {
     let lanes = [fixture.due(Pool::Healthy).await, fixture.due(Pool::Suspect).await].concat();
     lanes.into_iter().map(|lane| lane.index).collect()
 }
 
-fn expect_wait(claim: Claim) -> Duration {
+pub fn expect_wait(claim: Claim) -> Duration {
     match claim {
         Claim::Waiting(wait) => wait,
         other => panic!("expected that the lane waits: {other:?}"),
@@ -111,7 +111,7 @@ async fn failures_that_overlap_count_once(open: &Open) {
     let fixture = fixture_with_lanes(open, 64).await;
     let mut commits = Vec::new();
     for index in 0..64 {
-        commits.push(failure(&fixture, &fixture.lease(&nth(index)).await, 500));
+        commits.push(failure(&fixture, &fixture.lease(&nth(index)).await, 404));
     }
     fixture.advance(SECOND);
     fixture.store.commit(&commits).await.expect("commit");
@@ -121,11 +121,11 @@ async fn failures_that_overlap_count_once(open: &Open) {
 async fn a_failure_counts_if_its_attempt_began_after_the_last_one_that_counted(open: &Open) {
     let fixture = fixture_with_lanes(open, 3).await;
     let (first, second) = (fixture.lease(&nth(0)).await, fixture.lease(&nth(1)).await);
-    fixture.fail(&first).await;
+    fail_with(&fixture, &first, 404).await;
     let third = fixture.lease(&nth(2)).await;
-    fixture.fail(&second).await;
+    fail_with(&fixture, &second, 404).await;
     assert_eq!(fixture.quota_used().await, 1);
-    fixture.fail(&third).await;
+    fail_with(&fixture, &third, 404).await;
     assert_eq!(fixture.quota_used().await, 2);
 }
 
@@ -157,7 +157,7 @@ async fn a_single_lane_counts_every_failure(open: &Open) {
 async fn only_the_prober_of_a_failing_endpoint_makes_attempts(open: &Open) {
     let fixture = fixture_with_lanes(open, 3).await;
     let (first, second) = (fixture.lease(&nth(0)).await, fixture.lease(&nth(1)).await);
-    assert!(matches!(fail_with(&fixture, &first, 503).await.next_step, NextStep::Waiting { .. }));
+    assert!(matches!(fail_with(&fixture, &first, 429).await.next_step, NextStep::Waiting { .. }));
     assert!(matches!(fail_with(&fixture, &second, 503).await.next_step, NextStep::Held));
     hold(&fixture, [2]).await;
     fixture.advance(30 * SECOND);
@@ -221,7 +221,7 @@ async fn a_lane_that_continues_still_waits_for_its_own_retry(open: &Open) {
     fixture.deliver(&fixture.lease(&nth(0)).await).await;
     assert_eq!(expect_wait(fixture.claim(&nth(1)).await), 10 * SECOND);
     fixture.advance(10 * SECOND);
-    assert_eq!(fixture.lease(&nth(1)).await.attempt, 2);
+    assert_eq!(fixture.lease(&nth(1)).await.attempt, 1, "the prober has paid for the outage");
 }
 
 async fn a_failed_probe_keeps_the_other_lanes_waiting(open: &Open) {
@@ -229,8 +229,7 @@ async fn a_failed_probe_keeps_the_other_lanes_waiting(open: &Open) {
     start_failing(&fixture, 0).await;
     hold(&fixture, [1]).await;
     fixture.advance(30 * SECOND);
-    // This status says nothing about other events, but the endpoint has not recovered either.
-    fail_with(&fixture, &fixture.lease(&nth(0)).await, 500).await;
+    fail_with(&fixture, &fixture.lease(&nth(0)).await, 429).await;
     fixture.advance(60 * SECOND);
     assert_eq!(due(&fixture).await, [0]);
 }
@@ -238,7 +237,7 @@ async fn a_failed_probe_keeps_the_other_lanes_waiting(open: &Open) {
 async fn a_lane_that_fails_while_there_is_no_prober_waits_for_its_own_retry(open: &Open) {
     let fixture = fixture_with_lanes(open, 2).await;
     let (prober, other) = (fixture.lease(&nth(0)).await, fixture.lease(&nth(1)).await);
-    let dropped = fixture.commit(&Commit { next: AfterFailure::Drop, ..failure(&fixture, &prober, 503) }).await;
+    let dropped = fixture.commit(&Commit { next: AfterFailure::Drop, ..failure(&fixture, &prober, 429) }).await;
     assert!(dropped.dropped);
     let failed = fail_with(&fixture, &other, 503).await;
     assert!(matches!(failed.next_step, NextStep::Waiting { wait, .. } if wait == 30 * SECOND), "{failed:?}");
@@ -252,7 +251,7 @@ async fn the_lane_that_has_waited_longest_probes_after_the_event_of_the_prober_w
     hold(&fixture, [2, 1]).await;
     fixture.advance(30 * SECOND);
     let lease = fixture.lease(&nth(0)).await;
-    let dropped = fixture.commit(&Commit { next: AfterFailure::Drop, ..failure(&fixture, &lease, 503) }).await;
+    let dropped = fixture.commit(&Commit { next: AfterFailure::Drop, ..failure(&fixture, &lease, 429) }).await;
     assert!(dropped.dropped && matches!(dropped.next_step, NextStep::Held), "{dropped:?}");
     assert_eq!(due(&fixture).await, [2]);
     assert_eq!(fixture.lease(&nth(2)).await.attempt, 1);

@@ -16,6 +16,7 @@ use recadero::store::records::{AttemptRow, HourStats, PutResult, ResendFrom};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
 
+use super::health::fail_with;
 use crate::store::backends::{Open, START_MS};
 use crate::store::store_fixture::{
     HOUR, LEASE, MINUTE, SECOND, StoreFixture, contact, ep, ev, expect_next, failed, lane, lane_of, ws,
@@ -515,7 +516,7 @@ async fn retrying_lanes_are_listed_with_the_most_events_first(open: &Open) {
             usize::from(index).saturating_sub(1),
             "neither is a lane during its first attempt"
         );
-        fixture.fail(&lease).await;
+        fail_with(&fixture, &lease, 404).await;
     }
     let due = Some(failed_ms + 30_000);
     let (a, c, e) = ((0, "a".into(), 2, due, 1), (2, "c".into(), 2, due, 2), (3, "e".into(), 2, due, 2));
@@ -526,7 +527,7 @@ async fn retrying_lanes_are_listed_with_the_most_events_first(open: &Open) {
     let lease = fixture.lease(&lane_of("w", "ep_a", 1, 2)).await;
     let (c, again_ms) = ((2, "c".to_owned(), 2, None, 2), fixture.now_ms() + 60_000);
     assert_eq!(retrying(10).await, [c, e.clone(), a.clone()], "the retry of c is in progress");
-    fixture.fail(&lease).await;
+    fail_with(&fixture, &lease, 404).await;
     assert_eq!(retrying(1).await, [(2, "c".to_owned(), 3, Some(again_ms), 2)]);
     let lease = fixture.lease(&lane_of("w", "ep_a", 1, 3)).await;
     fixture.commit(&Commit { wants_next: false, ..fixture.commit_of(&lease, Outcome::Delivered) }).await;

@@ -53,7 +53,8 @@ impl Batches {
         let refused = |status| (Outcome::Failed(FailureReason::Status), Some(status));
         let (given, delivered) = ((commit.outcome, commit.row.status), (Outcome::Delivered, Some(200)));
         let (outcome, status) = *[given, given, given, delivered, delivered, refused(413)].choose(random).unwrap();
-        let row = AttemptRow { outcome, status, batch: Some(batch.label), ..AttemptRow::clone(&commit.row) };
+        let mut row = AttemptRow { outcome, status, batch: Some(batch.label), ..AttemptRow::clone(&commit.row) };
+        row.kept_whole = row.is_split() && status == Some(503) && commit.retry_after.is_some();
         Commit { outcome, row: Arc::new(row), followers: batch.followers, ..commit }
     }
 }

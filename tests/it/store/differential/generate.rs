@@ -306,6 +306,7 @@ impl Generator {
             batch: None,
             resend: false,
             config_version: 1,
+            kept_whole: false,
         }
     }
 
@@ -479,7 +480,8 @@ impl Generator {
         let (outcome, status) = match self.random.random_range(0..100) {
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
-            22..45 => (Outcome::Failed(FailureReason::Status), Some(500)),
+            22..39 => (Outcome::Failed(FailureReason::Status), Some(500)),
+            39..45 => (Outcome::Failed(FailureReason::Status), Some(404)),
             45..56 => (Outcome::Failed(FailureReason::Status), Some(503)),
             56..58 => (Outcome::Failed(FailureReason::Status), Some(410)),
             58..70 => (Outcome::Skipped(SkipReason::Unsubscribed), None),
@@ -521,6 +523,7 @@ impl Generator {
                 batch: None,
                 resend: lease.event.resend,
                 config_version: 1,
+                kept_whole: false,
             }),
             wants_next: !self.chance(4),
             config: lease.config.clone(),

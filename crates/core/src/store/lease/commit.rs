@@ -4,9 +4,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Follower, Lease, Pool, ReadAhead, Token};
-use crate::decide::attempt::{FailureReason, Outcome};
+use crate::decide::attempt::Outcome;
 use crate::decide::batch::{BatchVerdict, SentBatch};
+use crate::decide::health::outage::Evidence;
 use crate::decide::ids::LaneId;
+use crate::decide::policy::Policy;
 use crate::decide::retry::AfterFailure;
 use crate::store::records::{AttemptRow, Config};
 
@@ -31,7 +33,9 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Delivered.** The event moves to the kept payloads, and the lane continues with its next event. This happens even
 ///   if the endpoint was disabled or enabled in the meantime.
 /// - **Skipped.** As for a delivered event, but the lane stays in its pool, and its token is returned.
-/// - **Failed, and the endpoint's enable epoch is still that of the lease.** The failure counts in the window of the
+/// - **Failed, and [excused](crate::decide::health::outage) by an outage.** The event keeps its attempt, and makes it
+///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
+/// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted
 ///   since the lane was leased. Then `next` applies: the lane waits until that time plus the delay, or the event is
 ///   dropped.
@@ -43,9 +47,8 @@ use crate::store::records::{AttemptRow, Config};
 ///
 /// A failure in the current enable epoch can have further consequences:
 ///
-/// - **It concerns the whole endpoint** ([`failure_scope`](crate::decide::health::failure_scope)). The endpoint is
-///   failing, and the lane becomes its prober if there is none. No lane makes an attempt before `retry_after` has
-///   passed.
+/// - **Its [evidence](Self::evidence) is conclusive.** The endpoint is failing, and the lane becomes its prober if there
+///   is none. No other lane is tried, and none makes an attempt before `retry_after` has passed.
 /// - **The receiver says that the endpoint is gone.** The endpoint is disabled, as by the quota.
 /// - **The window now holds more failures than the limit.** The endpoint is disabled: its failures leave the window,
 ///   its enable epoch increases, and one notice is recorded. The event stays current, and starts a new retry cycle when
@@ -66,7 +69,8 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Delivered.** The followers move to the kept payloads too, and each gets its [row](Follower::row). Those that were
 ///   sent count in the statistics.
 /// - **[Split](AttemptRow::is_split).** Only the row is recorded, and the lane continues with the same attempt of the same
-///   event. After a timeout, the lane is suspect, and the endpoint is failing unless its enable epoch has changed.
+///   event. If the batch was [unanswered](BatchVerdict::Unanswered), the lane is suspect and waits for
+///   [`Self::repeat_delay`] first.
 /// - **Any other failure** is that of the head alone.
 ///
 /// If events of the lane were erased since the lease, the response to a request with several events is not recorded.
@@ -150,11 +154,28 @@ impl Commit {
         let sent = self.followers.iter().filter(|follower| follower.skip_reason(&self.config).is_none());
         let bytes = self.body_bytes + sent.map(|follower| follower.event.body.len()).sum::<usize>();
         Some(SentBatch {
-            verdict: BatchVerdict::of(self.outcome, self.row.status),
+            verdict: self.row.verdict(),
             events,
             bytes: u32::try_from(bytes).unwrap_or(u32::MAX),
             followers: u16::try_from(self.followers.len()).unwrap_or(u16::MAX),
         })
+    }
+
+    /// What a failure says about an outage.
+    pub fn evidence(&self) -> Evidence {
+        Evidence::of(self.outcome, self.row.status, self.retry_after, self.config.lanes)
+    }
+
+    /// How long the lane waits if the failure uses no attempt. A receiver that may still be working on a batch gets as much
+    /// time again, and other splits follow at once.
+    pub fn repeat_delay(&self, policy: &Policy) -> Duration {
+        if !self.row.is_split() {
+            policy.retry_delays.first().copied().unwrap_or_default()
+        } else if self.row.verdict() == BatchVerdict::Unanswered {
+            policy.timeout
+        } else {
+            Duration::ZERO
+        }
     }
 
     /// The pool of the lane after this commit, if it was in `previous`.
@@ -162,7 +183,7 @@ impl Commit {
         match self.outcome {
             Outcome::Delivered => Pool::Healthy,
             Outcome::Skipped(_) => previous,
-            Outcome::Failed(FailureReason::Status) if self.row.is_split() => previous,
+            Outcome::Failed(_) if self.row.is_split() && self.row.verdict() != BatchVerdict::Unanswered => previous,
             Outcome::Failed(_) => Pool::Suspect,
         }
     }
@@ -181,6 +202,8 @@ pub struct CommitResult {
     pub dropped: bool,
     /// Whether the delivery enabled the endpoint, which was disabled.
     pub recovered: bool,
+    /// Whether the failure was put down to an outage, and used neither an attempt nor the quota.
+    pub excused: bool,
 }
 
 /// How a lane continues after a commit.

@@ -2,7 +2,8 @@
 //! classes and functions.
 
 use recadero_core::clock::millis;
-use recadero_core::decide::attempt::{FailureReason, Outcome};
+use recadero_core::decide::attempt::Outcome;
+use recadero_core::decide::health::outage::Evidence;
 use recadero_core::decide::health::{FailureScope, Probe, failure_scope};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::retry::AfterFailure;
@@ -20,10 +21,11 @@ pub enum Class {
     FailedRecovery,
     Split,
     LateFailure,
+    ExcusedFailure,
     Failure,
 }
 
-pub fn classify(endpoint: &EndpointState, commit: &Commit) -> Class {
+pub fn classify(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'_>) -> Class {
     let is_same_epoch = commit.enable_epoch == endpoint.enable_epoch;
     // A disabled endpoint makes attempts only to find out whether it has recovered.
     let is_recovery = is_same_epoch && endpoint.disabled.is_some();
@@ -34,8 +36,15 @@ pub fn classify(endpoint: &EndpointState, commit: &Commit) -> Class {
         Outcome::Failed(_) if is_recovery => Class::FailedRecovery,
         Outcome::Failed(_) if commit.row.is_split() => Class::Split,
         Outcome::Failed(_) if !is_same_epoch => Class::LateFailure,
+        Outcome::Failed(_) if is_excused(endpoint, commit, operation) => Class::ExcusedFailure,
         Outcome::Failed(_) => Class::Failure,
     }
+}
+
+fn is_excused(endpoint: &EndpointState, commit: &Commit, operation: &Operation<'_>) -> bool {
+    let is_gone = failure_scope(commit.outcome, commit.row.status, operation.policy.gone) == FailureScope::Gone;
+    let has_failed = |other| endpoint.lanes.values().any(|lane| number(&lane.id) == other && lane.has_failed());
+    !is_gone && endpoint.health.excuses(number(&commit.lane), commit.evidence(), has_failed, operation.now_ms)
 }
 
 /// What recording an outcome has done.
@@ -70,7 +79,7 @@ impl Recorder<'_, '_> {
     pub fn record_delivery(&mut self) -> Effect {
         let now_ms = self.operation.now_ms;
         self.finish_delivered();
-        if self.endpoint.health.is_prober(number(&self.lane.id)) {
+        if self.endpoint.health.note_delivery(number(&self.lane.id)) {
             self.endpoint.end_probing(now_ms);
         }
         self.endpoint.change_pace(now_ms, |pace| pace.record_delivery(now_ms));
@@ -102,17 +111,22 @@ impl Recorder<'_, '_> {
         Effect { retry_at_ms: self.endpoint.health.probe.map(|probe| probe.not_before_ms), ..Effect::default() }
     }
 
-    /// A batch is split. Its head keeps its attempt, and makes it again at once.
+    /// A batch is split. That is no evidence of an outage, because its size may be the only cause.
     pub fn record_split(&mut self) -> Effect {
-        let is_same_epoch = self.commit.enable_epoch == self.endpoint.enable_epoch;
-        if is_same_epoch && self.commit.outcome == Outcome::Failed(FailureReason::Timeout) {
-            self.endpoint.health.start_probing(number(&self.lane.id), 0);
+        let delay_ms = millis(self.commit.repeat_delay(self.operation.policy));
+        self.repeat_attempt((delay_ms > 0).then_some(self.ended_ms + delay_ms))
+    }
+
+    /// An attempt has failed in an outage for which another lane pays.
+    pub fn record_excused_failure(&mut self) -> Effect {
+        let evidence = self.commit.evidence();
+        self.endpoint.health.note_excused(number(&self.lane.id), evidence, self.operation.now_ms);
+        if evidence == Evidence::Conclusive {
+            self.pause_endpoint();
         }
-        let head = self.head();
-        head.retry_cycle += 1;
-        head.was_attempted = true;
-        head.retry_ms = None;
-        Effect::default()
+        self.count_failure(false);
+        let retry_at_ms = self.retry_time(millis(self.commit.repeat_delay(self.operation.policy)));
+        self.repeat_attempt(Some(retry_at_ms))
     }
 
     /// An attempt has failed that began before the endpoint was disabled or enabled. It says nothing about the endpoint.
@@ -131,10 +145,10 @@ impl Recorder<'_, '_> {
         } else if self.counts_in_quota(scope) && self.exceeds_quota() {
             self.disable_after_failure(DisableReason::Quota);
             effect.is_disabled = true;
-        } else if scope != FailureScope::Event {
-            let wait = commit.retry_after.filter(|wait| !wait.is_zero());
-            let not_before_ms = wait.map_or(0, |wait| self.ended_ms + millis(wait));
-            self.endpoint.health.start_probing(number(&self.lane.id), not_before_ms);
+        } else if commit.evidence() == Evidence::Conclusive {
+            self.pause_endpoint();
+        } else {
+            self.endpoint.health.note_charged(number(&self.lane.id), commit.evidence(), self.operation.now_ms);
         }
         effect.is_dropped = self.use_attempt();
         if effect.is_dropped || effect.is_disabled {
@@ -147,12 +161,34 @@ impl Recorder<'_, '_> {
             return Effect { is_disabled: true, is_exhausted: true, ..effect };
         }
         let delay_ms = if let AfterFailure::RetryAfter(delay) = commit.next { millis(delay) } else { 0 };
-        let not_before_ms = self.endpoint.health.probe.map_or(0, |probe| probe.not_before_ms);
-        let retry_at_ms = Some(not_before_ms.max(self.ended_ms + delay_ms));
+        let retry_at_ms = Some(self.retry_time(delay_ms));
         let head = self.head();
         head.attempt += 1;
         head.retry_ms = retry_at_ms;
         Effect { retry_at_ms, is_unwanted: !is_wanted, ..effect }
+    }
+
+    /// Only the prober makes attempts, and not before the time that the receiver has asked for.
+    fn pause_endpoint(&mut self) {
+        let wait = self.commit.retry_after.filter(|wait| !wait.is_zero());
+        let not_before_ms = wait.map_or(0, |wait| self.ended_ms + millis(wait));
+        self.endpoint.health.start_probing(number(&self.lane.id), not_before_ms);
+        self.endpoint.end_trials(self.operation.now_ms);
+    }
+
+    /// The end of a delay after the attempt, or of a longer pause of the endpoint.
+    fn retry_time(&self, delay_ms: u64) -> u64 {
+        let not_before_ms = self.endpoint.health.probe.map_or(0, |probe| probe.not_before_ms);
+        not_before_ms.max(self.ended_ms + delay_ms)
+    }
+
+    /// The head keeps its attempt, and makes it again at this time, or at once.
+    fn repeat_attempt(&mut self, retry_at_ms: Option<u64>) -> Effect {
+        let head = self.head();
+        head.retry_cycle += 1;
+        head.was_attempted = true;
+        head.retry_ms = retry_at_ms;
+        Effect { retry_at_ms, is_unwanted: retry_at_ms.is_some() && !self.is_still_wanted(), ..Effect::default() }
     }
 
     fn head(&mut self) -> &mut CurrentEvent {

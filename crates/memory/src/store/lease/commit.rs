@@ -34,7 +34,7 @@ pub fn commit(workspace: &mut WorkspaceState, commit: &Commit, operation: &mut O
 
 /// The result of a commit that records nothing.
 pub fn without_effect(next_step: NextStep) -> CommitResult {
-    CommitResult { next_step, disabled: false, exhausted: false, dropped: false, recovered: false }
+    CommitResult { next_step, disabled: false, exhausted: false, dropped: false, recovered: false, excused: false }
 }
 
 fn is_same_attempt(one: &Commit, other: &Commit) -> bool {
@@ -76,7 +76,7 @@ fn record(
     shared_quota: &mut ErrorQuota,
     operation: &mut Operation<'_>,
 ) -> CommitResult {
-    let class = classify(endpoint, commit);
+    let class = classify(endpoint, commit, operation);
     let ended_ms = operation.now_ms.saturating_sub(millis(commit.ended_ago));
     let lease = lane.lease.take();
     let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
@@ -95,17 +95,14 @@ fn record(
         Class::FailedRecovery => recorder.record_failed_recovery(),
         Class::Split => recorder.record_split(),
         Class::LateFailure => recorder.record_late_failure(),
+        Class::ExcusedFailure => recorder.record_excused_failure(),
         Class::Failure => recorder.record_failure(),
     };
 
-    let mut next_attempt_ms = None;
-    let next_step = match effect.retry_at_ms {
-        Some(at_ms) if !effect.is_unwanted => {
-            let next_step = await_retry(endpoint, lane, at_ms, operation.now_ms);
-            next_attempt_ms = matches!(next_step, NextStep::Waiting { .. }).then_some(at_ms);
-            next_step
-        }
-        _ => {
+    let next_attempt_ms = if effect.is_unwanted { None } else { effect.retry_at_ms };
+    let next_step = match next_attempt_ms {
+        Some(at_ms) => await_retry(endpoint, lane, at_ms, operation.now_ms),
+        None => {
             let may_continue = lane.pool == previous_pool && !effect.is_unwanted && !is_before_erasure;
             let lease_end_ms = if commit.wants_next && may_continue { lease.map(|lease| lease.end_ms) } else { None };
             continue_lane(endpoint, lane, commit.token, lease_end_ms, operation)
@@ -121,6 +118,7 @@ fn record(
         exhausted: effect.is_exhausted,
         dropped: effect.is_dropped,
         recovered: class == Class::Recovery,
+        excused: class == Class::ExcusedFailure,
     }
 }
 
@@ -137,7 +135,7 @@ fn rows_of(lane: &Lane, commit: &Commit, is_before_erasure: bool) -> Vec<(u64, A
     std::iter::once((commit.seq, row)).chain(followers::rows(lane, commit)).collect()
 }
 
-/// Waits for the retry of the current event. Only the prober of a failing endpoint does so.
+/// Waits for the retry of the current event. While the endpoint is failing, only its prober and witness do so.
 fn await_retry(endpoint: &mut EndpointState, lane: &mut Lane, retry_ms: u64, now_ms: u64) -> NextStep {
     if endpoint.health.turn_of(number(&lane.id), now_ms) == Turn::AfterProber {
         lane.hold(now_ms);

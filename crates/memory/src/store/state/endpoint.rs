@@ -304,8 +304,8 @@ impl EndpointState {
     /// Lanes that wait for the prober stay held.
     pub fn release_lanes(&mut self, operation: &mut Operation<'_>, is_released: impl Fn(&Lane) -> bool) {
         let (oldest, health) = (self.generations.oldest(), &self.health);
-        let waits_for_prober =
-            |lane: &Lane| lane.is_held() && health.probe.is_some() && !health.is_prober(number(&lane.id));
+        let is_tried = |lane| health.is_prober(lane) || health.witness() == Some(lane);
+        let waits_for_prober = |lane: &Lane| lane.is_held() && health.probe.is_some() && !is_tried(number(&lane.id));
         let lanes = self.lanes.values_mut().filter(|lane| lane.id.generation == oldest && !lane.is_idle());
         for lane in lanes.filter(|lane| is_released(lane) && !waits_for_prober(lane)) {
             lane.make_ready(operation.now_ms);

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use recadero_core::decide::audit::{ActorKind, AuditAction, AuditEntry};
-use recadero_core::decide::health::{Probe, Turn, recovery_ms, resume_ms};
+use recadero_core::decide::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
 use recadero_core::decide::ids::LaneId;
 use recadero_core::decide::notice::{DisableReason, EnableReason, NoticeKind};
 use recadero_core::decide::pace::{Pace, Rate};
@@ -34,6 +34,9 @@ impl EndpointState {
         if !self.may_send() && !can_recover {
             lane.hold(now_ms);
             return Admission::Held;
+        }
+        if !lane.has_failed() {
+            self.health.offer_witness(number(&lane.id));
         }
         match self.health.turn_of(number(&lane.id), now_ms) {
             Turn::From(at_ms) if makes_attempt => {
@@ -96,8 +99,9 @@ impl EndpointState {
         }
     }
 
-    /// The prober has delivered its event. The other lanes continue one after another.
+    /// The prober or the witness has delivered its event. The other lanes continue one after another.
     pub fn end_probing(&mut self, now_ms: u64) {
+        self.dismiss_witness(now_ms);
         self.health.probe = None;
         for (position, id) in self.lanes_in_order_of_waiting().into_iter().enumerate() {
             if let Some(lane) = self.lanes.get_mut(&id) {
@@ -107,21 +111,54 @@ impl EndpointState {
         }
     }
 
-    /// If the prober has no event left, the lane that has waited longest takes over.
+    /// Replaces a prober or a witness that has no event left by the lane that has waited longest.
     pub fn choose_prober(&mut self, operation: &mut Operation<'_>) {
-        let oldest = self.generations.oldest();
-        let Some(probe) = &self.health.probe else { return };
-        let is_prober = |lane: &&Lane| Some(number(&lane.id)) == probe.lane && lane.id.generation == oldest;
-        if self.lanes.values().any(|lane| is_prober(&lane) && !lane.is_idle()) {
-            return;
+        let Some(probe) = self.health.probe else { return };
+        if !self.has_events(probe.lane) {
+            self.dismiss_witness(operation.now_ms);
+            let lane = self.release_longest_waiting(operation, |_| true);
+            self.health.probe = self.health.probe.map(|probe| Probe { lane, ..probe });
         }
-        let not_before_ms = probe.not_before_ms;
-        let next = self.lanes_in_order_of_waiting().into_iter().next();
-        self.health.probe = Some(Probe { lane: next.as_ref().map(number), not_before_ms });
-        if let Some(lane) = next.and_then(|id| self.lanes.get_mut(&id)) {
-            lane.make_ready(operation.now_ms);
-            operation.ready.push(lane.id.clone());
+        if probe.trials.is_some() && !self.has_events(self.health.witness()) {
+            let prober = self.health.probe.and_then(|probe| probe.lane);
+            let is_fit = |lane: &Lane| !lane.has_failed() && Some(number(&lane.id)) != prober;
+            let witness = self.release_longest_waiting(operation, is_fit);
+            self.health.set_witness(witness);
         }
+    }
+
+    /// Whether this is a lane of the oldest generation that is not idle.
+    fn has_events(&self, wanted: Option<LaneNumber>) -> bool {
+        self.oldest_lanes().any(|lane| Some(number(&lane.id)) == wanted && !lane.is_idle())
+    }
+
+    /// Makes the held lane ready that has waited longest among those that are fit, and returns it.
+    fn release_longest_waiting(
+        &mut self,
+        operation: &mut Operation<'_>,
+        is_fit: impl Fn(&Lane) -> bool,
+    ) -> Option<LaneNumber> {
+        let next = self.lanes_in_order_of_waiting().into_iter().find(|id| is_fit(&self.lanes[id]));
+        let lane = self.lanes.get_mut(&next?)?;
+        lane.make_ready(operation.now_ms);
+        operation.ready.push(lane.id.clone());
+        Some(number(&lane.id))
+    }
+
+    /// The witness becomes a lane like the others. If it waits for its trial, it is held.
+    fn dismiss_witness(&mut self, now_ms: u64) {
+        let witness = self.health.witness();
+        let lane = self.lanes.values_mut().find(|lane| Some(number(&lane.id)) == witness);
+        if let Some(lane) = lane.filter(|lane| lane.is_waiting(now_ms) && !lane.has_token) {
+            lane.hold(now_ms);
+        }
+        self.health.set_witness(None);
+    }
+
+    /// No lane but the prober is tried.
+    pub fn end_trials(&mut self, now_ms: u64) {
+        self.dismiss_witness(now_ms);
+        self.health.probe = self.health.probe.map(|probe| Probe { trials: None, ..probe });
     }
 
     /// Ends a pause that the receiver has asked for. The prober makes its attempt now. Lanes that were told to wait at the
@@ -194,7 +231,7 @@ impl EndpointState {
         self.health.probe = disabled.and_then(|disabled| {
             let failed = self.health.failed_recoveries;
             let not_before_ms = recovery_ms(&policy.recovery, failed, disabled.at_ms, operation.now_ms)?;
-            Some(Probe { lane, not_before_ms })
+            Some(Probe { lane, not_before_ms, trials: None })
         });
     }
 

@@ -128,6 +128,11 @@ impl Lane {
         self.lease.as_ref().is_some_and(|lease| self.due_ms == Some(lease.end_ms) && lease.end_ms > now_ms)
     }
 
+    /// Whether an attempt of the head has failed.
+    pub fn has_failed(&self) -> bool {
+        self.pool == Pool::Suspect && self.current.as_ref().is_some_and(|current| current.was_attempted)
+    }
+
     /// Ends the wait for a retry.
     pub fn retry_now(&mut self, now_ms: u64) {
         self.forget_retry();

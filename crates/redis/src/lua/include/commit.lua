@@ -5,12 +5,14 @@
 --
 -- is_disabled   as in the record `commit_result`
 -- is_dropped    the head was dropped
+-- is_excused    its failure used neither an attempt nor the quota
 -- is_recovered  the endpoint was enabled
 -- retry_at_ms   when the head is attempted again
 -- is_unwanted   the head does not wait for that, because it will be skipped
 --
 -- The memory store has the same classes and functions.
---@include lease attempts_log release batch_size followers
+--@include lease attempts_log release batch_size followers outage
+--@constants KEPT_EXCUSED
 --@records commit_request commit_result step outcome batch
 
 local function classify(lane, request)
@@ -22,10 +24,12 @@ local function classify(lane, request)
   if is_delivered then return 'delivery' end
   if request.batch and request.batch.is_split == 1 then return 'split' end
   if not is_same_epoch then return 'late_failure' end
+  if is_excused(lane, request) then return 'excused_failure' end
   return 'failure'
 end
 
--- Lets a lane wait for the retry of its head. Only the prober of a failing endpoint does so. Returns the step.
+-- Lets a lane wait for the retry of its head. While the endpoint is failing, only its prober and witness do so. Returns
+-- the step.
 local function await_retry(lane, retry_at_ms)
   if is_after_prober(lane) then
     set_state(lane, HELD)
@@ -118,13 +122,14 @@ local function record(lane, request, record_class)
   local next_attempt_ms = 0
   if effect.retry_at_ms and not effect.is_unwanted then
     step = await_retry(lane, effect.retry_at_ms)
-    if step == STEP_WAITING then next_attempt_ms = effect.retry_at_ms end
+    next_attempt_ms = effect.retry_at_ms
   else
     local may_continue = lane.pool == previous_pool and not effect.is_unwanted and not is_before_erasure
     step, due_ms = continue_lane(lane, token_of(request.attempt), request.wants_next == 1 and may_continue)
   end
   if step ~= STEP_NEXT then end_lease(lane) end
-  local result = make_commit_result(step, effect.is_disabled or 0, effect.is_dropped and 1 or 0,
+  local is_dropped = effect.is_dropped and 1 or effect.is_excused and KEPT_EXCUSED or 0
+  local result = make_commit_result(step, effect.is_disabled or 0, is_dropped,
     effect.is_recovered and 1 or 0, effect.retry_at_ms or due_ms or 0)
   lane.last_commit = request.attempt .. result
   if step == STEP_NEXT then result = result .. lease_of(lane) end
@@ -159,6 +164,8 @@ local function commit_all(classes)
     if policy.may_hold == 0 then request.holds = 0 end
     local result, has_old_rows = commit(lanes[i], request, classes)
     results[i] = result
+    -- The next outcome may be that of another lane of the same endpoint.
+    if i < #lanes then choose_prober(lanes[i].endpoint) end
     if has_old_rows then long_logs[#long_logs + 1] = i end
   end
   save_and_release()

@@ -1,5 +1,6 @@
 -- Records the classes of outcomes that are failures, or concern a disabled endpoint. See `commit`.
---@include successes dropped error_quota audit subscription
+--@include successes outage dropped error_quota audit subscription
+--@records verdict
 --@constants DISABLED_EXHAUSTED
 
 -- Drops the head after its last attempt.
@@ -25,15 +26,6 @@ local function drop_head(lane)
   end
 end
 
--- The endpoint is failing, so only one lane makes attempts: this one, unless there is a prober already. The receiver may
--- have asked for a pause.
-local function start_probing(lane, ended_ms, retry_after_ms)
-  local health = health_of(lane.endpoint)
-  if health.is_probing == 0 then health.is_probing, health.prober, health.not_before_ms = 1, lane.id, 0 end
-  if retry_after_ms > 0 then health.not_before_ms = math.max(health.not_before_ms, ended_ms + retry_after_ms) end
-  save_health(lane.endpoint)
-end
-
 -- Disables an endpoint because of a failed attempt. The reason is also the actor in the audit log.
 local function disable_after_failure(endpoint, reason)
   disable(endpoint, reason)
@@ -54,6 +46,20 @@ local function use_attempt(lane, request)
   if is_dropped then drop_head(lane) end
   count_attempt(lane, request.duration_bucket, true, is_dropped)
   return is_dropped
+end
+
+-- The end of a delay after the attempt, or of a longer pause of the endpoint.
+local function retry_time(endpoint, request, delay_ms)
+  local not_before_ms = endpoint.is_restricted == 1 and health_of(endpoint).not_before_ms or 0
+  return math.max(not_before_ms, request.ended_ms + delay_ms)
+end
+
+-- The head keeps its attempt, and makes it again at this time, or at once. Returns the effect.
+local function repeat_attempt(lane, request, retry_at_ms)
+  local attempt = read_attempt(lane.attempt)
+  attempt.retry_cycle = attempt.retry_cycle + 1
+  lane.attempt, lane.is_tried = pack_attempt(attempt), retry_at_ms and REPEATED or RETRIED_EARLY
+  return {retry_at_ms = retry_at_ms, is_unwanted = retry_at_ms and not is_still_wanted(lane, request)}
 end
 
 -- A disabled endpoint has delivered an event, which enables it.
@@ -79,16 +85,22 @@ local function record_failed_recovery(lane, request)
   return {retry_at_ms = endpoint.health.not_before_ms}
 end
 
--- A batch is split. Its head keeps its attempt, and makes it again at once.
+-- A batch is split. That is no evidence of an outage, because its size may be the only cause.
 local function record_split(lane, request)
-  local attempt = read_attempt(lane.attempt)
-  attempt.retry_cycle = attempt.retry_cycle + 1
-  lane.attempt, lane.is_tried = pack_attempt(attempt), RETRIED_EARLY
-  if request.scope ~= SCOPE_EVENT then
-    set_pool(lane, SUSPECT)
-    if lane.endpoint.enable_epoch == request.enable_epoch then start_probing(lane, now, 0) end
-  end
-  return {}
+  if request.batch.verdict ~= VERDICT_UNANSWERED then return repeat_attempt(lane, request, nil) end
+  set_pool(lane, SUSPECT)
+  return repeat_attempt(lane, request, request.ended_ms + request.repeat_delay_ms)
+end
+
+-- An attempt has failed in an outage for which another lane pays.
+local function record_excused_failure(lane, request)
+  set_pool(lane, SUSPECT)
+  note_excused(lane, request)
+  if request.evidence == EVIDENCE_CONCLUSIVE then pause_endpoint(lane, request) end
+  count_attempt(lane, request.duration_bucket, true, false)
+  local effect = repeat_attempt(lane, request, retry_time(lane.endpoint, request, request.repeat_delay_ms))
+  effect.is_excused = true
+  return effect
 end
 
 -- An attempt has failed that began before the endpoint was disabled or enabled. It says nothing about the endpoint.
@@ -107,8 +119,10 @@ local function record_failure(lane, request)
   elseif counts_in_quota(lane, request) and exceeds_quota(lane, read_attempt(lane.attempt), request.ended_ms) then
     disable_after_failure(endpoint, 'quota')
     effect.is_disabled = 1
-  elseif request.scope ~= SCOPE_EVENT then
-    start_probing(lane, request.ended_ms, request.retry_after_ms)
+  elseif request.evidence == EVIDENCE_CONCLUSIVE then
+    pause_endpoint(lane, request)
+  else
+    note_charged(lane, request)
   end
   effect.is_dropped = use_attempt(lane, request)
   if effect.is_dropped or effect.is_disabled then return effect end
@@ -118,6 +132,5 @@ local function record_failure(lane, request)
     disable_after_failure(endpoint, 'exhausted')
     return {is_disabled = DISABLED_EXHAUSTED}
   end
-  local not_before_ms = endpoint.is_restricted == 1 and health_of(endpoint).not_before_ms or 0
-  return {retry_at_ms = math.max(not_before_ms, request.ended_ms + request.retry_delay_ms), is_unwanted = not is_wanted}
+  return {retry_at_ms = retry_time(endpoint, request, request.retry_delay_ms), is_unwanted = not is_wanted}
 end

@@ -2,7 +2,7 @@
 -- `decide::health` and `decide::pace`, which explain them.
 --
 -- The record `health` is in the field of that name of the endpoint's hash. `is_restricted` in the endpoint's record is 1 if
--- the health restricts its attempts. Most calls need not read it.
+-- the health restricts its attempts or awaits a delivery. Most calls need not read it.
 --@include lane_state
 --@records health step
 --@constants LANES_PER_SECOND FULL_PACE STEADY_MS STEADY_MS_MAX PAUSE_MS
@@ -20,7 +20,10 @@ end
 
 local function save_health(endpoint)
   local health = endpoint.health
-  endpoint.is_restricted = (health.is_probing == 1 or token_interval_us(health) > 0) and 1 or 0
+  -- Trials end with their outage. A disabled endpoint has none.
+  if health.is_probing == 0 or endpoint.is_enabled == 0 then health.trial_ms, health.witness = 0, '' end
+  local is_restricted = health.is_probing == 1 or token_interval_us(health) > 0 or health.awaits_delivery == 1
+  endpoint.is_restricted = is_restricted and 1 or 0
   endpoint.changed = true
   call('HSET', endpoint.key, 'health', pack_health(health))
 end
@@ -40,11 +43,11 @@ local function lanes_in_order_of_waiting(endpoint)
   return held
 end
 
--- Returns whether a held lane only waits until the prober has succeeded.
+-- Returns whether a held lane only waits until the prober or the witness has succeeded.
 local function waits_for_prober(lane)
   if lane.endpoint.is_restricted == 0 then return false end
   local health = health_of(lane.endpoint)
-  return health.is_probing == 1 and health.prober ~= lane.id
+  return health.is_probing == 1 and health.prober ~= lane.id and health.witness ~= lane.id
 end
 
 -- The same for a lane that is about to make an attempt or wait for a retry. If there is no prober, the lane becomes it.
@@ -58,23 +61,52 @@ local function is_after_prober(lane)
   return waits_for_prober(lane)
 end
 
--- If the prober has no event left, the lane that has waited longest takes over.
+-- Whether an attempt of a lane's head has failed.
+local function has_failed_head(lane) return lane.pool == SUSPECT and lane.is_tried ~= 0 end
+
+-- Returns the lane with this id if it belongs to the oldest generation and is not idle.
+local function busy_lane(endpoint, id)
+  if id == '' then return nil end
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.id == id then return lane.state ~= IDLE and is_oldest(lane) and lane or nil end
+  end
+  if endpoint.has_all_lanes then return nil end
+  load_all_lanes(endpoint)
+  return busy_lane(endpoint, id)
+end
+
+-- The witness becomes a lane like the others. If it waits for its trial, it is held.
+local function dismiss_witness(endpoint)
+  local witness = busy_lane(endpoint, endpoint.health.witness)
+  if witness and witness.state == WAITING and witness.due_ms > now then set_state(witness, HELD) end
+  endpoint.health.witness = ''
+end
+
+-- Makes the held lane ready that has waited longest, and returns its id or an empty text. A witness must not have failed.
+local function release_longest_waiting(endpoint, is_witness)
+  for _, lane in ipairs(lanes_in_order_of_waiting(endpoint)) do
+    if not is_witness or not has_failed_head(lane) and lane.id ~= endpoint.health.prober then
+      make_ready(lane)
+      return lane.id
+    end
+  end
+  return ''
+end
+
+-- Replaces a prober or a witness that has no event left by the lane that has waited longest.
 local function choose_prober(endpoint)
   if endpoint.is_restricted == 0 then return end
   local health = health_of(endpoint)
   if health.is_probing == 0 then return end
-  local function is_active_prober(lane) return lane.id == health.prober and lane.state ~= IDLE and is_oldest(lane) end
-  for _, lane in ipairs(endpoint.lanes) do
-    if is_active_prober(lane) then return end
+  local prober, witness = health.prober, health.witness
+  if not busy_lane(endpoint, prober) then
+    dismiss_witness(endpoint)
+    health.prober = release_longest_waiting(endpoint, false)
   end
-  load_all_lanes(endpoint)
-  for _, lane in ipairs(endpoint.lanes) do
-    if is_active_prober(lane) then return end
+  if health.trial_ms > 0 and not busy_lane(endpoint, health.witness) then
+    health.witness = release_longest_waiting(endpoint, true)
   end
-  local next_prober = lanes_in_order_of_waiting(endpoint)[1]
-  health.prober = next_prober and next_prober.id or ''
-  if next_prober then make_ready(next_prober) end
-  save_health(endpoint)
+  if health.prober ~= prober or health.witness ~= witness then save_health(endpoint) end
 end
 
 -- Ends a gentle start.
@@ -149,12 +181,21 @@ local function admit(lane, makes_attempt, is_repeat)
   end
   if health.is_probing == 1 then
     if is_after_prober(lane) then
-      set_state(lane, HELD)
-      return STEP_HELD
+      if health.trial_ms == 0 or health.witness ~= '' or has_failed_head(lane) then
+        set_state(lane, HELD)
+        return STEP_HELD
+      end
+      health.witness = lane.id
+      save_health(endpoint)
     end
-    if makes_attempt and health.not_before_ms > now then
-      set_state(lane, WAITING, health.not_before_ms)
-      return STEP_WAITING, health.not_before_ms
+    local not_before_ms = health.not_before_ms
+    -- A time beyond its wait is from before a step of the clock.
+    if health.witness == lane.id and health.trial_ms <= now + health.trial_wait_ms then
+      not_before_ms = math.max(not_before_ms, health.trial_ms)
+    end
+    if makes_attempt and not_before_ms > now then
+      set_state(lane, WAITING, not_before_ms)
+      return STEP_WAITING, not_before_ms
     end
   end
   if makes_attempt and not is_repeat and token_interval_us(health) > 0 then

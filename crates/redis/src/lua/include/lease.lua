@@ -15,6 +15,7 @@ local function lease_head(lane, token, seq, continues)
       retry_cycle, number = previous.retry_cycle, previous.number
     else
       retry_cycle = previous.retry_cycle + 1
+      if lane.is_tried == REPEATED then lane.is_tried = 1 end
     end
   end
   local attempt = make_attempt(token, seq, retry_cycle, number)

@@ -12,8 +12,9 @@ local function finish_events(lane, events, body_bytes)
   end
 end
 
--- The prober has delivered its event. The other lanes continue one after another.
+-- The prober or the witness has delivered its event. The other lanes continue one after another.
 local function end_probing(endpoint)
+  dismiss_witness(endpoint)
   endpoint.health.is_probing, endpoint.health.prober, endpoint.health.not_before_ms = 0, '', 0
   for position, lane in ipairs(lanes_in_order_of_waiting(endpoint)) do
     local due_ms = now + math.floor((position - 1) * 1000 / LANES_PER_SECOND)
@@ -54,7 +55,8 @@ local function record_delivery(lane, request)
   finish_delivered(lane, request)
   if endpoint.is_restricted == 1 then
     local health = health_of(endpoint)
-    if health.is_probing == 1 and health.prober == lane.id then end_probing(endpoint) end
+    health.awaits_delivery = 0
+    if health.is_probing == 1 and not waits_for_prober(lane) then end_probing(endpoint) end
     local interval_us = token_interval_us(health)
     speed_up(health)
     renew_tokens(endpoint, interval_us)

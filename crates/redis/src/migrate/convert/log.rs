@@ -69,6 +69,7 @@ fn convert_row(stored: &str, copy: &EndpointCopy<'_>, rows: &LogRows<'_>) -> Opt
         signed_by: signed_by(&copy.config.secrets, old.signed_ms),
         batch: None,
         config_version: copy.config.version,
+        kept_whole: false,
     };
     Some([format!("{ended_ms} {retry_at_ms} ").into_bytes(), rows.encode(&row, seq)].concat())
 }
