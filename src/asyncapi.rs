@@ -279,9 +279,14 @@ fn outcome_message(kind: NoticeKind) -> Value {
             ("An endpoint was enabled.", vec![EnableReason::Manual.as_str(), EnableReason::Recovered.as_str()])
         }
         NoticeKind::Warning => {
-            let reasons =
-                [WarningReason::Quota, WarningReason::Certificate, WarningReason::Dropped, WarningReason::Expiring]
-                    .map(WarningReason::as_str);
+            let reasons = [
+                WarningReason::Quota,
+                WarningReason::Certificate,
+                WarningReason::Dropped,
+                WarningReason::Expiring,
+                WarningReason::Behind,
+            ]
+            .map(WarningReason::as_str);
             (
                 "The error quota is half used, a client certificate expires soon, events are dropped, or dropped events expire soon.",
                 reasons.to_vec(),

@@ -327,6 +327,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         signature: rules.signature,
         plans: Plans { entitled: rules.entitled_plans, default: rules.default_plan },
         memory_max: limits.redis_max_memory,
+        evict_behind: limits.evict_behind,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

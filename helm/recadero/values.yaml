@@ -231,6 +231,9 @@ config:
   # Memory limit of each Redis primary whose maxmemory is unset or hidden, such as 4GiB.
   # @schema {$ref: "#/definitions/sizeOrEmpty"}
   redis-max-memory: ""
+  # Evict the oldest events of endpoints whose own rate or receiver is too slow, if Redis would otherwise fill up and stop
+  # the intake for other workspaces.
+  evict-behind: true
   # Maximum time that an event waits.
   # @schema {$ref: "#/definitions/duration"}
   backlog-max-age: 72h

@@ -398,10 +398,15 @@ pub struct Limits {
     #[arg(long, env = "RECADERO_BACKLOG_MAX_BYTES", value_name = "SIZE")]
     #[arg(default_value = "64MiB", value_parser = size(1..=1 << 40))]
     pub backlog_max_bytes: u64,
-    /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then backlogs of
-    /// inactive endpoints are evicted, and at it the intake waits
+    /// Memory limit of each Redis primary whose maxmemory is unset or hidden; near it, history is cut and then the largest
+    /// backlogs are evicted, and at it the intake waits
     #[arg(long, env = "RECADERO_REDIS_MAX_MEMORY", value_name = "SIZE", value_parser = size(1 << 20..=1 << 50))]
     pub redis_max_memory: Option<u64>,
+    /// Evict the oldest events of endpoints whose own rate or receiver is too slow, if Redis would otherwise fill up and stop
+    /// the intake for other workspaces. If false, only disabled and failing endpoints lose events to memory pressure
+    #[arg(long, env = "RECADERO_EVICT_BEHIND", value_name = "BOOL")]
+    #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub evict_behind: bool,
     /// Maximum time that an event waits
     #[arg(long, env = "RECADERO_BACKLOG_MAX_AGE", value_name = "DURATION")]
     #[arg(default_value = "72h", value_parser = duration(MS..=YEAR))]

@@ -8,6 +8,7 @@
 //! Each test prints figures for docs/operations/reliability.md. By default the tests run in a short form.
 //! `RECADERO_FAULTS=full` makes them longer.
 
+mod behind;
 mod broker;
 mod clock;
 mod cluster;

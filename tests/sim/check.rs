@@ -115,8 +115,9 @@ pub enum Invariant {
     Handover,
     /// Section 2, *Outcomes*, and section 4, *Notices*: there is one notice for each disabling, enabling and drop.
     Notices,
-    /// Section 4, *Memory*: history gives way first. Events are evicted only from inactive endpoints, and only if the
-    /// store would be under pressure without history. In the end, history leaves room for the intake.
+    /// Section 4, *Memory*: history gives way first. Events are evicted only if the store would be under pressure
+    /// without history: from inactive endpoints, or from those that are behind when the intake is about to stop for
+    /// others. In the end, history leaves room for the intake.
     Memory,
 }
 

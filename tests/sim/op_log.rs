@@ -36,6 +36,8 @@ pub enum Op {
     GiveBack(LaneId, Token),
     Maintain(Partition),
     Evict(EvictionCandidate, u64),
+    EvictBehind(EvictionCandidate, u64),
+    WarnBehind(EvictionCandidate),
     CutHistory(EvictionCandidate, HistoryKind),
     Notices(Partition, usize),
     Settle(Partition, String, Channel, NoticeResult),
@@ -118,6 +120,8 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),
         Op::Evict(candidate, bytes) => format_evicted(&store.evict(candidate, *bytes).await),
+        Op::EvictBehind(candidate, bytes) => format_evicted(&store.evict_behind(candidate, *bytes).await),
+        Op::WarnBehind(candidate) => format_reply(&store.warn_behind(candidate).await),
         Op::CutHistory(candidate, kind) => format_cut(&store.cut_history(candidate, *kind).await),
         Op::Notices(partition, limit) => format_notices(&store.lease_notices(*partition, *limit).await),
         Op::Settle(partition, id, channel, sent) => format_reply(&store.settle(*partition, id, *channel, *sent).await),
@@ -177,6 +181,7 @@ async fn maintain(store: &dyn Store, partition: Partition) -> Result<Maintenance
         step.dropped.into_iter().for_each(|dropped| dropped.add_to(&mut total.dropped));
         total.ready.extend(step.ready);
         total.eviction_candidates.extend(step.eviction_candidates);
+        total.served_workspaces.extend(step.served_workspaces);
         total.paced_endpoints += step.paced_endpoints;
         total.next = step.next;
         if total.next.is_none() {

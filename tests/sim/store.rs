@@ -247,15 +247,27 @@ impl SimStore {
         }
     }
 
-    async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+    async fn evict(&self, candidate: &EvictionCandidate, bytes: u64, is_behind: bool) -> Result<Evicted> {
         self.trace_memory().await;
         let dropped_before = self.dropped().await;
-        let reply = self.memory.evict(candidate, bytes).await;
-        if reply.as_ref().is_ok_and(|evicted| evicted.freed_bytes > 0) {
-            self.trace.record(TraceEvent::EventsEvicted { endpoint: candidate.endpoint.to_string() });
+        let (reply, op) = match is_behind {
+            true => (self.memory.evict_behind(candidate, bytes).await, Op::EvictBehind(candidate.clone(), bytes)),
+            false => (self.memory.evict(candidate, bytes).await, Op::Evict(candidate.clone(), bytes)),
+        };
+        if let Ok(evicted) = &reply
+            && evicted.dropped + evicted.deleted > 0
+        {
+            let endpoint = candidate.endpoint.to_string();
+            self.trace.record(TraceEvent::EventsEvicted { endpoint, waiting: evicted.dropped, is_behind });
             self.trace_dropped_by_limit(&dropped_before).await;
-            self.op_log.record(|| (Op::Evict(candidate.clone(), bytes), op_log::format_evicted(&reply)));
+            self.op_log.record(|| (op, op_log::format_evicted(&reply)));
         }
+        reply
+    }
+
+    async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
+        let reply = self.memory.warn_behind(candidate).await;
+        self.op_log.record(|| (Op::WarnBehind(candidate.clone()), format_reply(&reply)));
         reply
     }
 
@@ -419,7 +431,15 @@ impl MaintenanceStore for Connection {
     }
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
-        self.process.call(self.store.evict(candidate, bytes)).await
+        self.process.call(self.store.evict(candidate, bytes, false)).await
+    }
+
+    async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+        self.process.call(self.store.evict(candidate, bytes, true)).await
+    }
+
+    async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
+        self.process.call(self.store.warn_behind(candidate)).await
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {

@@ -206,6 +206,10 @@ pub enum TraceEvent {
     /// Dropped or waiting events were deleted to free memory.
     EventsEvicted {
         endpoint: String,
+        /// How many of them were waiting. An `EventDroppedByLimit` follows for each.
+        waiting: u64,
+        /// Whether the deliverer took the endpoint to be behind, and not inactive.
+        is_behind: bool,
     },
     /// The endpoint was deleted, alone or with its workspace.
     EndpointDeleted {

@@ -81,12 +81,13 @@ impl Deliverer {
     /// Delivers until `stop`. Attempts in progress may then finish within the grace period.
     pub async fn run(self, stop: CancellationToken) {
         let ended = CancellationToken::new();
+        let delays = self.scheduler.delays();
         let maintenance = tokio::spawn(maintenance::run(
             self.options.partitions,
             self.components.clone(),
             self.members.clone(),
             self.waker.clone(),
-            Memory::new(self.components.clone(), self.members.clone(), self.waker.clone(), self.histories),
+            Memory::new(self.components.clone(), self.members.clone(), self.waker.clone(), self.histories, delays),
             ended.clone(),
         ));
         let member = self.options.member.clone();

@@ -3,8 +3,11 @@
 //!
 //! Maintenance finds the endpoints that have something to give up. What it has found in each partition is reported
 //! through the store, because the other partitions of a node may belong to other deliverers.
+//!
+//! An endpoint, partition or node whose call fails is reported and passed over.
 
 mod cutter;
+mod delays;
 mod findings;
 mod histories;
 mod look_pause;
@@ -13,22 +16,23 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::decide::memory_pressure::forecast::{FORECAST_MAX, Forecast};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::relief::{Relief, evictions, lower_largest, scale};
+use recadero_core::decide::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
 use recadero_core::decide::memory_pressure::report::{EndpointMemory, NodeMemory};
 use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, history_to_free};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::store::Result;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::maintenance::MaintenanceStep;
+use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
 use self::cutter::Cutter;
-use self::findings::{Findings, Inactive};
+pub use self::delays::Delays;
+use self::findings::{Backlog, Findings};
 pub use self::histories::Histories;
 use crate::components::Components;
 use crate::members::Members;
@@ -36,6 +40,13 @@ use crate::scheduler::Waker;
 
 /// How long events of a workspace are evicted before the memory is read again.
 const EVICTION_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// How long an endpoint whose eviction was refused counts as having nothing to evict. Smaller ones would otherwise be spared
+/// for it.
+const REFUSED_PAUSE: Duration = Duration::from_secs(60);
+
+/// How long after a warning the store is not asked again. It decides whether another one is due.
+const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
 
 /// What the memory of the store requires of maintenance.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -61,6 +72,12 @@ pub struct Memory {
     cutter: Arc<Cutter>,
     /// What is known of each node, by its first partition.
     nodes: BTreeMap<Partition, Node>,
+    delays: Arc<Delays>,
+    /// Whether this process has read the reports. Its own would otherwise replace the drain time of its predecessor.
+    has_read_reports: bool,
+    /// Until when endpoints are left alone, in monotonic time.
+    refused_until: BTreeMap<(WorkspaceId, EndpointId), Duration>,
+    warned_until: BTreeMap<(WorkspaceId, EndpointId), Duration>,
 }
 
 #[derive(Default)]
@@ -71,10 +88,27 @@ struct Node {
 }
 
 impl Memory {
-    pub fn new(components: Components, members: Arc<Members>, waker: Waker, histories: Arc<Histories>) -> Self {
+    pub fn new(
+        components: Components,
+        members: Arc<Members>,
+        waker: Waker,
+        histories: Arc<Histories>,
+        delays: Arc<Delays>,
+    ) -> Self {
         let cutter = Arc::new(Cutter::new(components.clone(), members, histories.clone()));
-        let (findings, nodes) = Default::default();
-        Self { components, waker, pressure: MemoryPressure::default(), findings, histories, cutter, nodes }
+        Self {
+            components,
+            waker,
+            pressure: MemoryPressure::default(),
+            findings: BTreeMap::new(),
+            histories,
+            cutter,
+            nodes: BTreeMap::new(),
+            delays,
+            has_read_reports: false,
+            refused_until: BTreeMap::new(),
+            warned_until: BTreeMap::new(),
+        }
     }
 
     /// Cuts the history of deliveries until `stop`. It has to run beside the calls of the other methods.
@@ -94,16 +128,22 @@ impl Memory {
 
     /// Takes in a step of maintenance, and reports its partition after the last one.
     pub async fn record(&mut self, partition: Partition, is_first: bool, step: &MaintenanceStep) -> Result<()> {
-        for EndpointMemory { workspace, endpoint, footprint } in &step.memory {
+        for EndpointMemory { workspace, endpoint, footprint, .. } in &step.memory {
             self.histories.set(partition, workspace, endpoint, footprint);
         }
+        if !self.has_read_reports {
+            // An error is reported when the reports are read at the end of the round.
+            let _ = self.read_reports().await;
+            self.has_read_reports = true;
+        }
+        let endpoints: Vec<_> = step.memory.iter().map(|endpoint| self.as_reported(endpoint)).collect();
         let findings = self.findings.entry(partition).or_default();
         if is_first {
             findings.begin_round(self.pressure.is_active());
         }
-        findings.add(step);
-        if step.next.is_none() && findings.end_round() {
-            self.put_report(partition).await?;
+        findings.add(step, &endpoints);
+        if step.next.is_none() && findings.end_round(self.delays.drain_until_ms()) {
+            self.put_report(partition).await;
         }
         Ok(())
     }
@@ -115,19 +155,24 @@ impl Memory {
         if self.pressure.update(usage.fullest) {
             tracing::warn!(used, max, "Redis memory above 80 %: cutting history, then evicting inactive backlogs");
         }
+        let now = self.components.clock.monotonic();
+        self.refused_until.retain(|_, until| *until > now);
+        self.warned_until.retain(|_, until| *until > now);
         if history_to_free(usage.fullest) == 0 {
             self.nodes.values_mut().for_each(|node| node.events_due = 0);
             return Ok(urgency.min(Urgency::Watching));
         }
-        for node in self.components.store.memory_reports().await? {
-            self.relieve_node(&node).await?;
+        let nodes = self.read_reports().await?;
+        let rule = self.behind_rule(&nodes);
+        for node in &nodes {
+            self.relieve_node(node, rule).await;
         }
         Ok(if self.pressure.is_active() { urgency.max(Urgency::Searching) } else { urgency })
     }
 
     /// Reports the memory of the whole store by kind, and the forecast.
     pub async fn report(&mut self) -> Result<()> {
-        let (nodes, now) = (self.components.store.memory_reports().await?, self.components.clock.monotonic());
+        let (nodes, now) = (self.read_reports().await?, self.components.clock.monotonic());
         let forecast = |node: &NodeMemory| self.node(node).forecast.update(now, (node.firm_bytes(), node.usage.1));
         let full_in = nodes.iter().map(forecast).min().unwrap_or(FORECAST_MAX);
         let footprint = nodes.iter().map(NodeMemory::footprint).sum();
@@ -135,7 +180,7 @@ impl Memory {
         // A failover or another deliverer may have replaced a report.
         for (partition, stored) in nodes.iter().flat_map(|node| &node.partitions) {
             if self.findings.get(partition).and_then(Findings::report).is_some_and(|report| report != stored) {
-                self.put_report(*partition).await?;
+                self.put_report(*partition).await;
             }
         }
         Ok(())
@@ -145,50 +190,130 @@ impl Memory {
         self.nodes.entry(node.partitions.first().map_or(Partition(0), |(first, _)| *first)).or_default()
     }
 
-    async fn put_report(&self, partition: Partition) -> Result<()> {
-        match self.findings.get(&partition).and_then(Findings::report) {
-            Some(report) => self.components.store.put_memory_report(partition, report).await,
-            None => Ok(()),
+    async fn read_reports(&self) -> Result<Vec<NodeMemory>> {
+        let nodes = self.components.store.memory_reports().await?;
+        for (_, report) in nodes.iter().flat_map(|node| &node.partitions) {
+            self.delays.adopt(report.drain_until_ms);
+        }
+        Ok(nodes)
+    }
+
+    /// Returns whether the store has the report. If not, [`Self::report`] tries again.
+    async fn put_report(&self, partition: Partition) -> bool {
+        let Some(report) = self.findings.get(&partition).and_then(Findings::report) else { return true };
+        let result = self.components.store.put_memory_report(partition, report).await;
+        result.inspect_err(|error| report_failure(&self.components, Failed::Partition(partition), error)).is_ok()
+    }
+
+    /// What a measurement adds to the report of its partition.
+    fn as_reported(&self, measured: &EndpointMemory) -> EndpointMemory {
+        let mut footprint = measured.footprint;
+        if self.refused_until.contains_key(&(measured.workspace.clone(), measured.endpoint.clone())) {
+            footprint.evictable = 0;
+            footprint.behind = 0;
+        } else if measured.may_send && self.delays.is_draining() {
+            footprint.evictable = 0;
+            footprint.behind = footprint.waiting + footprint.dropped;
+        }
+        EndpointMemory { footprint, ..measured.clone() }
+    }
+
+    /// A full node stops the intake for the workspaces of all nodes.
+    fn behind_rule(&self, nodes: &[NodeMemory]) -> BehindRule {
+        let reports = nodes.iter().flat_map(|node| &node.partitions).map(|(_, report)| report);
+        if self.delays.is_draining() {
+            BehindRule::Draining
+        } else if reports.map(|report| report.served_workspaces).sum::<u64>() > 1 {
+            BehindRule::Evicted
+        } else {
+            BehindRule::Kept
         }
     }
 
-    async fn relieve_node(&mut self, node: &NodeMemory) -> Result<()> {
+    async fn relieve_node(&mut self, node: &NodeMemory, rule: BehindRule) {
         let relief = Relief::of(node);
-        self.cutter.cut(node, HistoryKind::Failures, relief.failures).await?;
+        self.cutter.cut(node, HistoryKind::Failures, relief.failures).await;
         // A burst of deliveries is not in the reports at once. So events go only if two looks in a row require it.
         let bytes = relief.events.min(self.node(node).events_due);
         self.node(node).events_due = if bytes == 0 { relief.events } else { 0 };
-        for ((partition, workspace), bytes) in evictions(node, bytes) {
-            self.evict(partition, workspace, bytes).await?;
+        let Evictions { losses, includes_behind, warned } = Evictions::of(node, bytes, rule);
+        for holder in warned {
+            self.warn(holder).await;
         }
-        Ok(())
+        for (holder, bytes) in losses {
+            self.evict(holder, bytes, includes_behind).await;
+        }
+    }
+
+    /// Warns the owner of a workspace of its endpoints that are behind, if its partition belongs to this process.
+    async fn warn(&mut self, (partition, workspace): Holder<'_>) {
+        let Some(findings) = self.findings.get(&partition) else { return };
+        for candidate in findings.behind(workspace) {
+            let key = (workspace.clone(), candidate.endpoint.clone());
+            if self.warned_until.contains_key(&key) {
+                continue;
+            }
+            match self.components.store.warn_behind(&candidate).await {
+                Ok(true) => {
+                    let endpoint = &candidate.endpoint;
+                    tracing::warn!(%workspace, %endpoint, "endpoint is behind; above 90 % of Redis memory it loses events");
+                }
+                Ok(false) => {}
+                Err(StoreError::Unavailable(_)) => return,
+                Err(error) => report_failure(&self.components, Failed::Endpoint(&candidate), &error),
+            }
+            self.warned_until.insert(key, self.components.clock.monotonic() + WARNING_PAUSE);
+        }
     }
 
     /// Evicts the oldest events of a workspace, if its partition belongs to this process. Endpoints of the same size lose
     /// as many, which frees the bodies that they share.
-    async fn evict(&mut self, partition: Partition, workspace: &WorkspaceId, bytes: u64) -> Result<()> {
-        let Some(findings) = self.findings.get_mut(&partition) else { return Ok(()) };
-        let inactive = findings.take_inactive(workspace);
-        self.put_report(partition).await?;
-        let started_at = self.components.clock.monotonic();
-        for (Inactive { candidate, memory }, bytes) in
-            lower_largest(inactive.iter().map(|it| (it, it.memory)).collect(), bytes)
-        {
-            // The store counts bodies as they were published, and not the memory that they take.
-            let mut published = scale(candidate.bytes, bytes, *memory);
-            while published > 0 && self.components.clock.monotonic().saturating_sub(started_at) < EVICTION_TIME_MAX {
-                let freed = self.evict_from(candidate, published).await?;
-                published = if freed == 0 { 0 } else { published.saturating_sub(freed) };
+    async fn evict(&mut self, (partition, workspace): Holder<'_>, bytes: u64, includes_behind: bool) {
+        let Some(findings) = self.findings.get_mut(&partition) else { return };
+        let mut backlogs = findings.take_backlogs(workspace);
+        backlogs.retain(|backlog| includes_behind || !backlog.is_behind);
+        // Other deliverers must know that the report is outdated, or they would evict for the same bytes again.
+        if !self.put_report(partition).await {
+            return;
+        }
+        let until = self.components.clock.monotonic() + EVICTION_TIME_MAX;
+        for (backlog, bytes) in lower_largest(backlogs.iter().map(|it| (it, it.memory)).collect(), bytes) {
+            match self.evict_from(backlog, bytes, until).await {
+                Ok(()) => {}
+                Err(StoreError::Unavailable(_)) => return,
+                Err(error) => {
+                    report_failure(&self.components, Failed::Endpoint(&backlog.candidate), &error);
+                    let key = (workspace.clone(), backlog.candidate.endpoint.clone());
+                    self.refused_until.insert(key, self.components.clock.monotonic() + REFUSED_PAUSE);
+                }
             }
+        }
+    }
+
+    /// Frees this much of an endpoint's memory, or what it can until the monotonic time `until`.
+    async fn evict_from(&self, backlog: &Backlog, bytes: u64, until: Duration) -> Result<()> {
+        // The store counts bodies as they were published, and not the memory that they take.
+        let mut published = scale(backlog.candidate.bytes, bytes, backlog.memory);
+        while published > 0 && self.components.clock.monotonic() < until {
+            // The drain time may have begun after the measurement.
+            if backlog.may_send && self.delays.is_draining() {
+                break;
+            }
+            let freed = self.evict_step(backlog, published).await?;
+            published = if freed == 0 { 0 } else { published.saturating_sub(freed) };
         }
         Ok(())
     }
 
     /// Evicts in one bounded step, and tells of it. Returns the bytes of the bodies.
-    async fn evict_from(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<u64> {
+    async fn evict_step(&self, Backlog { candidate, is_behind, .. }: &Backlog, bytes: u64) -> Result<u64> {
         let Components { store, telemetry, .. } = &self.components;
-        let (evicted, EvictionCandidate { workspace, endpoint, .. }) =
-            (store.evict(candidate, bytes).await?, candidate);
+        let EvictionCandidate { workspace, endpoint, .. } = candidate;
+        let evicted = if *is_behind {
+            store.evict_behind(candidate, bytes).await?
+        } else {
+            store.evict(candidate, bytes).await?
+        };
         if evicted.deleted > 0 {
             telemetry.emit(&TelemetryEvent::DroppedEvicted { workspace, endpoint, count: evicted.deleted });
         }
@@ -201,5 +326,23 @@ impl Memory {
             self.waker.notify_ready(evicted.ready);
         }
         Ok(evicted.freed_bytes)
+    }
+}
+
+/// What a call that has failed was about.
+#[derive(Clone, Copy)]
+enum Failed<'a> {
+    Partition(Partition),
+    Endpoint(&'a EvictionCandidate),
+}
+
+/// The heartbeat reports a store that is unavailable.
+fn report_failure(_components: &Components, failed: Failed<'_>, error: &StoreError) {
+    match failed {
+        _ if matches!(error, StoreError::Unavailable(_)) => {}
+        Failed::Partition(partition) => tracing::warn!(partition = partition.0, %error, "cannot report on memory"),
+        Failed::Endpoint(EvictionCandidate { workspace, endpoint, .. }) => {
+            tracing::warn!(%workspace, %endpoint, %error, "cannot free the memory of an endpoint");
+        }
     }
 }

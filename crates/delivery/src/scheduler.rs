@@ -42,6 +42,7 @@ use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::members::Members;
+use crate::memory::Delays;
 use crate::options::Options;
 use crate::per_pool::PerPool;
 use crate::permits::{AttemptSlot, Permits, SLOW_AFTER, SLOW_AFTER_CONTENDED};
@@ -170,6 +171,7 @@ impl Scheduler {
     ) -> (Self, Waker) {
         let (sender, ready_notifications) = mpsc::channel(READY_NOTIFICATIONS_MAX);
         let context = WorkerContext {
+            delays: Arc::new(Delays::new(components.clock.clone())),
             components,
             policy: options.policy.clone(),
             partitions: options.partitions,
@@ -218,6 +220,11 @@ impl Scheduler {
             events,
         };
         (scheduler, waker)
+    }
+
+    /// The delays that its polls and workers notice.
+    pub fn delays(&self) -> Arc<Delays> {
+        self.context.delays.clone()
     }
 
     /// Schedules lanes until `stop`. Attempts in progress may then finish within the grace period.

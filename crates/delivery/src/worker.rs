@@ -22,6 +22,7 @@ use crate::batches::BatchBudget;
 use crate::commits::CommitQueue;
 use crate::components::Components;
 use crate::members::Members;
+use crate::memory::Delays;
 use crate::per_pool::PerPool;
 use crate::permits::AttemptSlot;
 use crate::predecessors::Predecessors;
@@ -51,6 +52,7 @@ pub struct WorkerContext {
     pub draining: AtomicBool,
     pub predecessors: Predecessors,
     pub batches: BatchBudget,
+    pub delays: Arc<Delays>,
 }
 
 /// The state in which a worker left its lane.
@@ -170,6 +172,7 @@ async fn attempt(
 
 /// Gives back a lane whose attempt was postponed. The attempt has already waited for a resource, but not for a server.
 async fn postpone(context: &WorkerContext, slot: &AttemptSlot, lease: &Lease, shortage: Shortage) -> Yielded {
+    context.delays.record_postponed(shortage);
     if !shortage.is_outage() {
         slot.end(false);
         return give_back(context, lease).await;

@@ -50,7 +50,8 @@ impl MemoryStore {
     /// What the memory of all endpoints is used for. Unlike maintenance, this changes nothing.
     pub fn footprint(&self) -> Footprint {
         let state = self.lock();
-        state.workspaces.values().flat_map(|it| it.endpoints.values()).map(|endpoint| endpoint.footprint()).sum()
+        let endpoints = state.workspaces.values().flat_map(|it| it.endpoints.values());
+        endpoints.map(|endpoint| endpoint.footprint(&state.policy)).sum()
     }
 
     /// Starts an operation. It has the store to itself until the guard is dropped.

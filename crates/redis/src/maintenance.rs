@@ -11,7 +11,7 @@ use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
 use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
@@ -89,29 +89,23 @@ impl MaintenanceStore for RedisStore {
     }
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+        self.evict_from(candidate, bytes, false).await
+    }
+
+    async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+        self.evict_from(candidate, bytes, true).await
+    }
+
+    async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
-        let evict = async {
-            if bytes == 0 || !self.may_evict(self.partition(workspace)).await? {
-                return Ok(Evicted::default());
-            }
-            let bytes = bytes.to_string();
-            let trimmed = retry_on_change(|| async {
-                let generations = self.generations(workspace, endpoint).await?;
-                if !generations.exists() {
-                    return Ok(Some(Trimmed::default()));
-                }
-                let mut call = self.limits_call(&scripts::EVICT, workspace, endpoint, &generations);
-                call.arg(bytes.clone());
-                let mut trimmed = Trimmed::default();
-                let result = read_trimmed(self, self.connections.run(&call).await?, &mut trimmed)?;
-                Ok((result != "changed").then_some(trimmed))
-            })
-            .await?;
-            let dropped = trimmed.dropped.iter().find(|(reason, _)| *reason == DropReason::BacklogBytes);
-            let dropped = dropped.map_or(0, |(_, count)| *count);
-            Ok(Evicted { freed_bytes: trimmed.freed_bytes, dropped, ready: trimmed.ready, deleted: trimmed.deleted })
-        };
-        self.timed(StoreOperation::Evict, evict).await
+        let warn = retry_on_change(|| async {
+            let generations = self.generations(workspace, endpoint).await?;
+            let mut call = self.all_lanes_call(&scripts::WARN_BEHIND, workspace, endpoint, &generations);
+            call.arg(generations.version);
+            let result = string(self.connections.run(&call).await?)?;
+            Ok((result != "changed").then_some(result == "warned"))
+        });
+        self.timed(StoreOperation::Evict, warn).await
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
@@ -176,6 +170,32 @@ impl RedisStore {
         Ok(())
     }
 
+    async fn evict_from(&self, candidate: &EvictionCandidate, bytes: u64, includes_behind: bool) -> Result<Evicted> {
+        let EvictionCandidate { workspace, endpoint, .. } = candidate;
+        let evict = async {
+            if bytes == 0 || !self.may_evict(self.partition(workspace), includes_behind).await? {
+                return Ok(Evicted::default());
+            }
+            let bytes = bytes.to_string();
+            let trimmed = retry_on_change(|| async {
+                let generations = self.generations(workspace, endpoint).await?;
+                if !generations.exists() {
+                    return Ok(Some(Trimmed::default()));
+                }
+                let mut call = self.limits_call(&scripts::EVICT, workspace, endpoint, &generations);
+                call.arg(bytes.clone()).arg(flag(includes_behind));
+                let mut trimmed = Trimmed::default();
+                let result = read_trimmed(self, self.connections.run(&call).await?, &mut trimmed)?;
+                Ok((result != "changed").then_some(trimmed))
+            })
+            .await?;
+            let dropped = trimmed.dropped.iter().find(|(reason, _)| *reason == DropReason::BacklogBytes);
+            let dropped = dropped.map_or(0, |(_, count)| *count);
+            Ok(Evicted { freed_bytes: trimmed.freed_bytes, dropped, ready: trimmed.ready, deleted: trimmed.deleted })
+        };
+        self.timed(StoreOperation::Evict, evict).await
+    }
+
     /// A call of `trim` or `evict`, with the arguments that both have.
     fn limits_call(
         &self,
@@ -189,13 +209,14 @@ impl RedisStore {
         call
     }
 
-    /// Whether the node of a partition is under memory pressure. On a single server without a limit, the caller decides.
-    async fn may_evict(&self, partition: Partition) -> Result<bool> {
+    /// Whether the node of a partition is full enough for an eviction. On a single server without a limit, the caller decides.
+    async fn may_evict(&self, partition: Partition, includes_behind: bool) -> Result<bool> {
         let key = self.keys.partition(partition);
         let ask = async |connection: &mut Connection| server_checks::memory_info_at(connection, &key).await;
         let info = self.connections.with_connection(ask).await?;
         let usage = info.map_or((0, 0), |info| memory::usage(&info, self.policy.memory_max));
-        Ok(bytes_to_free(usage) > 0 || usage.1 == 0 && self.connections.is_one_server())
+        let excess = if includes_behind { critical_bytes(usage) } else { bytes_to_free(usage) };
+        Ok(excess > 0 || usage.1 == 0 && self.connections.is_one_server())
     }
 
     /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
@@ -295,12 +316,16 @@ impl RedisStore {
             let now_ms = number(now_ms)?;
             last = MaintenanceStep::default();
             for ((endpoint, _), result) in endpoints.iter().zip(array(results)?) {
-                let [dropped, oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint] =
+                let [dropped, oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
                     array_of(result)?;
+                let may_send = number(may_send)? == 1;
+                if number(is_entitled)? == 1 {
+                    step.served_workspaces.insert(workspace.clone());
+                }
                 let footprint = read_footprint(footprint)?;
                 if footprint.total() > 0 {
                     let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
-                    last.memory.push(EndpointMemory { workspace, endpoint, footprint });
+                    last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
                 }
                 let count = number(dropped)?;
                 if count > 0 {
@@ -314,7 +339,7 @@ impl RedisStore {
                 let oldest_at_ms = number(oldest_at_ms)?;
                 let age_ms = if oldest_at_ms > 0 { now_ms.saturating_sub(oldest_at_ms) } else { 0 };
                 last.oldest_ms = last.oldest_ms.max(age_ms);
-                if number(may_send)? == 1 {
+                if may_send {
                     last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
                 }
                 last.paced_endpoints += number(is_paced)?;

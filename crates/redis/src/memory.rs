@@ -61,7 +61,7 @@ pub(super) async fn read_nodes(
 
 /// Reads what `footprint_of` in `lua/include/footprint.lua` returns.
 pub(super) fn read_footprint(reply: Value) -> Result<Footprint> {
-    let [waiting, dropped, history, spare_deliveries, spare_failures, evictable] = array_of(reply)?.map(number);
+    let [waiting, dropped, history, spare_deliveries, spare_failures, evictable, behind] = array_of(reply)?.map(number);
     Ok(Footprint {
         waiting: waiting?,
         dropped: dropped?,
@@ -70,6 +70,7 @@ pub(super) fn read_footprint(reply: Value) -> Result<Footprint> {
         spare_deliveries: spare_deliveries?,
         spare_failures: spare_failures?,
         evictable: evictable?,
+        behind: behind?,
     })
 }
 

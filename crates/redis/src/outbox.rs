@@ -14,7 +14,7 @@ use crate::connection::ScriptCall;
 use crate::encryption::Owner;
 use crate::json::to_json;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use crate::schema::constants::NOTICE_URL_PREFIX;
+use crate::schema::constants::{BEHIND_WARNING_KIND, NOTICE_URL_PREFIX};
 use crate::schema::texts::{EndpointNoticeText, NoticeText};
 use crate::{RedisStore, audit, scripts};
 
@@ -91,7 +91,8 @@ fn read_leased(reply: Value) -> Result<Option<LeasedNotice>> {
 
 fn parse_notice(id: String, text: &str) -> Option<Notice> {
     let NoticeText { kind, at_ms, workspace, details, .. } = NoticeText::parse(text)?;
-    let (kind, workspace) = (NoticeKind::parse(kind)?, WorkspaceId::trusted(workspace));
+    let kind = if kind == BEHIND_WARNING_KIND { NoticeKind::Warning } else { NoticeKind::parse(kind)? };
+    let workspace = WorkspaceId::trusted(workspace);
     if kind == NoticeKind::Audit {
         return Some(Notice::of_audit(audit::parse_entry(details)?, workspace, at_ms));
     }

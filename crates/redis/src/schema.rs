@@ -142,6 +142,8 @@ record! {
         packs_summaries: u8,
         /// 1 if the format of the store allows held events and warnings of drops.
         may_hold: u8,
+        /// 1 if endpoints that are behind can lose events to memory pressure.
+        evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
         expiry_warning_after_ms: u64,
         /// The waits before a disabled endpoint is probed, in ms, separated by spaces.
@@ -231,6 +233,9 @@ record! {
         delivered_below: u64,
         /// The events of the list with the reason `discarded`. Those of the release of format 3 are not counted.
         discarded: u64,
+        /// Further fields of `DropWarnings`.
+        behind_warned_ms: u64,
+        eviction_warned_ms: u64,
     }
 }
 
@@ -438,6 +443,7 @@ pub(super) fn policy_argument(policy: &Policy, format: u64) -> Bytes {
         gentle_enable: policy.gentle_enable.into(),
         packs_summaries: (format >= FORMAT_COMPACT).into(),
         may_hold: (format >= FORMAT_HOLDING).into(),
+        evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),
         default_plan: policy.plans.default.clone(),

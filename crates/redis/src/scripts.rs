@@ -120,6 +120,7 @@ scripts! {
     STATS = "stats",
     TRIM = "trim",
     UNBLOCK = "unblock",
+    WARN_BEHIND = "warn_behind",
 }
 
 macro_rules! includes {
@@ -134,6 +135,7 @@ includes!(
     "audit",
     "backlog",
     "batch_size",
+    "behind",
     "chunks",
     "commit",
     "condition_counts",

@@ -17,7 +17,7 @@ use crate::rig::redis::{Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
 use crate::rig::until;
 
-const MIB: usize = 1 << 20;
+pub const MIB: usize = 1 << 20;
 /// The events that wait for the disabled endpoint of `w0`.
 const WAITING: usize = 200;
 /// The size of the events for healthy endpoints.
@@ -26,7 +26,7 @@ const EVENT_BYTES: usize = 8 << 10;
 const EVENTS_AT_ONCE: usize = 50;
 
 /// Publishes events of this size. Their numbers select the tenant, and are their ids.
-async fn publish(publisher: &Publisher, tenants: Range<usize>, numbers: Range<usize>, bytes: usize) {
+pub async fn publish(publisher: &Publisher, tenants: Range<usize>, numbers: Range<usize>, bytes: usize) {
     let body = format!(r#"{{"filler":"{}"}}"#, incompressible(bytes));
     let names = |number: usize| (format!("w{}", tenants.start + number % tenants.len()), number.to_string());
     let names: Vec<_> = numbers.map(names).collect();
@@ -40,7 +40,7 @@ async fn create(process: &Process, tenant: usize, url: &str) -> String {
     format!("/v1/workspaces/{workspace}/endpoints/{}", create_endpoint(process, &workspace, url, 1).await)
 }
 
-async fn call(process: &Process, method: &str, path: &str) -> Value {
+pub async fn call(process: &Process, method: &str, path: &str) -> Value {
     let (status, body) = process.api(method, path, None).await;
     assert_eq!(status, 200, "{body}");
     body
@@ -96,11 +96,11 @@ async fn deliver_beside_a_backlog(
     (processes, paths)
 }
 
-async fn redis_with(maxmemory: usize) -> Redis {
+pub async fn redis_with(maxmemory: usize) -> Redis {
     Redis::start(Options { maxmemory: Some(maxmemory as u64), ..Options::default() }).await
 }
 
-fn installation(redis: &str, rabbit: &Rabbit) -> Installation {
+pub fn installation(redis: &str, rabbit: &Rabbit) -> Installation {
     Installation::new(redis, rabbit.url()).with("RECADERO_TIMEOUT", "5s").with("RECADERO_GENTLE_ENABLE", "false")
 }
 

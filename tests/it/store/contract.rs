@@ -4,6 +4,7 @@ mod admin;
 mod append;
 mod audit;
 mod batches;
+mod behind;
 mod condition_counts;
 mod drop_warnings;
 mod ephemeral;

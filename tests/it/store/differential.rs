@@ -171,6 +171,8 @@ const EXPECTED_RESULTS: &[&str] = &[
     "kind: Dropped",
     "eviction_candidates: [EvictionCandidate",
     "Evicted { freed_bytes: 1",
+    "behind: 1",
+    "is_warned: Ok(true)",
     "HistoryCut { rows: 3",
     "payloads: 2, freed_bytes",
     "spare_failures: 1",

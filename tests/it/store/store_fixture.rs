@@ -386,6 +386,7 @@ pub async fn maintenance_round(store: &dyn Store, partition: Partition) -> Maint
         round.eviction_candidates.extend(step.eviction_candidates);
         round.memory.extend(step.memory);
         round.ids_bytes += step.ids_bytes;
+        round.served_workspaces.extend(step.served_workspaces);
         round.oldest_ms = round.oldest_ms.max(step.oldest_ms);
         round.oldest_enabled_ms = round.oldest_enabled_ms.max(step.oldest_enabled_ms);
         round.next = step.next;

@@ -209,7 +209,12 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
         }
     }
     // A simulation is shorter than a day.
-    let (warnings, _) = count("endpoint.warning", "dropped");
+    let of_evictions = model.notices.keys().filter(|id| id.starts_with(&format!("evicted-{endpoint_id}-"))).count();
+    let must_be_told = endpoint.lost_waiting_events && !endpoint.may_have_dropped_erased();
+    if !(usize::from(must_be_told)..=usize::from(endpoint.was_evicted)).contains(&of_evictions) {
+        problems.push((Invariant::Notices, format!("{of_evictions} warnings of evictions")));
+    }
+    let warnings = count("endpoint.warning", "dropped").0 - of_evictions;
     if warnings != usize::from(endpoint.dropped_while_enabled) && !endpoint.may_have_dropped_erased() {
         problems.push((Invariant::Notices, format!("{warnings} warnings of drops")));
     }

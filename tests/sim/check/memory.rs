@@ -2,10 +2,16 @@
 
 use super::Invariant;
 use super::model::Model;
+use super::state::DeliveryState;
 
 /// History is cut above this share of the limit, in percent, and events are evicted above the second.
 const HISTORY_PERCENT: u64 = 70;
 const PRESSURE_PERCENT: u64 = 80;
+/// Endpoints that are behind lose events above this share.
+const CRITICAL_PERCENT: u64 = 90;
+
+/// A receiver that answers within 5 s needs at most a minute for this many events.
+const EVENTS_PER_MINUTE_MIN: usize = 12;
 
 /// A process may have been paused for this long between its decision and the eviction.
 const PAUSE_MS_MAX: u64 = 62_000;
@@ -18,6 +24,17 @@ pub struct MemoryModel {
     firm: u64,
     /// When that last stopped being above [`PRESSURE_PERCENT`].
     pressure_ended_ms: Option<u64>,
+    /// The waiting events of the last eviction whose drops are still to follow in the trace.
+    evicted_events: u64,
+}
+
+impl MemoryModel {
+    /// Returns whether a drop belongs to an eviction.
+    pub fn take_evicted_event(&mut self) -> bool {
+        let is_evicted = self.evicted_events > 0;
+        self.evicted_events -= u64::from(is_evicted);
+        is_evicted
+    }
 }
 
 impl Model {
@@ -29,10 +46,10 @@ impl Model {
         let was_under_pressure = self.exceeds(self.memory.firm, PRESSURE_PERCENT);
         let pressure_ended_ms = if was_under_pressure { Some(self.now_ms) } else { self.memory.pressure_ended_ms };
         let firm = used - spare_deliveries - spare_failures;
-        self.memory = MemoryModel { used, spare_deliveries, firm, pressure_ended_ms };
+        self.memory = MemoryModel { used, spare_deliveries, firm, pressure_ended_ms, evicted_events: 0 };
     }
 
-    pub fn apply_eviction(&mut self, id: &str) {
+    pub fn apply_eviction(&mut self, id: &str, waiting: u64, is_behind: bool) {
         let MemoryModel { used, firm, pressure_ended_ms, .. } = self.memory;
         let delay_ms = if self.on_schedule { 1_000 } else { PAUSE_MS_MAX };
         let was_needed = pressure_ended_ms.is_some_and(|ended_ms| self.now_ms <= ended_ms + delay_ms);
@@ -40,13 +57,31 @@ impl Model {
             let text = format!("events of {id} are evicted, but {} of {used} bytes are history", used - firm);
             self.violation(Invariant::Memory, text);
         }
+        self.memory.evicted_events = waiting;
         let endpoint = self.endpoint(id);
         endpoint.was_evicted = true;
-        if endpoint.disabled.is_none() && endpoint.recorded.iter().all(|(.., outcome)| *outcome != "failed") {
-            self.violation(
-                Invariant::Memory,
-                format!("events of {id} are evicted, but it is enabled and never failed"),
-            );
+        endpoint.lost_waiting_events |= waiting > 0;
+        if let Some(objection) = self.objection_to_eviction(id, is_behind) {
+            self.violation(Invariant::Memory, format!("events of {id} are evicted, but {objection}"));
+        }
+    }
+
+    fn objection_to_eviction(&self, id: &str, is_behind: bool) -> Option<&'static str> {
+        let endpoint = &self.endpoints[id];
+        let has_failed = endpoint.recorded.iter().any(|(.., outcome)| *outcome == "failed");
+        if !is_behind {
+            return (endpoint.disabled.is_none() && !has_failed).then_some("it is enabled and never failed");
+        }
+        let waiting = endpoint.deliveries.values().filter(|it| it.state == DeliveryState::Pending).count();
+        let may_be_slow = endpoint.health.rate.is_some() || waiting > EVENTS_PER_MINUTE_MIN;
+        if !self.exceeds(self.memory.used, CRITICAL_PERCENT) {
+            Some("the intake is not about to stop")
+        } else if self.endpoints.values().all(|other| other.workspace == endpoint.workspace) {
+            Some("there is no other workspace")
+        } else if endpoint.disabled.is_none() && !has_failed && !may_be_slow {
+            Some("neither its rate nor its receiver holds it back")
+        } else {
+            None
         }
     }
 

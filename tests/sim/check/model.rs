@@ -279,7 +279,9 @@ impl Model {
             TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures } => {
                 self.apply_memory(*used, *spare_deliveries, *spare_failures);
             }
-            TraceEvent::EventsEvicted { endpoint } => self.apply_eviction(endpoint),
+            TraceEvent::EventsEvicted { endpoint, waiting, is_behind } => {
+                self.apply_eviction(endpoint, *waiting, *is_behind)
+            }
 
             TraceEvent::LogRow { endpoint, event, attempt, outcome } => {
                 self.endpoint(endpoint).log_rows.push((event.clone(), *attempt, outcome));
@@ -417,8 +419,9 @@ impl Model {
         if reason == "backlog_age" {
             self.check_age_drop(endpoint_id, event);
         }
+        let is_evicted = self.memory.take_evicted_event();
         let endpoint = self.endpoint(endpoint_id);
-        endpoint.dropped_while_enabled |= endpoint.disabled.is_none();
+        endpoint.dropped_while_enabled |= endpoint.disabled.is_none() && !is_evicted;
         *endpoint.dropped_by_limit.entry(reason.to_owned()).or_default() += 1;
         let delivery = endpoint.deliveries.entry(key).or_insert_with(Delivery::new);
         let state_before = std::mem::replace(&mut delivery.state, DeliveryState::DroppedByLimit);

@@ -76,6 +76,8 @@ pub struct Endpoint {
     pub dropped_bytes: u64,
     /// Whether events were deleted to free memory.
     pub was_evicted: bool,
+    /// Whether waiting ones were among them.
+    pub lost_waiting_events: bool,
     pub backlog_and_status: Option<(u64, String)>,
 }
 
@@ -249,6 +251,7 @@ impl Endpoint {
             dropped_list: Vec::new(),
             dropped_bytes: 0,
             was_evicted: false,
+            lost_waiting_events: false,
             backlog_and_status: None,
         }
     }

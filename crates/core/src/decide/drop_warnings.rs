@@ -22,6 +22,8 @@ pub fn expiry_warning_after_ms(retention: Duration) -> u64 {
 pub struct DropWarnings {
     warned_ms: Option<u64>,
     expiry_warned_ms: Option<u64>,
+    behind_warned_ms: Option<u64>,
+    eviction_warned_ms: Option<u64>,
     /// When the first event was dropped of whose expiry the owner has not been warned.
     unwarned_since_ms: Option<u64>,
 }
@@ -32,6 +34,25 @@ impl DropWarnings {
         let warns = is_allowed(self.warned_ms, now_ms);
         if warns {
             self.warned_ms = Some(now_ms);
+        }
+        warns
+    }
+
+    /// The endpoint is behind, and may soon lose events to memory pressure. Returns whether to warn. An owner who has just
+    /// been told of such a loss needs no warning of it.
+    pub fn warns_of_being_behind(&mut self, now_ms: u64) -> bool {
+        let warns = is_allowed(self.behind_warned_ms, now_ms) && is_allowed(self.eviction_warned_ms, now_ms);
+        if warns {
+            self.behind_warned_ms = Some(now_ms);
+        }
+        warns
+    }
+
+    /// Events were evicted. Returns whether to warn. Warnings of other drops do not count, because those can be resent.
+    pub fn warns_of_eviction(&mut self, now_ms: u64) -> bool {
+        let warns = is_allowed(self.eviction_warned_ms, now_ms);
+        if warns {
+            self.eviction_warned_ms = Some(now_ms);
         }
         warns
     }

@@ -6,12 +6,17 @@
 //! 1. above 70 % of its limit, the [history] of deliveries
 //! 2. above 80 %, which is *memory pressure*, the history of failures
 //! 3. if that is not enough, the dropped and waiting events of inactive endpoints
+//! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind]
+//!
+//! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`].
 //!
 //! Maintenance measures each endpoint and adds up a [report] for each partition. From the reports of a node, [`relief`]
 //! decides how much of each has to go, so all deliverers come to the same result.
 //!
 //! Rejected: a memory limit per workspace. See `docs/design.md#memory-pressure`.
 
+pub mod behind;
+pub mod drain_time;
 pub mod forecast;
 pub mod history;
 pub mod relief;
@@ -28,11 +33,15 @@ pub const PRESSURE_PERCENT: u64 = 80;
 /// Memory usage at which the pressure ends, in percent of the limit. It is lower than [`PRESSURE_PERCENT`], to avoid
 /// repeated warnings when the usage fluctuates.
 const RELAXED_PERCENT: u64 = 75;
+/// Memory usage above which the intake is about to stop, in percent of the limit.
+pub const CRITICAL_PERCENT: u64 = 90;
+/// Memory usage at which that danger is over, in percent of the limit.
+const SAFE_PERCENT: u64 = 85;
 /// Maximum number of candidates in memory. The largest are kept.
 const CANDIDATES_MAX: usize = 1_024;
 
-/// An endpoint that can free memory. For events, it must be inactive: it is disabled, or the last attempt failed in every
-/// lane that has events.
+/// An endpoint that can free memory. For events, it must be [behind] or inactive: it is disabled, or the last attempt
+/// failed in every lane that has events.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct EvictionCandidate {
@@ -67,6 +76,11 @@ impl MemoryPressure {
 /// How many bytes a node must free to end its memory pressure, from the bytes used and the limit.
 pub fn bytes_to_free((used, max): (u64, u64)) -> u64 {
     excess(used, max, PRESSURE_PERCENT)
+}
+
+/// How many bytes a node must free so that the intake is not about to stop, from the bytes used and the limit.
+pub fn critical_bytes((used, max): (u64, u64)) -> u64 {
+    excess(used, max, CRITICAL_PERCENT)
 }
 
 /// How many bytes of history a node must free, from the bytes used and the limit.

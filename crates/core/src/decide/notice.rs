@@ -140,6 +140,8 @@ pub enum WarningReason {
     Dropped,
     /// Dropped events will soon be deleted.
     Expiring,
+    /// The endpoint is behind, and loses its oldest events if the memory of the store keeps growing.
+    Behind,
 }
 
 impl WarningReason {
@@ -150,9 +152,14 @@ impl WarningReason {
             Self::Certificate => "certificate",
             Self::Dropped => "dropped",
             Self::Expiring => "expiring",
+            Self::Behind => "behind",
         }
     }
 }
+
+/// How the id of a warning about evicted events begins. Its reason is [`WarningReason::Dropped`], which every release and
+/// every program that watches for lost events knows.
+pub const EVICTION_WARNING_PREFIX: &str = "evicted-";
 
 /// What a notice is about. The names are the routing keys on `recadero.outcomes` (contract, section 2).
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
@@ -278,6 +285,11 @@ impl Notice {
     /// Whether this is the warning that a client certificate expires soon.
     pub fn is_about_certificate(&self) -> bool {
         self.kind == NoticeKind::Warning && self.reason == WarningReason::Certificate.as_str()
+    }
+
+    /// Whether this is the warning that events were evicted.
+    pub fn is_about_eviction(&self) -> bool {
+        self.kind == NoticeKind::Warning && self.id.starts_with(EVICTION_WARNING_PREFIX)
     }
 
     /// Whether this notice also goes to the owner of the endpoint: it is about something that the owner should know and has

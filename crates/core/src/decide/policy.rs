@@ -44,6 +44,8 @@ pub struct Policy {
     pub limits: Limits,
     /// The memory limit of each node of the store that does not show one of its own, in bytes.
     pub memory_max: Option<u64>,
+    /// Whether endpoints that are [behind](super::memory_pressure::behind) can lose events to memory pressure.
+    pub evict_behind: bool,
 }
 
 /// What a response with the status 410 (Gone) means (`RECADERO_GONE`).
@@ -174,6 +176,7 @@ impl Default for Policy {
             plans: Plans { entitled: vec!["advanced".to_owned(), "enterprise".to_owned()], default: "none".to_owned() },
             limits: Limits::default(),
             memory_max: None,
+            evict_behind: true,
         }
     }
 }

@@ -69,7 +69,7 @@ operations! {
     Erase = "erase",
     "Erase the data of a contact."
     EraseContact = "erase_contact",
-    "Evict the backlog of an inactive endpoint under memory pressure."
+    "Evict the backlog of an endpoint under memory pressure, or warn its owner of that."
     Evict = "evict",
     "Find endpoints by their id or URL."
     FindEndpoints = "find_endpoints",

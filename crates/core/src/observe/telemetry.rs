@@ -366,7 +366,7 @@ pub enum TelemetryEvent<'a> {
     },
     /// History was deleted to free memory.
     HistoryCut { rows: u64, payloads: u64 },
-    /// Events were deleted from the dropped list of an inactive endpoint to free memory.
+    /// Events were deleted from the dropped list of an endpoint to free memory.
     DroppedEvicted { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
     /// The store responded to an operation.
     StoreOperation { operation: StoreOperation, duration: Duration },

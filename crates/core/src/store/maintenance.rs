@@ -1,5 +1,7 @@
 //! Maintenance of partitions, and what operators see of them.
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 
 use super::Result;
@@ -34,9 +36,23 @@ pub trait MaintenanceStore: Send + Sync {
     /// - The oldest events of the dropped list go first, then the oldest waiting events. Current events are never
     ///   evicted.
     /// - Evicted waiting events are reported as dropped with the reason `backlog_bytes`, and are not kept for resending.
-    /// - Nothing is evicted if the endpoint is no longer a candidate. If the store has several nodes or a memory limit,
-    ///   the endpoint's node must be under memory pressure.
+    /// - The owner is [warned](crate::decide::drop_warnings::DropWarnings::warns_of_eviction), also that of a disabled
+    ///   endpoint.
+    /// - Nothing is evicted unless the endpoint is inactive. If the store has several nodes or a memory limit, the
+    ///   endpoint's node must be under memory pressure.
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted>;
+
+    /// The same for an endpoint that is inactive or [behind](crate::decide::memory_pressure::behind). Its node must have
+    /// [`critical_bytes`](crate::decide::memory_pressure::critical_bytes).
+    async fn evict_behind(&self, _candidate: &EvictionCandidate, _bytes: u64) -> Result<Evicted> {
+        Ok(Evicted::default())
+    }
+
+    /// [Warns](crate::decide::drop_warnings::DropWarnings::warns_of_being_behind) the owner of an endpoint that it may lose
+    /// events, if it is behind. Returns whether it did.
+    async fn warn_behind(&self, _candidate: &EvictionCandidate) -> Result<bool> {
+        Ok(false)
+    }
 
     /// Deletes the older half of one kind of an endpoint's history, down to the
     /// [floor](crate::decide::memory_pressure::history).
@@ -81,13 +97,15 @@ pub struct MaintenanceStep {
     pub paced_endpoints: u64,
     /// The endpoints whose client certificate expires soon. Each certificate is reported once, with a notice to the owner.
     pub expiring_certificates: Vec<(WorkspaceId, EndpointId)>,
-    /// The endpoints of this step whose events can be evicted. They store event bodies, and are disabled, failing,
-    /// or suspect in every lane that has events.
+    /// The endpoints of this step whose events can be evicted. They store event bodies, and are behind or inactive:
+    /// disabled, failing, or suspect in every lane that has events.
     pub eviction_candidates: Vec<EvictionCandidate>,
     /// The endpoints of this step that have events or history, by workspace. A step has all endpoints of its workspaces.
     pub memory: Vec<EndpointMemory>,
     /// The memory of the partition's event ids in the first step of a round, and 0 in the others.
     pub ids_bytes: u64,
+    /// The workspaces of this step that have an endpoint, and a plan with webhooks.
+    pub served_workspaces: BTreeSet<WorkspaceId>,
 }
 
 /// The result of a cut of history.

@@ -12,12 +12,12 @@ use recadero_core::decide::memory_pressure::relief::{Relief, share};
 use recadero_core::decide::memory_pressure::report::NodeMemory;
 use recadero_core::decide::memory_pressure::{history_to_free, usage_permille};
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::store::Result;
+use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
 use super::look_pause::{self, LookPause};
-use super::{Histories, Urgency};
+use super::{Failed, Histories, Urgency, report_failure};
 use crate::components::Components;
 use crate::members::Members;
 
@@ -76,14 +76,15 @@ impl Cutter {
         let mut urgency = if max == 0 { Urgency::Unlimited } else { Urgency::Watching };
         if history_to_free((used, max)) > 0 {
             for node in store.memory_reports().await? {
-                urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, Relief::of(&node).deliveries).await?);
+                urgency = urgency.max(self.cut(&node, HistoryKind::Deliveries, Relief::of(&node).deliveries).await);
             }
         }
         Ok(urgency)
     }
 
-    /// Cuts the largest histories until this process has freed its share of `bytes`.
-    pub async fn cut(&self, node: &NodeMemory, kind: HistoryKind, bytes: u64) -> Result<Urgency> {
+    /// Cuts the largest histories until this process has freed its share of `bytes`. An endpoint whose cut fails is passed
+    /// over until it is measured again.
+    pub async fn cut(&self, node: &NodeMemory, kind: HistoryKind, bytes: u64) -> Urgency {
         let Components { store, clock, telemetry, .. } = &self.components;
         let wanted = share(node, kind, bytes, |partition| self.members.is_mine(partition));
         let (mut freed, started_at) = (0, clock.monotonic());
@@ -93,21 +94,28 @@ impl Cutter {
                 break;
             }
             let cuts = join_all(largest.iter().map(|(_, candidate)| store.cut_history(candidate, kind))).await;
-            // What was cut is counted even if another call has failed.
             for ((partition, candidate), cut) in largest.into_iter().zip(&cuts) {
-                let Ok(cut) = cut else { continue };
+                let cut = match cut {
+                    Ok(cut) => cut,
+                    Err(error) => {
+                        report_failure(&self.components, Failed::Endpoint(&candidate), error);
+                        continue;
+                    }
+                };
                 freed += cut.freed_bytes;
                 telemetry.emit(&TelemetryEvent::HistoryCut { rows: cut.rows, payloads: cut.payloads });
                 self.histories.set(partition, &candidate.workspace, &candidate.endpoint, &cut.left);
             }
-            cuts.into_iter().try_for_each(|cut| cut.map(drop))?;
+            if cuts.iter().any(|cut| matches!(cut, Err(StoreError::Unavailable(_)))) {
+                return Urgency::Watching;
+            }
         }
-        Ok(match freed {
+        match freed {
             _ if freed >= wanted => Urgency::Watching,
             // Small gains are those of a store that is full of something else.
             _ if freed < node.usage.1 / 1_000 => Urgency::Searching,
             _ => Urgency::Racing,
-        })
+        }
     }
 
     fn urgency(&self) -> MutexGuard<'_, Urgency> {

@@ -8,8 +8,8 @@ use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::Partition;
 use recadero_core::decide::memory_pressure::history::HistoryKind;
 use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free};
-use recadero_core::decide::notice::{DropReason, NoticeKind, WarningReason};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
+use recadero_core::decide::notice::{DropReason, EVICTION_WARNING_PREFIX, NoticeKind, WarningReason};
 use recadero_core::decide::policy::Policy;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
@@ -42,11 +42,15 @@ impl MaintenanceStore for MemoryStore {
                     step.oldest_enabled_ms = step.oldest_enabled_ms.max(age_ms);
                 }
                 step.paced_endpoints += u64::from(endpoint.is_paced(operation.now_ms));
-                step.eviction_candidates.extend(eviction_candidate(endpoint));
-                let footprint = endpoint.footprint();
+                step.eviction_candidates.extend(eviction_candidate(endpoint, operation.policy));
+                if !endpoint.is_paused {
+                    step.served_workspaces.insert(endpoint.workspace.clone());
+                }
+                let footprint = endpoint.footprint(operation.policy);
                 if footprint.total() > 0 {
+                    let may_send = endpoint.may_send();
                     let (workspace, endpoint) = (endpoint.workspace.clone(), endpoint.id.clone());
-                    step.memory.push(EndpointMemory { workspace, endpoint, footprint });
+                    step.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
                 }
             }
         }
@@ -61,27 +65,42 @@ impl MaintenanceStore for MemoryStore {
         if state.policy.memory_max.is_some() && bytes_to_free(state.memory_usage()) == 0 {
             return Ok(Evicted::default());
         }
+        let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
+        let inactive = endpoint.filter(|(endpoint, _)| endpoint.is_inactive());
+        Ok(inactive.map(|(endpoint, operation)| evict(endpoint, bytes, operation)).unwrap_or_default())
+    }
+
+    async fn evict_behind(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
+        let mut state = self.lock();
+        if state.policy.memory_max.is_some() && critical_bytes(state.memory_usage()) == 0 {
+            return Ok(Evicted::default());
+        }
+        let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
+        let endpoint = endpoint.filter(|(it, operation)| it.is_inactive() || it.is_behind(operation.policy));
+        Ok(endpoint.map(|(endpoint, operation)| evict(endpoint, bytes, operation)).unwrap_or_default())
+    }
+
+    async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
+        let mut state = self.lock();
         let Some((endpoint, mut operation)) = state.change_endpoint(&candidate.workspace, &candidate.endpoint) else {
-            return Ok(Evicted::default());
+            return Ok(false);
         };
-        if eviction_candidate(endpoint).is_none() {
-            return Ok(Evicted::default());
+        let now_ms = operation.now_ms;
+        let warns =
+            endpoint.is_behind(operation.policy) && endpoint.dropped_list.warnings.warns_of_being_behind(now_ms);
+        if warns {
+            let id = format!("behind-{}-{now_ms}", endpoint.id);
+            let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Behind.as_str(), now_ms);
+            operation.outbox(&endpoint.workspace).record_unless_full(&notice);
         }
-        let (stored_bytes, dropped_events) = (endpoint.stored_bytes(), endpoint.dropped_list.count());
-        let mut can_delete = true;
-        while can_delete && stored_bytes - endpoint.stored_bytes() < bytes {
-            can_delete = endpoint.delete_oldest(&mut operation);
-        }
-        endpoint.end_empty_generations(&mut operation);
-        let freed_bytes = stored_bytes - endpoint.stored_bytes();
-        let deleted = dropped_events - endpoint.dropped_list.count();
-        Ok(Evicted { freed_bytes, dropped: operation.dropped_count(), ready: operation.ready, deleted })
+        Ok(warns)
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
         let mut state = self.lock();
         let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
-        Ok(endpoint.map(|(endpoint, operation)| endpoint.cut_history(kind, operation.now_ms)).unwrap_or_default())
+        let cut = endpoint.map(|(endpoint, operation)| endpoint.cut_history(kind, operation.policy, operation.now_ms));
+        Ok(cut.unwrap_or_default())
     }
 
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
@@ -164,10 +183,32 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
     endpoint.lanes.retain(|id, _| !deleted.contains(&id.generation));
 }
 
-/// Returns an endpoint that is inactive and has bodies to evict.
-fn eviction_candidate(endpoint: &EndpointState) -> Option<EvictionCandidate> {
+/// Deletes the oldest events until their bodies have this many bytes, and warns the owner.
+fn evict(endpoint: &mut EndpointState, bytes: u64, mut operation: Operation<'_>) -> Evicted {
+    let stored_bytes = endpoint.stored_bytes();
+    let dropped_events = endpoint.dropped_list.count();
+    let gone_events = endpoint.dropped_list.gone.events;
+    operation.is_eviction = true;
+    let mut can_delete = true;
+    while can_delete && stored_bytes - endpoint.stored_bytes() < bytes {
+        can_delete = endpoint.delete_oldest(&mut operation);
+    }
+    endpoint.end_empty_generations(&mut operation);
+    let now_ms = operation.now_ms;
+    if endpoint.dropped_list.gone.events > gone_events && endpoint.dropped_list.warnings.warns_of_eviction(now_ms) {
+        let id = format!("{EVICTION_WARNING_PREFIX}{}-{now_ms}", endpoint.id);
+        let notice = endpoint.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+        operation.outbox(&endpoint.workspace).record_unless_full(&notice);
+    }
+    let freed_bytes = stored_bytes - endpoint.stored_bytes();
+    let deleted = dropped_events - endpoint.dropped_list.count();
+    Evicted { freed_bytes, dropped: operation.dropped_count(), ready: operation.ready, deleted }
+}
+
+/// Returns an endpoint that is inactive or behind, and has bodies to evict.
+fn eviction_candidate(endpoint: &EndpointState, policy: &Policy) -> Option<EvictionCandidate> {
     let bytes = endpoint.stored_bytes();
-    let is_candidate = bytes > 0 && endpoint.is_inactive();
+    let is_candidate = bytes > 0 && (endpoint.is_inactive() || endpoint.is_behind(policy));
     is_candidate.then(|| EvictionCandidate {
         bytes,
         workspace: endpoint.workspace.clone(),

@@ -74,6 +74,8 @@ pub struct Operation<'a> {
     pub ready: Vec<LaneId>,
     /// The number of events that were dropped, by reason and endpoint.
     pub dropped: BTreeMap<(DropReason, WorkspaceId, EndpointId), u64>,
+    /// Whether they are evicted, which has a warning of its own.
+    pub is_eviction: bool,
 }
 
 impl State {
@@ -102,6 +104,7 @@ impl State {
             audit_logs: &mut self.audit_logs,
             ready: Vec::new(),
             dropped: BTreeMap::new(),
+            is_eviction: false,
         };
         (&mut self.workspaces, operation)
     }
@@ -150,7 +153,7 @@ impl State {
         let workspaces = self.workspaces.values();
         let ids: u64 = workspaces.clone().map(|workspace| workspace.seen_ids.count() * ID_BYTES).sum();
         let endpoints = workspaces.flat_map(|workspace| workspace.endpoints.values());
-        let used = ids + endpoints.map(|endpoint| endpoint.footprint().total()).sum::<u64>();
+        let used = ids + endpoints.map(|endpoint| endpoint.footprint(&self.policy).total()).sum::<u64>();
         (used, self.policy.memory_max.unwrap_or(0))
     }
 

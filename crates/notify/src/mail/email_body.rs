@@ -123,7 +123,8 @@ impl View {
         let is_disabled = endpoint.is_some_and(|endpoint| endpoint.disabled.is_some());
         let is_about_drops = matches!(occasion, Occasion::Dropping | Occasion::Expiring);
         // Enabling restores dropped events in order. Resending would put them behind those that wait.
-        let asks_to_enable = (occasion.is_disabling() || is_about_drops) && is_disabled;
+        let is_about_memory = matches!(occasion, Occasion::Behind | Occasion::Evicted);
+        let asks_to_enable = (occasion.is_disabling() || is_about_drops || is_about_memory) && is_disabled;
         let needs_repair =
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
@@ -238,6 +239,10 @@ fn advice<'a>(
         Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, Some(texts.then_enable), with_dropped],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
+        Occasion::Behind | Occasion::Evicted => {
+            let remedy = if is_disabled { Some(texts.then_enable) } else { action.is_none().then_some(texts.catch_up) };
+            vec![action, remedy, (occasion == Occasion::Evicted).then_some(texts.fetch_gone)]
+        }
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],
         Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
         Occasion::Quota | Occasion::Exhausted | Occasion::Gone => vec![

@@ -64,8 +64,8 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
     let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),
-        // The drops were days ago. What matters is whether a resend would fail as well.
-        Occasion::Expiring => last_attempt
+        // Earlier failures are not the cause, or were days ago. What matters is whether the next attempt would fail as well.
+        Occasion::Expiring | Occasion::Behind | Occasion::Evicted => last_attempt
             .filter(|last| FailureCause::of(last).is_some() && !last.row.is_split())
             .into_iter()
             .cloned()

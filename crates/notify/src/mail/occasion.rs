@@ -23,6 +23,10 @@ pub enum Occasion {
     Dropping,
     /// Dropped events expire soon.
     Expiring,
+    /// The endpoint is behind, and may lose events to memory pressure.
+    Behind,
+    /// The endpoint has lost events to memory pressure.
+    Evicted,
 }
 
 impl Occasion {
@@ -31,6 +35,8 @@ impl Occasion {
         match (notice.kind, DisableReason::parse(&notice.reason)) {
             (NoticeKind::Enabled, _) => Self::Recovered,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Certificate) => Self::Certificate,
+            (NoticeKind::Warning, _) if warns_of(WarningReason::Behind) => Self::Behind,
+            (NoticeKind::Warning, _) if notice.is_about_eviction() => Self::Evicted,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Dropped) => Self::Dropping,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Expiring) => Self::Expiring,
             (NoticeKind::Warning, _) => Self::QuotaWarning,

@@ -32,6 +32,7 @@ pub struct Texts {
     pub likely_cause: Text,
     pub what_to_do: Text,
     pub answer_in_time: Text,
+    pub catch_up: Text,
     pub then_enable: Text,
     pub enable_if_unintended: Text,
     pub with_dropped: Text,
@@ -105,6 +106,16 @@ static ENGLISH: Texts = Texts {
             "Dropped events expire soon",
             "This webhook in {workspace} has missed events that we will soon delete. After that, they cannot be resent.",
         ),
+        Occasion::Behind => (
+            "Webhook falling behind",
+            "This webhook in {workspace} gets events faster than its rate limit or your server takes them, and we are \
+             running out of room for those that wait. If that continues, we delete the oldest ones. They cannot be resent.",
+        ),
+        Occasion::Evicted => (
+            "Webhook missing events",
+            "So many events were waiting for this webhook in {workspace} that we ran out of room. On {at}, we began to \
+             delete the oldest ones. They cannot be resent, and more may follow while so many wait.",
+        ),
     },
     shared_quota: "We disabled this webhook in {workspace} on {at}, because more than {limit} delivery attempts in the \
                    workspace failed within {window}.",
@@ -116,13 +127,15 @@ static ENGLISH: Texts = Texts {
     last_failure_at: "The last of these failures, on {at}, was at this webhook:",
     deleted: "deleted since",
     waiting: "Waiting now",
-    waiting_note: "Kept in order for up to {kept_for}.",
+    waiting_note: "Kept in order for up to {kept_for}, as long as there is room.",
     dropped: "Dropped",
     dropped_note: "You can resend all until {dropped_expire}, when the oldest expires.",
     what_happened: "What happened",
     likely_cause: "Likely cause",
     what_to_do: "What to do",
     answer_in_time: "Make sure that your server answers with status {success} within {timeout}.",
+    catch_up: "Help the webhook catch up: raise its rate limit if it has one, make your server answer faster, or select \
+               fewer events.",
     then_enable: "Nothing is sent to the webhook until you enable it. The waiting events then arrive in order.",
     enable_if_unintended: "If this was intended, nothing. Otherwise, enable the webhook: the waiting events then arrive \
                            in order.",
@@ -194,6 +207,18 @@ static SPANISH: Texts = Texts {
             "Los eventos descartados caducan pronto",
             "Pronto eliminaremos eventos que no llegaron a este webhook de {workspace}. Después no podrás reenviarlos.",
         ),
+        Occasion::Behind => (
+            "Webhook con retraso",
+            "Este webhook de {workspace} recibe más eventos de los que admiten su ritmo máximo o tu servidor, y \
+             nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos los más antiguos y no \
+             podrás reenviarlos.",
+        ),
+        Occasion::Evicted => (
+            "Webhook con eventos eliminados",
+            "Había tantos eventos en espera para este webhook de {workspace} que nos quedamos sin espacio. El {at} \
+             empezamos a eliminar los más antiguos. No se pueden reenviar, y podríamos eliminar más mientras haya tantos \
+             en espera.",
+        ),
     },
     shared_quota: "Deshabilitamos este webhook de {workspace} el {at}, porque en {window} fallaron más de {limit} intentos \
                    de entrega del espacio de trabajo.",
@@ -205,13 +230,15 @@ static SPANISH: Texts = Texts {
     last_failure_at: "El último de esos fallos, el {at}, se produjo en este webhook:",
     deleted: "eliminado después",
     waiting: "En espera ahora",
-    waiting_note: "Se conservan en orden hasta {kept_for}.",
+    waiting_note: "Se conservan en orden hasta {kept_for}, mientras haya espacio.",
     dropped: "Descartados",
     dropped_note: "Puedes reenviarlos todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
     what_happened: "Qué pasó",
     likely_cause: "Causa probable",
     what_to_do: "Qué hacer",
     answer_in_time: "Asegúrate de que tu servidor responda con el código {success} en un máximo de {timeout}.",
+    catch_up: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, haz que tu servidor responda \
+               más rápido o selecciona menos eventos.",
     then_enable: "No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en espera.",
     enable_if_unintended: "Si fue intencional, nada. Si no, habilita el webhook y llegarán en orden los eventos en espera.",
     with_dropped: "Al habilitarlo también puedes recuperar los eventos descartados.",

@@ -19,7 +19,7 @@ pub fn of_usage((used, max): (u64, u64)) -> Finding {
              memory, or set RECADERO_REDIS_MAX_MEMORY",
         );
     } else if bytes_to_free((used, max)) > 0 {
-        let text = ": history is cut, and backlogs of inactive endpoints are evicted; raise maxmemory, or lower \
+        let text = ": history is cut, and the largest backlogs can be evicted; raise maxmemory, or lower \
                     RECADERO_BACKLOG_MAX_BYTES";
         (Severity::Problem, text)
     } else if history_to_free((used, max)) > 0 || percent >= HISTORY_NEAR_PERCENT {

@@ -6,7 +6,8 @@
 -- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
 --         Each endpoint is {events dropped, when its oldest event was received in Unix ms or 0, 1 if it may send, bytes that
 --         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires,
---         its footprint}. An endpoint whose lane generations have changed is left to the next pass.
+--         its footprint, 1 if its workspace's plan includes webhooks}. An endpoint whose lane generations have changed is
+--         left to the next pass.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
@@ -166,7 +167,7 @@ local function warn_of_expiry(endpoint)
 end
 
 local function maintain(endpoint, version)
-  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0}} end
+  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
   local list = dropped_list(endpoint)
   local function is_expired(event) return math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms <= now end
   local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
@@ -194,10 +195,11 @@ local function maintain(endpoint, version)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
   rank(endpoint, events)
-  local evictable = is_inactive(endpoint) and bytes + dropped_list(endpoint).bytes or 0
+  local evictable = (is_inactive(endpoint) or is_behind(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
   local paced = is_paced(endpoint, events) and 1 or 0
   local sends, is_warned = may_send(endpoint) and 1 or 0, warn_of_expiry(endpoint)
-  return {dropped, oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint)}
+  local entitled = is_entitled(endpoint.workspace) and 1 or 0
+  return {dropped, oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
 end
 
 local results = {}

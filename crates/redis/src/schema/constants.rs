@@ -5,8 +5,9 @@ use recadero_core::decide::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
 use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::decide::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
+use recadero_core::decide::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
-use recadero_core::decide::notice::Channel;
+use recadero_core::decide::notice::{Channel, EVICTION_WARNING_PREFIX};
 use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
@@ -43,6 +44,10 @@ pub const MEMORY_REPORT_FIELD: &str = "memory";
 pub const INACTIVE_BACKLOG_PREFIX: &str = "held_";
 /// The fields of a workspace's hash that store URLs for notices begin with this. The name of the channel follows.
 pub const NOTICE_URL_PREFIX: &str = "notices_";
+
+/// The kind with which the warning `behind` is stored. A release that does not know a warning's reason takes it for one about
+/// the quota, but it leaves an unknown kind to a process that knows it.
+pub const BEHIND_WARNING_KIND: &str = "endpoint.warning.behind";
 
 /// The fields of a workspace's hash that name the endpoint with an external id begin with this. The external id follows.
 pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
@@ -103,6 +108,10 @@ fn rules() -> Vec<(&'static str, String)> {
         ("AUDIT_ENTRIES_MAX", AUDIT_ENTRIES_MAX.to_string()),
         ("AUDIT_NUMBERS_PER_MS", AUDIT_NUMBERS_PER_MS.to_string()),
         ("AUDIT_READS_MAX", AUDIT_READS_MAX.to_string()),
+        ("BEHIND_AFTER_US", BEHIND_AFTER_US.to_string()),
+        ("BEHIND_ROWS", BEHIND_ROWS.to_string()),
+        ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
+        ("EVICTION_WARNING_PREFIX", lua_string(EVICTION_WARNING_PREFIX)),
         ("CEILING_MS", CEILING_MS.to_string()),
         ("CLOSE_MS", CLOSE_MS.to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
@@ -219,6 +228,7 @@ fn patterns() -> Vec<(&'static str, String)> {
         ("FAILURE_ENDPOINT", format!("^{}", FailureText::FORMAT.capture("endpoint"))),
         ("ROW_SEQ", format!("^{}", row.capture("seq"))),
         ("ROW_ENDED_MS", format!("^{}", row.capture("ended_ms"))),
+        ("ROW_DURATION_MS", format!("^{}", row.capture("duration_ms"))),
         // Captures all fields, and the rest of their line.
         ("ROW_FIELDS", format!("^{}([^\n]*)", row.capture_all())),
         // Captures the halves of a batch's id and its number of events, from that rest.

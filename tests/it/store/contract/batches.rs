@@ -22,6 +22,7 @@ promises! {
     a_lane_keeps_to_the_size_that_works_and_seldom_tries_a_larger_one,
     a_failure_that_cannot_depend_on_the_content_counts_once_and_drops_only_the_head,
     backlog_limits_drop_no_event_of_a_batch_in_flight,
+    a_batch_in_flight_does_not_count_as_evictable,
     a_batch_whose_lease_was_taken_over_records_nothing,
     erased_events_are_left_out_and_responses_to_batches_are_erased,
 }
@@ -147,6 +148,16 @@ async fn backlog_limits_drop_no_event_of_a_batch_in_flight(open: &Open) {
     publish(&fixture, 11..=12).await;
     assert_eq!(fixture.dropped_ids("ep_a").await, ["0009", "0010"]);
     assert_eq!(fixture.deliver_from(expect_next(fixture.commit(&commit).await)).await, ["0011", "0012"]);
+}
+
+async fn a_batch_in_flight_does_not_count_as_evictable(open: &Open) {
+    let (fixture, lease) = leased_with_events(open, 8).await;
+    assert_eq!(fixture.store.lease_followers(&lease, EIGHT).await.unwrap().len(), 7);
+    fixture.disable("ep_a").await;
+    let evictable = async || fixture.run_maintenance().await.memory[0].footprint.evictable;
+    assert_eq!(evictable().await, 0);
+    publish(&fixture, 9..=9).await;
+    assert!(evictable().await > 0);
 }
 
 async fn a_batch_whose_lease_was_taken_over_records_nothing(open: &Open) {

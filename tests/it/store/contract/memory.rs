@@ -192,7 +192,7 @@ async fn the_report_of_a_partition_is_read_with_its_node(open: &Open) {
     let fixture = StoreFixture::open(open).await;
     let footprint = Footprint { history: 7, ..Footprint::default() };
     let report =
-        MemoryReport { footprint, is_under_pressure: true, largest: vec![(ws("w"), 7)], evictable: Vec::new() };
+        MemoryReport { footprint, is_under_pressure: true, largest: vec![(ws("w"), 7)], ..MemoryReport::default() };
     fixture.store.put_memory_report(partition_of("w"), &report).await.expect("put_memory_report");
     let nodes = fixture.store.memory_reports().await.expect("memory_reports");
     let mut reports: Vec<_> = nodes.into_iter().flat_map(|node| node.partitions).collect();

@@ -17,7 +17,7 @@ use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Token};
-use recadero::store::maintenance::{HistoryCut, MaintenanceStep};
+use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
@@ -48,6 +48,8 @@ pub enum Op {
     GiveBack(LaneId, Token),
     Maintain(Partition),
     Evict(EvictionCandidate, u64),
+    EvictBehind(EvictionCandidate, u64),
+    WarnBehind(EvictionCandidate),
     CutHistory(EvictionCandidate, HistoryKind),
     Heartbeat(String),
     Leave(String),
@@ -189,13 +191,9 @@ impl Subject {
                 });
                 format!("{round:?} {} {}", text(store.partition_stats(&ALL_PARTITIONS).await), text(overview))
             }
-            Op::Evict(candidate, bytes) => {
-                let result = store.evict(candidate, *bytes).await.map(|mut evicted| {
-                    evicted.ready.sort();
-                    evicted
-                });
-                text(result)
-            }
+            Op::Evict(candidate, bytes) => text(store.evict(candidate, *bytes).await.map(sorted)),
+            Op::EvictBehind(candidate, bytes) => text(store.evict_behind(candidate, *bytes).await.map(sorted)),
+            Op::WarnBehind(candidate) => format!("is_warned: {}", text(store.warn_behind(candidate).await)),
             Op::CutHistory(candidate, kind) => {
                 let cut = store.cut_history(candidate, *kind).await;
                 text(cut.map(|cut| HistoryCut { freed_bytes: 0, left: kinds_in(cut.left), ..cut }))
@@ -351,10 +349,15 @@ impl Subject {
 
 /// Each store has its own sizes. They have to agree on which are 0.
 fn kinds_in(footprint: Footprint) -> Footprint {
-    let Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable } = footprint;
-    let [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable] =
-        [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable].map(|bytes| bytes.min(1));
-    Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable }
+    let Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable, behind } = footprint;
+    let [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable, behind] =
+        [waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable, behind].map(|bytes| bytes.min(1));
+    Footprint { waiting, dropped, history, ids, spare_deliveries, spare_failures, evictable, behind }
+}
+
+fn sorted(mut evicted: Evicted) -> Evicted {
+    evicted.ready.sort();
+    evicted
 }
 
 fn text(result: impl Debug) -> String {

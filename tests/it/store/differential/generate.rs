@@ -140,7 +140,12 @@ impl Generator {
         }
         if let Some(candidate) = observed.eviction_candidates.choose(&mut self.random) {
             let most = self.random.random_range(0..2) * candidate.bytes;
-            self.planned.push(Op::Evict(candidate.clone(), self.random.random_range(0..200) + most));
+            let bytes = self.random.random_range(0..200) + most;
+            self.planned.push(match bytes % 4 {
+                0 => Op::WarnBehind(candidate.clone()),
+                1 => Op::Evict(candidate.clone(), bytes),
+                _ => Op::EvictBehind(candidate.clone(), bytes),
+            });
         }
         // This draws no random numbers, which would change the operations of all seeds.
         if !observed.with_history.is_empty() && self.last_number.is_multiple_of(3) {

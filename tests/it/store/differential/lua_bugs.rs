@@ -53,6 +53,11 @@ const BUGS: &[Bug] = &[
     (61, "lane.delivered_below = delivered_below(lane)", "lane.delivered_below = read_attempt(lane.attempt).seq + 1"),
     (61, "lane.delivered_below = delivered.seq + 1", "lane.delivered_below = 1"),
     (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
+    // endpoints that are behind
+    (61, "or ARGV[7] == '1' and is_behind(endpoint))", "or is_behind(endpoint))"),
+    (61, "math.floor(events / per_request) * interval_us", "0"),
+    (61, "return 2 * in_failing_lanes > events or", "return"),
+    (61, "if list.gone > gone_before and may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
     // held events and warnings of drops
     (61, "if request.holds == 1 and is_wanted then", "if false then"),
     (
@@ -189,7 +194,7 @@ const BUGS: &[Bug] = &[
     (104, "local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
     (61, "push_all(endpoint.log_failures, failures)", ""),
     (61, "lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
-    (61, "is_inactive(endpoint) and behind_heads + dropped or 0", "behind_heads + dropped"),
+    (61, "inactive and unleased + dropped or 0", "unleased + dropped"),
     (104, "return number + count == removed + 1", "return true"),
     (17, "summary.contact_high, summary.contact_low = 0, 0", ""),
 ];

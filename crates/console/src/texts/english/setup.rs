@@ -36,7 +36,8 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
     hold: "Stop the webhook and keep it",
     hold_hint: |waiting, size, age| {
         format!(
-            "Nothing is lost as long as the queue has room ({}, {size} MiB, {age}). The price: one bad event stops the \
+            "Events wait as long as the queue has room ({}, {size} MiB, {age}). When our storage runs short, the \
+             longest queues lose their oldest events sooner. The price: one bad event stops the \
              webhook until you skip it, or fix your server and enable the webhook.",
             events(waiting)
         )

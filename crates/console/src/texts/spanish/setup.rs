@@ -37,7 +37,8 @@ pub const AFTER_LAST_ATTEMPT: AfterLastAttempt = AfterLastAttempt {
     hold: "Detener el webhook y conservarlo",
     hold_hint: |waiting, size, age| {
         format!(
-            "No se pierde nada mientras quepa en la cola ({}, {size} MiB, {age}). A cambio, un solo evento defectuoso \
+            "Los eventos esperan mientras quepan en la cola ({}, {size} MiB, {age}). Si nos falta espacio, las colas más \
+             largas pierden antes sus eventos más antiguos. A cambio, un solo evento defectuoso \
              detiene el webhook hasta que lo saltes, o corrijas tu servidor y lo habilites.",
             events(waiting)
         )

@@ -28,8 +28,10 @@ pub struct Footprint {
     pub spare_deliveries: u64,
     /// The part of `history` that cuts of failures can free.
     pub spare_failures: u64,
-    /// The part of `waiting` and `dropped` that can be evicted.
+    /// The part of `waiting` and `dropped` that can be evicted from inactive endpoints.
     pub evictable: u64,
+    /// The part that can be evicted from endpoints that are [behind](super::behind), and not inactive.
+    pub behind: u64,
 }
 
 impl Footprint {
@@ -64,6 +66,7 @@ impl Add for Footprint {
             spare_deliveries: self.spare_deliveries + other.spare_deliveries,
             spare_failures: self.spare_failures + other.spare_failures,
             evictable: self.evictable + other.evictable,
+            behind: self.behind + other.behind,
         }
     }
 }
@@ -81,6 +84,8 @@ pub struct EndpointMemory {
     pub workspace: WorkspaceId,
     pub endpoint: EndpointId,
     pub footprint: Footprint,
+    /// Whether it is enabled, and its workspace has a plan with webhooks.
+    pub may_send: bool,
 }
 
 /// What a round of maintenance has found in a partition.
@@ -94,8 +99,14 @@ pub struct MemoryReport {
     pub is_under_pressure: bool,
     /// The workspaces with the most memory, largest first.
     pub largest: Vec<(WorkspaceId, u64)>,
-    /// The workspaces with the most memory that can be evicted, largest first.
+    /// The workspaces with the most memory that can be evicted from inactive endpoints, largest first.
     pub evictable: Vec<(WorkspaceId, u64)>,
+    /// The same for endpoints that are behind. During the drain time, all enabled endpoints count as such.
+    pub behind: Vec<(WorkspaceId, u64)>,
+    /// The number of workspaces that get events: they have an endpoint, and a plan with webhooks.
+    pub served_workspaces: u64,
+    /// When the [drain time](super::drain_time) ends, in Unix milliseconds, or 0.
+    pub drain_until_ms: u64,
 }
 
 impl MemoryReport {
@@ -106,6 +117,7 @@ impl MemoryReport {
             self.footprint = self.footprint + sum;
             rank(&mut self.largest, &endpoints[0].workspace, sum.total());
             rank(&mut self.evictable, &endpoints[0].workspace, sum.evictable);
+            rank(&mut self.behind, &endpoints[0].workspace, sum.behind);
         }
     }
 }
@@ -152,6 +164,7 @@ mod tests {
             workspace: WorkspaceId::trusted(format!("w{workspace}")),
             endpoint: EndpointId::trusted("ep_a"),
             footprint: Footprint { waiting: evictable, history, evictable, ..Footprint::default() },
+            may_send: false,
         };
         let mut report = MemoryReport::default();
         report.add(&[endpoint(0, 4, 1), endpoint(0, 3, 2)]);

@@ -4,6 +4,7 @@ use std::collections::VecDeque;
 
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::ContactHash;
+use recadero_core::decide::memory_pressure::behind::{BEHIND_ROWS, Delivery};
 use recadero_core::decide::memory_pressure::history::{failures_after_cut, rows_after_cut};
 use recadero_core::decide::policy::Limits;
 use recadero_core::store::history::LogReach;
@@ -133,6 +134,17 @@ impl AttemptsLog {
     /// The last attempt. Skipped events and test events do not count.
     pub fn last_attempt(&self) -> Option<&Attempt> {
         self.newest_attempt().or(self.attempt_before_skips.as_ref())
+    }
+
+    /// The deliveries among the newest rows.
+    pub fn last_deliveries(&self) -> Vec<Delivery> {
+        let newest = self.recent.iter().rev().zip(0..BEHIND_ROWS).map(|(attempt, _)| attempt);
+        let delivered = newest.filter(|it| it.row.outcome == Outcome::Delivered && !it.is_test());
+        let delivery = |Attempt { row, .. }: &Attempt| Delivery {
+            duration_ms: row.duration_ms,
+            events: row.batch.as_ref().map_or(1, |batch| batch.events.into()),
+        };
+        delivered.map(delivery).collect()
     }
 
     /// The newest row, unless it is about a skipped event or a test event.

@@ -197,7 +197,7 @@ impl EndpointState {
     /// Warns the owner that the endpoint drops events. The owner of a disabled one has been told already.
     fn warn_of_drop(&mut self, operation: &mut Operation<'_>) {
         let now_ms = operation.now_ms;
-        if self.disabled.is_none() && self.dropped_list.warnings.warns_of_drop(now_ms) {
+        if self.disabled.is_none() && !operation.is_eviction && self.dropped_list.warnings.warns_of_drop(now_ms) {
             let id = format!("drops-{}-{now_ms}", self.id);
             let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
             operation.outbox(&self.workspace).record_unless_full(&notice);

@@ -1,7 +1,9 @@
 //! The memory of an endpoint, and how its history is cut. The sizes are a model: about those of the Redis store.
 
+use recadero_core::decide::memory_pressure::behind::Backlog;
 use recadero_core::decide::memory_pressure::history::{HistoryKind, ROWS_FLOOR, failures_after_cut};
 use recadero_core::decide::memory_pressure::report::Footprint;
+use recadero_core::decide::policy::Policy;
 use recadero_core::store::lease::Pool;
 use recadero_core::store::maintenance::HistoryCut;
 
@@ -25,10 +27,28 @@ impl EndpointState {
         self.disabled.is_some() || self.health.probe.is_some() || is_suspect
     }
 
-    pub fn footprint(&self) -> Footprint {
+    /// Whether it can lose events because its own rate or receiver is too slow. An inactive endpoint is not behind.
+    pub fn is_behind(&self, policy: &Policy) -> bool {
+        if !policy.evict_behind || self.backlog_events == 0 || !self.may_send() || self.is_inactive() {
+            return false;
+        }
+        let events_of = |lane: &Lane| (lane.queue.len() + usize::from(lane.current.is_some())) as u64;
+        let backlog = Backlog {
+            events: self.backlog_events,
+            longest_lane: self.lanes.values().map(events_of).max().unwrap_or(0),
+            in_failing_lanes: self.lanes.values().filter(|lane| lane.pool == Pool::Suspect).map(events_of).sum(),
+            interval_us: self.health.pace.interval_us,
+            deliveries: self.attempts_log.last_deliveries(),
+        };
+        backlog.is_behind()
+    }
+
+    pub fn footprint(&self, policy: &Policy) -> Footprint {
         let size = |body_bytes: usize| body_bytes as u64 + EVENT_BYTES;
         let lanes = || self.lanes.values();
-        let heads: u64 = lanes().filter_map(|lane| Some(size(lane.current.as_ref()?.event.body.len()))).sum();
+        let leased =
+            lanes().flat_map(|lane| lane.events().take(usize::from(lane.current.is_some()) + lane.followers()));
+        let leased: u64 = leased.map(|(_, event)| size(event.body.len())).sum();
         let payloads: u64 = lanes().flat_map(|lane| lane.kept_payloads.values()).map(|it| size(it.body.len())).sum();
         let waiting = self.backlog_bytes + self.backlog_events * EVENT_BYTES;
         let dropped = self.dropped_list.bytes + self.dropped_list.count() * EVENT_BYTES;
@@ -41,12 +61,13 @@ impl EndpointState {
             ids: 0,
             spare_deliveries: payloads + spare(recent) * ROW_BYTES + summaries * SUMMARY_BYTES,
             spare_failures: spare(failures) * ROW_BYTES + spare(drops) * SUMMARY_BYTES,
-            evictable: if self.is_inactive() { waiting - heads + dropped } else { 0 },
+            evictable: if self.is_inactive() { waiting - leased + dropped } else { 0 },
+            behind: if self.is_behind(policy) { waiting - leased + dropped } else { 0 },
         }
     }
 
-    pub fn cut_history(&mut self, kind: HistoryKind, now_ms: u64) -> HistoryCut {
-        let before = self.footprint();
+    pub fn cut_history(&mut self, kind: HistoryKind, policy: &Policy, now_ms: u64) -> HistoryCut {
+        let before = self.footprint(policy);
         let (rows, payloads) = match kind {
             HistoryKind::Deliveries => {
                 (self.attempts_log.cut_deliveries(), self.lanes.values_mut().map(cut_payloads).sum())
@@ -59,7 +80,7 @@ impl EndpointState {
         if rows + payloads > 0 {
             self.attempts_log.cut_ms = Some(now_ms);
         }
-        let left = self.footprint();
+        let left = self.footprint(policy);
         HistoryCut { rows, payloads, freed_bytes: before.history - left.history, left }
     }
 }

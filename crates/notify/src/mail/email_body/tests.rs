@@ -102,7 +102,7 @@ fn a_webhook_disabled_by_the_quota_in_english() {
       https://hooks.example.com/in
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
     Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     What happened: Your server answered 503: the application is not available.
@@ -137,7 +137,7 @@ fn a_webhook_disabled_by_the_quota_in_spanish() {
       https://hooks.example.com/in
       to the CRM
 
-    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
     Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     Qué pasó: Tu servidor respondió 503: la aplicación no está disponible.
@@ -177,7 +177,7 @@ fn a_warning_lists_other_failing_webhooks() {
       https://hooks.example.com/in
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
     Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     What happened: Your server answered 503: the application is not available.
@@ -265,7 +265,7 @@ fn a_webhook_that_the_receiver_calls_gone() {
       https://hooks.example.com/in
       to the CRM
 
-    Waiting now: 12 events. Kept in order for up to 72 hours.
+    Waiting now: 12 events. Kept in order for up to 72 hours, as long as there is room.
     Dropped: 7 events. You can resend all until 2027-01-18 at 07:58 UTC, when the oldest expires.
 
     What happened: Your server answered 410: this URL is gone for good.
@@ -302,7 +302,7 @@ fn a_webhook_that_has_recovered() {
       https://hooks.example.com/in
       to the CRM
 
-    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas.
+    En espera ahora: 12 eventos. Se conservan en orden hasta 72 horas, mientras haya espacio.
     Descartados: 7 eventos. Puedes reenviarlos todos hasta el 2027-01-18 a las 07:58 UTC, cuando caduca el más antiguo.
 
     Qué hacer: Reenvía los eventos descartados que necesites antes de que caduquen.
@@ -390,7 +390,8 @@ fn the_configured_quota_and_timeout_are_shown() {
 #[test]
 fn every_e_mail_has_the_dropped_events_the_platform_and_its_path() {
     let disabled = ["quota", "exhausted", "gone", "manual"].map(|reason| notice(NoticeKind::Disabled, reason));
-    let warnings = ["quota", "certificate", "dropped", "expiring"].map(|reason| notice(NoticeKind::Warning, reason));
+    let warnings =
+        ["quota", "certificate", "dropped", "expiring", "behind"].map(|reason| notice(NoticeKind::Warning, reason));
     let notices: Vec<_> =
         disabled.into_iter().chain(warnings).chain([notice(NoticeKind::Enabled, "recovered")]).collect();
     for (locale, expected) in [
@@ -430,4 +431,24 @@ fn events_that_are_no_longer_stored_are_told() {
     (endpoint.disabled, endpoint.dropped) = (None, DroppedSummary { gone: 3, ..DroppedSummary::default() });
     let text = email(&notice(NoticeKind::Warning, "dropped"), &facts).text;
     assert!(text.contains("No longer stored: 3 events") && !text.contains("need to do anything"), "{text}");
+}
+
+#[test]
+fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
+    let behind = notice(NoticeKind::Warning, "behind");
+    let evicted = Notice { id: "evicted-ep_1-1".to_owned(), ..notice(NoticeKind::Warning, "dropped") };
+    for (locale, notice, expected) in [
+        ("en", &behind, ["If that continues, we delete the oldest", "raise its rate limit"]),
+        ("en", &evicted, ["we began to delete the oldest", "fewer events. Check whether your system lacks data"]),
+        ("es", &behind, ["Si sigue así, eliminaremos los más antiguos", "sube su ritmo máximo"]),
+        ("es", &evicted, ["empezamos a eliminar los más antiguos", "menos eventos. Comprueba si a tu sistema"]),
+    ] {
+        let mut facts = facts(locale, "Acme", "");
+        facts.last = None;
+        facts.endpoint.as_mut().expect("an endpoint").disabled = None;
+        let text = email(notice, &facts).text;
+        assert!(expected.iter().all(|words| text.contains(words)), "{text}");
+    }
+    let text = email(&evicted, &facts("en", "Acme", "")).text;
+    assert!(text.contains("until you enable it") && !text.contains("catch up"), "{text}");
 }

@@ -6,18 +6,20 @@ local function may_warn(previous_ms)
   return policy.may_hold == 1 and (previous_ms == 0 or previous_ms + DROP_WARNING_INTERVAL_MS <= now)
 end
 
-local function record_drop_warning(endpoint, name, reason, count)
+local function record_drop_warning(endpoint, prefix, reason, count)
   save_dropped_list(endpoint)
   if is_suppressed(endpoint.workspace.partition, 1) then return end
-  record_notice(name .. '-' .. endpoint_id(endpoint) .. '-' .. now_text, 'endpoint.warning', endpoint, '', reason, count, now_text)
+  record_notice(prefix .. endpoint_id(endpoint) .. '-' .. now_text, 'endpoint.warning', endpoint, '', reason, count, now_text)
 end
 
--- The endpoint has dropped an event. The owner of a disabled one has been told already.
+-- The endpoint has dropped an event. The owner of a disabled one has been told already, and an eviction has a warning of
+-- its own.
 local function warn_of_drop(endpoint)
   local list = dropped_list(endpoint)
+  if endpoint.is_evicted then return end
   if endpoint.is_enabled == 0 or not may_warn(list.warned_ms) then return end
   list.warned_ms = now
-  record_drop_warning(endpoint, 'drops', 'dropped', '')
+  record_drop_warning(endpoint, 'drops-', 'dropped', '')
 end
 
 local function warn_of_expiring_drops(endpoint)
@@ -25,5 +27,5 @@ local function warn_of_expiring_drops(endpoint)
   local is_due = list.unwarned_since_ms > 0 and list.unwarned_since_ms + policy.expiry_warning_after_ms <= now
   if not is_due or not may_warn(list.expiry_warned_ms) then return end
   list.unwarned_since_ms, list.expiry_warned_ms = 0, now
-  record_drop_warning(endpoint, 'expiring', 'expiring', list.events)
+  record_drop_warning(endpoint, 'expiring-', 'expiring', list.events)
 end

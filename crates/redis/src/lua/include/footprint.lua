@@ -1,5 +1,5 @@
 -- Estimates the memory of an endpoint. `Footprint` in `decide::memory_pressure` explains the figures.
---@include backlog memory_usage
+--@include behind memory_usage
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100
 local EVENTS_PER_SAMPLE, SAMPLES_FOR_EVICTION = 16, 8
@@ -49,17 +49,18 @@ local function rows_bytes(list, usual_bytes, floor)
   return bytes, rows > floor and bytes * (rows - floor) / rows or 0
 end
 
--- Returns {waiting, dropped, history, spare deliveries, spare failures, evictable}. All lanes must be loaded.
+-- Returns {waiting, dropped, history, spare deliveries, spare failures, evictable, behind}. All lanes must be loaded.
 local function footprint_of(endpoint)
   -- One sample is too few to decide who loses events: other endpoints may have delivered or lost the older ones, whose
   -- bodies then fall to this endpoint alone.
-  local samples_max = is_inactive(endpoint) and SAMPLES_FOR_EVICTION or 1
-  local waiting, behind_heads, payloads = 0, 0, 0
+  local inactive, behind = is_inactive(endpoint), is_behind(endpoint)
+  local samples_max = (inactive or behind) and SAMPLES_FOR_EVICTION or 1
+  local waiting, unleased, payloads = 0, 0, 0
   for _, lane in ipairs(endpoint.lanes) do
     local each = bytes_per_event(endpoint, lane.queue, lane.kept_events + lane.waiting_events, samples_max)
-    local heads, aside = lane.attempt == NO_ATTEMPT and 0 or 1, call('LLEN', lane.kept) / 2
+    local leased, aside = lane.attempt == NO_ATTEMPT and 0 or 1 + lane.followers, call('LLEN', lane.kept) / 2
     waiting = waiting + each * lane.waiting_events
-    behind_heads = behind_heads + each * math.max(0, lane.waiting_events - heads)
+    unleased = unleased + each * math.max(0, lane.waiting_events - leased)
     if lane.kept_events > 0 and is_complete(lane) then payloads = payloads + each * lane.kept_events end
     payloads = payloads + aside * bytes_per_event(endpoint, lane.kept, aside, 1)
   end
@@ -69,6 +70,6 @@ local function footprint_of(endpoint)
   local drops, spare_drops = rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
   return {
     waiting, dropped, payloads + summaries + recent + failures + drops, payloads + summaries + spare_recent,
-    spare_failures + spare_drops, is_inactive(endpoint) and behind_heads + dropped or 0,
+    spare_failures + spare_drops, inactive and unleased + dropped or 0, behind and unleased + dropped or 0,
   }
 end

@@ -10,7 +10,7 @@
 --@include frame
 --@records notice endpoint_notice outbox_member
 --@constants CHANNELS PEOPLE_CHANNELS AMQP_CHANNEL MAIL_CHANNEL OUTBOX_ENTRIES_SUPPRESS DROP_NOTICE_PERIOD_MS
---@constants NOTICE_URL_PREFIX SUPPRESSED_NOTICES_FIELD
+--@constants NOTICE_URL_PREFIX SUPPRESSED_NOTICES_FIELD BEHIND_WARNING_KIND
 
 -- Stores a notice, with the next number unless it has one. Returns its number.
 local function store_notice(id, kind, workspace, details, number)
@@ -42,7 +42,8 @@ local function record_notice(id, kind, endpoint, event, reason, count, due_ms)
   local partition = endpoint.workspace.partition
   local recorded = call('HGET', partition.notices, id)
   local details = make_endpoint_notice(endpoint_id(endpoint), event, reason, count)
-  local number = store_notice(id, kind, endpoint.workspace, details, read_notice(recorded).number)
+  local stored_kind = reason == 'behind' and BEHIND_WARNING_KIND or kind
+  local number = store_notice(id, stored_kind, endpoint.workspace, details, read_notice(recorded).number)
   if recorded then
     for _, channel in ipairs(CHANNELS) do call('HDEL', partition.notices, id .. ' ' .. channel) end
   end
