@@ -173,7 +173,7 @@ const EXPECTED_RESULTS: &[&str] = &[
     "Evicted { freed_bytes: 1",
     "behind: 1",
     "is_warned: Ok(true)",
-    "HistoryCut { rows: 3",
+    "HistoryCut { rows: 4",
     "payloads: 2, freed_bytes",
     "spare_failures: 1",
     "cut_ms: Some",
