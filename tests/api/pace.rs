@@ -3,10 +3,9 @@
 use std::time::Duration;
 
 use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero::decide::ids::{EndpointId, Partition, WorkspaceId};
 use recadero::decide::policy::Policy;
 use recadero::decide::retry::AfterFailure;
-use recadero::store::lease::{Claim, ClaimRequest, Token};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -109,29 +108,24 @@ async fn a_failing_endpoint_shows_its_next_attempt(kind: StoreKind) {
     service.append_to(&path, 0, "a1", "{}").await;
     service.append_to(&path, 1, "b1", "{}").await;
     service.attempt_in(&path, 1, Outcome::Failed(FailureReason::Status), RETRY).await;
-    assert_eq!(service.get(&path).await.body["health"]["state"], "ok", "HTTP 500 affects one event only");
+    assert_eq!(service.get(&path).await.body["health"]["state"], "ok", "one lane is no outage");
     service.pass(Duration::from_secs(10));
     service.attempt_in(&path, 0, TIMED_OUT, RETRY).await;
     let health = service.get(&path).await.body["health"].take();
     let expected = json!({
         "state": "failing", "detail": "waiting for the endpoint to recover",
-        "next_attempt_at": "2026-01-01T00:00:40.000Z", "backlog_seconds": null, "overloaded": false,
+        "next_attempt_at": "2026-01-01T00:00:30.000Z", "backlog_seconds": null, "overloaded": false,
     });
     assert_eq!(health, expected);
 
-    // The other lane's retry is due, but waits until the endpoint has recovered.
-    service.pass(Duration::from_secs(25));
-    let endpoint = EndpointId::trusted(path.rsplit('/').next().unwrap());
-    let lane = LaneId { workspace: WorkspaceId::trusted("acme"), endpoint, generation: 1, index: 1 };
-    let claimed = service.store.claim(&[ClaimRequest::new(lane, Token(8), None)]).await.unwrap();
-    assert!(matches!(claimed[0], Claim::Held), "{claimed:?}");
+    // The lane that failed first is the prober. The other has used no attempt.
     let mut browser = Browser::of(&service, "acme", true).await;
     let page = without_links(&browser.get(&path.replace("/v1", "/console")).await.text);
     for words in [
         "Your server is unavailable",
-        "Next attempt: <time datetime=\"2026-01-01T00:00:40.000Z\">",
-        "<b>Lane 1</b> · Event a1 · Attempt 2 at <time datetime=\"2026-01-01T00:00:40.000Z\">",
-        "<b>Lane 2</b> · Event b1 · Attempt 2 when the endpoint has recovered",
+        "Next attempt: <time datetime=\"2026-01-01T00:00:30.000Z\">",
+        "<b>Lane 2</b> · Event b1 · Attempt 2 at <time datetime=\"2026-01-01T00:00:30.000Z\">",
+        "<b>Lane 1</b> · Event a1 · Attempt 1 when the endpoint has recovered",
     ] {
         assert!(page.contains(words), "{words}: {page}");
     }

@@ -39,7 +39,7 @@ async fn each_lane_that_waits_for_a_retry_is_shown(kind: StoreKind) {
         service.append_to(&endpoint, index, event, "{}").await;
     }
     for index in [0, 2, 3] {
-        service.attempt_in(&endpoint, index, FAILED, RETRY).await;
+        service.refuse_in(&endpoint, index, RETRY).await;
         service.pass(Duration::from_secs(1));
     }
     let page = without_links(&browser.get(&console_path).await.text);
@@ -76,7 +76,7 @@ async fn only_the_20_lanes_with_the_most_events_are_shown(kind: StoreKind) {
     let endpoint = endpoint(&service, "https://r.example/", LANES).await;
     for index in 0..LANES {
         service.append_to(&endpoint, index, &format!("e{index}"), "{}").await;
-        service.attempt_in(&endpoint, index, FAILED, RETRY).await;
+        service.refuse_in(&endpoint, index, RETRY).await;
     }
     service.append_to(&endpoint, LANES - 1, "more", "{}").await;
     let mut browser = Browser::of(&service, "acme", false).await;

@@ -350,15 +350,27 @@ impl Service {
     }
 
     pub async fn attempt_in(&self, endpoint: &str, index: u16, outcome: Outcome, next: AfterFailure) {
-        self.make_attempt(lane(endpoint, index), outcome, next, 12).await;
+        self.make_attempt(lane(endpoint, index), outcome, next, 12, 500).await;
+    }
+
+    /// Lets the receiver refuse the head of a lane, which is no evidence of an outage.
+    pub async fn refuse_in(&self, endpoint: &str, index: u16, next: AfterFailure) {
+        self.make_attempt(lane(endpoint, index), Outcome::Failed(FailureReason::Status), next, 12, 422).await;
     }
 
     /// Delivers the head of an endpoint's first lane in this time.
     pub async fn attempt_for(&self, endpoint: &str, duration_ms: u64) {
-        self.make_attempt(lane(endpoint, 0), Outcome::Delivered, AfterFailure::Drop, duration_ms).await;
+        self.make_attempt(lane(endpoint, 0), Outcome::Delivered, AfterFailure::Drop, duration_ms, 500).await;
     }
 
-    async fn make_attempt(&self, lane: LaneId, outcome: Outcome, next: AfterFailure, duration_ms: u64) {
+    async fn make_attempt(
+        &self,
+        lane: LaneId,
+        outcome: Outcome,
+        next: AfterFailure,
+        duration_ms: u64,
+        failing_status: u16,
+    ) {
         let request = ClaimRequest::new(lane.clone(), Token(7), None);
         let claimed = self.store.claim(&[request]).await.unwrap();
         let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
@@ -373,7 +385,7 @@ impl Service {
                     attempt: lease.attempt,
                     duration_ms,
                     outcome,
-                    status: Some(if outcome == Outcome::Delivered { 200 } else { 500 }),
+                    status: Some(if outcome == Outcome::Delivered { 200 } else { failing_status }),
                     excerpt: "oh".to_owned(),
                     detail: String::new(),
                     response_headers: String::new(),

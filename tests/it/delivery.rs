@@ -289,7 +289,11 @@ async fn two_thousand_events_reach_twenty_endpoints_in_order_whatever_fails() {
             let of_contact = published.iter().filter(|(_, of)| *of == contact);
             let expected: Vec<_> = of_contact.flat_map(|(id, _)| expected_attempts(seed, path, id)).collect();
             let arrived = arrived.iter().filter(|request| contacts[id_of(request)] == contact);
-            assert_eq!(distinct_attempts(seed, arrived), expected, "{path}, contact {contact}");
+            let mut attempts = distinct_attempts(seed, arrived);
+            // A failure that an outage excuses is repeated with the same number. A delivery never is.
+            attempts
+                .dedup_by(|next, last| next == last && outcome(seed, path, &last.0, last.1).0 != Outcome::Delivered);
+            assert_eq!(attempts, expected, "{path}, contact {contact}");
         }
         let numbers: Vec<usize> = arrived.iter().map(|request| id_of(request)[1..].parse().unwrap()).collect();
         overtakes += numbers.windows(2).filter(|pair| pair[0] > pair[1]).count();

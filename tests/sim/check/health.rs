@@ -184,6 +184,7 @@ impl Endpoint {
     /// Resets the health of an endpoint that was enabled.
     pub fn resume_attempts(&mut self, settings: &Settings) {
         self.health.probe = None;
+        self.health.last_failure = None;
         self.health.requests_ms.clear();
         if settings.gentle_enable {
             let has_backlog = self.certainly_waiting() > 0;

@@ -12,7 +12,7 @@ pub struct RetryingLane {
     pub lane: LaneId,
     /// Its first event.
     pub event: EventId,
-    /// The next attempt, or the one in progress, from 2.
+    /// The next attempt, or the one in progress. It is 1 only if no failure has used an attempt.
     pub attempt: u32,
     /// When that attempt is due, in Unix milliseconds. `None` if it is in progress or the lane is held.
     pub due_ms: Option<u64>,

@@ -11,14 +11,12 @@
 --@keys endpoint key
 --@keys lane queue
 --@records claim_request commit_result step
---@include lease subscription release
+--@include lease subscription release retry
 
 -- Returns the time of the retry that the last commit scheduled for the head, or 0. The lane may have become ready before
 -- that, because the event was no longer wanted.
 local function scheduled_retry(lane)
-  if lane.is_tried == RETRIED_EARLY then return 0 end
-  local has_retry = read_attempt(lane.attempt).number > 1 or lane.is_tried == REPEATED
-  if not has_retry or lane.enable_epoch ~= lane.endpoint.enable_epoch then return 0 end
+  if lane.is_tried == RETRIED_EARLY or not retry_number(lane) then return 0 end
   return read_commit_result(lane.last_commit, #lane.attempt + 1).retry_at_ms
 end
 

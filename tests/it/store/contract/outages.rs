@@ -13,6 +13,7 @@ promises! {
     a_second_lane_that_fails_soon_uses_no_attempt_and_no_quota,
     failures_without_a_delivery_between_them_are_close_however_far_apart,
     a_refusal_is_no_evidence_of_an_outage,
+    enabling_forgets_the_failures_before_it,
     lanes_that_have_not_failed_are_tried_one_at_a_time_and_ever_more_rarely,
     a_trial_that_delivers_ends_the_outage_and_the_same_lane_pays_for_the_next,
     a_lane_that_waits_for_its_trial_continues_when_the_prober_delivers,
@@ -71,6 +72,14 @@ async fn failures_without_a_delivery_between_them_are_close_however_far_apart(op
     fail(&fixture, 0, 500).await;
     fixture.advance(MINUTE);
     assert!(fail(&fixture, 1, 500).await.excused);
+}
+
+async fn enabling_forgets_the_failures_before_it(open: &Open) {
+    let fixture = in_outage(open, 2).await;
+    fixture.disable("ep_a").await;
+    fixture.enable("ep_a").await;
+    fixture.advance(SECOND);
+    assert!(!fail(&fixture, 1, 500).await.excused);
 }
 
 async fn a_refusal_is_no_evidence_of_an_outage(open: &Open) {

@@ -275,7 +275,10 @@ impl EndpointState {
     pub fn retry_of(&self, lane: &Lane, now_ms: u64) -> Option<RetryingLane> {
         // After the endpoint was disabled or enabled, the next claim starts a new retry cycle.
         let is_same_cycle = lane.enable_epoch == self.enable_epoch;
-        let current = lane.current.as_ref().filter(|current| is_same_cycle && current.attempt > 1)?;
+        let current = lane
+            .current
+            .as_ref()
+            .filter(|current| is_same_cycle && (current.attempt > 1 || current.retry_ms.is_some()))?;
         Some(RetryingLane {
             lane: lane.id.clone(),
             event: current.event.id.clone(),

@@ -240,6 +240,7 @@ impl EndpointState {
         self.enable_epoch += 1;
         (self.disabled, self.held) = (None, None);
         self.health.probe = None;
+        self.health.last_failure = None;
         if operation.policy.gentle_enable && self.backlog_events > 0 {
             self.health.pace.start_gently();
         }

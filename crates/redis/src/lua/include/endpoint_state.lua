@@ -58,6 +58,7 @@ local function enable(endpoint, reason)
   start_epoch(endpoint, 1)
   local health = health_of(endpoint)
   health.is_probing, health.prober, health.not_before_ms = 0, '', 0
+  health.last_failure_ms, health.awaits_delivery, health.charged = 0, 0, ''
   load_all_lanes(endpoint)
   if policy.gentle_enable == 1 and sum_backlog(endpoint.lanes) > 0 then
     end_start(health)

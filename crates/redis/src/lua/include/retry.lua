@@ -4,7 +4,8 @@
 -- Returns the number of the next attempt, or nil if the head has not failed.
 local function retry_number(lane)
   local number = read_attempt(lane.attempt).number
-  return number > 1 and lane.enable_epoch == lane.endpoint.enable_epoch and number or nil
+  local has_failed = number > 1 or lane.is_tried == REPEATED
+  return has_failed and lane.enable_epoch == lane.endpoint.enable_epoch and number or nil
 end
 
 -- Returns {name, next attempt, when it is due or 0, waiting events, id of the head}, or {} if the head has not failed.
