@@ -4,9 +4,10 @@
 //! test with two actual releases.
 
 use std::path::PathBuf;
+use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::installation::{Installation, create_endpoints, delivered, until_idle};
 use super::ledger::Ledger;
@@ -98,26 +99,32 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let installation = Installation::new(&redis.url(), rabbit.url())
         .with("RECADERO_GENTLE_ENABLE", "false")
-        .with("RECADERO_TIMEOUT", "5s");
+        .with("RECADERO_TIMEOUT", "5s")
+        .with("RECADERO_RETRY_DELAYS", &["300ms"; 16].join(","))
+        .with("RECADERO_QUOTA_LIMIT", "100000");
     let variables = installation.variables();
     let mut processes = Vec::new();
     for _ in 0..2 {
         processes.push(Process::serve_with_program(&old, &variables).await);
     }
     create_endpoints(&processes[0], &receiver, &LANES).await;
-    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
     let format =
         async || redis::from_redis_value::<u64>(redis.cli(&["HGET", "recadero:meta", "schema"]).await).unwrap();
+    let old_format = format().await;
+    let troubled = TroubledEndpoint::create(&processes[0], old_format >= 4).await;
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(LANES.len()) });
 
     // The upgrade, the rollback and the upgrade again. A process is started before the oldest one is stopped.
     for (step, program) in [&new, &new, &old, &old, &new, &new].into_iter().enumerate() {
         processes.push(Process::serve_with_program(program, &variables).await);
-        let (status, output) = run(&["migrate"], &variables).await;
-        assert!(status == 1 && output.contains("an old process is running"), "step {step}: {output}");
+        if old_format < 4 {
+            let (status, output) = run(&["migrate"], &variables).await;
+            assert!(status == 1 && output.contains("an old process is running"), "step {step}: {output}");
+        }
         assert_eq!(processes.remove(0).term(TIMEOUT).await, 0);
         change_and_read(&processes[1], &processes[0], step).await;
         until("the new process delivers events", TIMEOUT, async || delivered(&processes[1]).await >= 200.0).await;
-        assert_eq!(format().await, 3);
+        assert_eq!(format().await, old_format);
     }
     let (status, output) = run(&["migrate"], &variables).await;
     assert_eq!((status, format().await), (0, 4), "{output}");
@@ -131,6 +138,60 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     let findings = ledger.verify(&receiver, &LANES);
     println!("{findings}");
     assert_eq!(findings.repeats, 0, "{findings}");
+    troubled.verify(&ledger).await;
+}
+
+/// An endpoint with many lanes whose receiver has an outage every few seconds, so that one release finds the outages and the
+/// split batches of the other. It gets the events of the last workspace.
+struct TroubledEndpoint {
+    receiver: Receiver,
+    /// The contacts and ids of the events that the receiver has accepted.
+    accepted: Arc<Mutex<Vec<(u64, String)>>>,
+}
+
+impl TroubledEndpoint {
+    const TENANT: usize = LANES.len() - 1;
+
+    async fn create(process: &Process, has_batches: bool) -> Self {
+        let accepted = Arc::<Mutex<Vec<_>>>::default();
+        let log = accepted.clone();
+        let started = Instant::now();
+        let receiver = Receiver::start(move |request| {
+            if started.elapsed().as_secs().is_multiple_of(4) {
+                return Response::status(500);
+            }
+            let body = request.json();
+            let event = |payload: &Value, id: &str| (payload["contact"]["id"].as_u64().unwrap(), id.to_owned());
+            let mut log = log.lock().unwrap();
+            match body["events"].as_array() {
+                Some(members) => log.extend(members.iter().map(|it| event(&it["payload"], it["id"].as_str().unwrap()))),
+                None => log.push(event(&body, request.header("webhook-id").unwrap())),
+            }
+            Response::ok()
+        })
+        .await;
+        let mut body = json!({"url": receiver.url(), "events": ["*"], "lanes": 16});
+        if has_batches {
+            body["batch"] = json!({});
+        }
+        let path = format!("/v1/workspaces/w{}/endpoints", Self::TENANT);
+        let (status, response) = process.api("POST", &path, Some(&body)).await;
+        assert_eq!(status, 201, "{response}");
+        Self { receiver, accepted }
+    }
+
+    /// Checks that each event was accepted once, those of each contact in order.
+    async fn verify(&self, ledger: &Ledger) {
+        let of_tenant = ledger.0.iter().filter(|event| event.tenant == Self::TENANT);
+        let mut expected: Vec<_> = of_tenant.map(|event| (event.contact, event.id.clone())).collect();
+        let has_all = async || self.accepted.lock().unwrap().len() >= expected.len();
+        until("the troubled receiver has accepted all events", TIMEOUT, has_all).await;
+        let mut accepted = self.accepted.lock().unwrap().clone();
+        println!("troubled receiver: {} events, {} requests", accepted.len(), self.receiver.count());
+        accepted.sort_by_key(|(contact, _)| *contact);
+        expected.sort_by_key(|(contact, _)| *contact);
+        assert_eq!(accepted, expected);
+    }
 }
 
 /// One process changes, disables and enables an endpoint. Another one reads everything about it.
