@@ -190,7 +190,7 @@ async fn a_split_is_not_shown_as_a_failed_attempt(kind: StoreKind) {
 async fn the_page_of_a_follower_leads_to_its_batch_and_to_the_response(kind: StoreKind) {
     let service = Service::start(kind).await;
     let (endpoint, path) = with_events(&service, 3).await;
-    send_batch(&service, &endpoint, 404).await;
+    send_batch(&service, &endpoint, 429).await;
     let id = send_batch(&service, &endpoint, 200).await.label.id;
     service.append(&endpoint, "e4").await;
     send_batch(&service, &endpoint, 200).await;
