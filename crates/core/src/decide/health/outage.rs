@@ -170,7 +170,7 @@ mod tests {
         assert_eq!(with(Evidence::Conclusive, 64), [429]);
         assert!(with(Evidence::None, 64).into_iter().eq((400..500).filter(|it| ![408, 425, 429].contains(it))));
         assert_eq!(with(Evidence::Conclusive, 1), [408, 425, 429, 502, 503, 504]);
-        assert_eq!(with(Evidence::Weak, 1), []);
+        assert!(with(Evidence::Weak, 1).is_empty());
         let wait = Some(Duration::from_secs(1));
         assert_eq!(Evidence::of(Outcome::Failed(FailureReason::Status), Some(503), wait, 64), Evidence::Conclusive);
         assert_eq!(Evidence::of(Outcome::Failed(FailureReason::Timeout), None, None, 64), Evidence::Weak);
