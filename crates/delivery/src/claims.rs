@@ -5,11 +5,10 @@ use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::{LaneId, Partition};
-use recadero_core::store::StoreError;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
+use recadero_core::store::{LeaseStore, StoreError};
 use recadero_core::webhook::BEGIN_WITHIN;
 
-use crate::components::Components;
 use crate::worker::WorkerContext;
 
 /// A lane in another deliverer's partition is claimed only when it has been due for longer than this.
@@ -82,7 +81,7 @@ pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested
         match context.components.store.claim(requests).await {
             Ok(claims) => return claims,
             Err(StoreError::Refused(_)) if requests.len() > 1 => {
-                return claim_one_by_one(context, requests).await;
+                return claim_one_by_one(&context.components.store, requests).await;
             }
             Err(error) => {
                 let partition =
@@ -96,18 +95,18 @@ pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested
         tokio::time::sleep(CLAIM_RETRY_PAUSE).await;
     }
     let leases = requests.iter().map(|request| (request.lane.clone(), request.token)).collect();
-    tokio::spawn(give_back_orphans(context.components.clone(), leases));
+    tokio::spawn(give_back_orphans(context.components.store.clone(), leases));
     Vec::new()
 }
 
 /// Gives back leases that the store may have granted, or may still grant, although the caller got no reply. If the
 /// store stays unavailable, they expire.
-pub async fn give_back_orphans(components: Components, leases: Vec<(LaneId, Token)>) {
+pub async fn give_back_orphans(store: Arc<impl LeaseStore + ?Sized>, leases: Vec<(LaneId, Token)>) {
     let mut failures = 0;
     for pause in ORPHAN_PAUSES {
         tokio::time::sleep(pause).await;
         for (lane, token) in &leases {
-            while let Err(error) = components.store.give_back(lane, *token).await {
+            while let Err(error) = store.give_back(lane, *token).await {
                 failures += 1;
                 match error {
                     StoreError::Refused(_) => break,
@@ -120,16 +119,25 @@ pub async fn give_back_orphans(components: Components, leases: Vec<(LaneId, Toke
 }
 
 /// Claims each lane separately after the store refused the group, so one bad lane does not block the others.
-async fn claim_one_by_one(context: &WorkerContext, requests: &[ClaimRequest]) -> Vec<Claim> {
+///
+/// A claim that fails may still have leased its lane, which is given back in the background.
+async fn claim_one_by_one(store: &Arc<impl LeaseStore + ?Sized + 'static>, requests: &[ClaimRequest]) -> Vec<Claim> {
     let mut claims = Vec::with_capacity(requests.len());
+    let mut orphans = Vec::new();
     for request in requests {
-        let reply = context.components.store.claim(std::slice::from_ref(request)).await;
+        let reply = store.claim(std::slice::from_ref(request)).await;
         if let Err(StoreError::Refused(error)) = &reply {
             let lane = &request.lane;
             let (workspace, endpoint) = (&lane.workspace, &lane.endpoint);
             tracing::error!(%workspace, %endpoint, %lane, error, "store refused the claim; the lane is blocked");
         }
+        if reply.is_err() {
+            orphans.push((request.lane.clone(), request.token));
+        }
         claims.push(reply.ok().and_then(|mut claims| claims.pop()).unwrap_or(Claim::Unavailable));
+    }
+    if !orphans.is_empty() {
+        tokio::spawn(give_back_orphans(Arc::clone(store), orphans));
     }
     claims
 }
@@ -148,5 +156,50 @@ pub async fn give_back(context: Arc<WorkerContext>, leases: Vec<(LaneId, Token)>
     for (lane, token) in leases {
         // If this call fails, the lane is due again when the lease expires.
         let _ = context.components.store.give_back(&lane, token).await;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use async_trait::async_trait;
+    use recadero_core::store::Result;
+    use recadero_core::store::lease::{Commit, CommitResult, Due};
+    use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
+
+    use super::*;
+
+    /// Loses its reply to the claim with the token 2, and reports the tokens that are given back.
+    struct LosingStore(UnboundedSender<Token>);
+
+    #[async_trait]
+    impl LeaseStore for LosingStore {
+        async fn due(&self, _: &[DueQuery]) -> Result<Vec<Vec<Due>>> {
+            unreachable!("nothing polls")
+        }
+
+        async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
+            match requests[0].token {
+                Token(2) => Err(StoreError::Unavailable("no reply".to_owned())),
+                _ => Ok(vec![Claim::Held]),
+            }
+        }
+
+        async fn commit(&self, _: &[Commit]) -> Result<Vec<CommitResult>> {
+            unreachable!("nothing is attempted")
+        }
+
+        async fn give_back(&self, _: &LaneId, token: Token) -> Result<()> {
+            self.0.send(token).map_err(|_| StoreError::Refused("the test has ended".to_owned()))
+        }
+    }
+
+    #[tokio::test]
+    async fn a_lane_is_given_back_if_the_reply_to_its_separate_claim_is_lost() {
+        let (sender, mut given_back) = unbounded_channel();
+        let request =
+            |index| ClaimRequest::new(LaneId::parse(&format!("w/ep_a.1.{index}")).unwrap(), Token(index), None);
+        let claims = claim_one_by_one(&Arc::new(LosingStore(sender)), &[1, 2, 3].map(request)).await;
+        assert!(matches!(claims[..], [Claim::Held, Claim::Unavailable, Claim::Held]), "{claims:?}");
+        assert_eq!(given_back.recv().await, Some(Token(2)));
     }
 }

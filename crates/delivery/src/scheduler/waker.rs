@@ -150,9 +150,9 @@ impl Reservation {
     fn give_back(&self, lanes: Vec<LaneId>) {
         // Without a runtime the process is ending, and the leases expire.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            let (components, token) = (self.waker.context.components.clone(), self.permits.token);
+            let (store, token) = (self.waker.context.components.store.clone(), self.permits.token);
             let leases = lanes.into_iter().map(|lane| (lane, token)).collect();
-            runtime.spawn(claims::give_back_orphans(components, leases));
+            runtime.spawn(claims::give_back_orphans(store, leases));
         }
     }
 }
