@@ -1,16 +1,21 @@
 //! `success`: the statuses that count as delivered at an endpoint.
 
-use recadero::decide::attempt::{AttemptResult, SuccessRule};
+use std::time::Duration;
+
+use recadero::decide::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
 use recadero::decide::policy::Policy;
+use recadero::store::lease::{Claim, ClaimRequest, Token};
+use recadero::webhook::attempt_row;
 use serde_json::{Value, json};
 
 use crate::console::Browser;
 use crate::imports::imported;
-use crate::service::{Service, StoreKind, TOKEN, send_request};
+use crate::service::{Service, StoreKind, TOKEN, lane, send_request};
 
 promises! {
     the_rule_of_an_endpoint_replaces_that_of_the_operator,
     a_failure_is_explained_by_the_rule_of_its_endpoint,
+    the_headers_of_a_response_are_logged_only_if_the_attempt_has_failed,
     an_invalid_rule_is_refused,
     the_operator_can_forbid_rules_of_endpoints,
     the_console_shows_the_rule_and_keeps_it,
@@ -49,6 +54,21 @@ async fn a_failure_is_explained_by_the_rule_of_its_endpoint(kind: StoreKind) {
     let tested = service.post(&format!("{path}/test"), TEST_EVENT).await.body;
     assert_eq!(tested["explanation"]["what"], expected);
     assert_eq!(service.get(&format!("{path}/attempts")).await.body["data"][0]["explanation"]["what"], expected);
+}
+
+async fn the_headers_of_a_response_are_logged_only_if_the_attempt_has_failed(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    service.append(&path, "e1").await;
+    let claimed = service.store.claim(&[ClaimRequest::new(lane(&path, 0), Token(7), None)]).await.unwrap();
+    let Claim::Leased(lease) = &claimed[0] else { panic!("{claimed:?}") };
+    let mut attempted =
+        FinishedAttempt::new(AttemptResult::Response { status: 204, excerpt: String::new() }, Duration::ZERO);
+    attempted.response_headers = "server: nginx".to_owned();
+    for (rule, expected) in [(SuccessRule::Exactly200, "server: nginx"), (SuccessRule::Any2xx, "")] {
+        let row = attempt_row(lease, attempted.result.outcome(rule), Some(&attempted), Duration::ZERO);
+        assert_eq!(row.response_headers, expected, "{rule}");
+    }
 }
 
 async fn an_invalid_rule_is_refused(kind: StoreKind) {

@@ -53,7 +53,8 @@ pub struct AttemptView {
     pub reason: Option<&'static str>,
     /// The first KiB of the response body. For a failed attempt without a response body, this is the `detail`.
     pub response_excerpt: String,
-    /// The headers of a response with a status other than 200, one per line, without cookies. Up to 1 KiB.
+    /// The headers of the response if the attempt has failed with a status other than 200: one per line, without cookies,
+    /// up to 1 KiB.
     pub response_headers: String,
     /// A remark by Recadero on how the attempt was made or ended, in one line. Null if there is none.
     pub detail: Option<String>,

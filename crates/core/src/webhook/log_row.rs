@@ -21,6 +21,10 @@ pub fn attempt_row(
         Some(attempted) => for_owner(outcome, attempted),
         None => (outcome, String::new()),
     };
+    let response_headers = match (outcome, attempted) {
+        (Outcome::Failed(_), Some(attempted)) => attempted.response_headers.clone(),
+        _ => String::new(),
+    };
     let signed_ms = millis(signed_at);
     AttemptRow {
         event_id: lease.event.id.clone(),
@@ -32,7 +36,7 @@ pub fn attempt_row(
         status: attempted.and_then(FinishedAttempt::status),
         excerpt: attempted.map(|attempted| attempted.excerpt().to_owned()).unwrap_or_default(),
         detail,
-        response_headers: attempted.map(|attempted| attempted.response_headers.clone()).unwrap_or_default(),
+        response_headers,
         reconnected: attempted.is_some_and(|attempted| attempted.transport.reconnected),
         connect_times: attempted.map(|attempted| attempted.transport.connect_times).unwrap_or_default(),
         signed_ms,
