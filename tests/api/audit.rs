@@ -19,7 +19,7 @@ use tokio::io::AsyncWriteExt;
 use tokio::net::TcpStream;
 
 use crate::console::Browser;
-use crate::service::{PARTITIONS, Service, StoreKind, TOKEN};
+use crate::service::{PARTITIONS, Service, StoreKind, TOKEN, lane};
 use crate::tokens::operations;
 
 promises! {
@@ -28,6 +28,8 @@ promises! {
     the_console_enforces_the_scopes_of_the_token,
     an_entry_names_the_changed_fields_but_not_their_values,
     requests_that_change_nothing_leave_no_entry,
+    each_enabling_has_one_entry_whatever_happens_at_the_same_time,
+    of_simultaneous_requests_only_the_one_that_switches_the_endpoint_counts,
     the_audit_log_can_be_filtered_and_is_limited_to_the_workspace,
     the_console_shows_the_audit_log_and_the_name_of_the_token,
     a_request_whose_client_disconnects_leaves_an_entry,
@@ -400,4 +402,42 @@ async fn a_change_succeeds_if_its_entry_cannot_be_recorded() {
     redis::cmd("SET").arg(key).arg("no log").query_async::<()>(&mut redis).await.unwrap();
     let disabled = service.post(&format!("{endpoint}/disable"), "").await;
     assert_eq!((disabled.status, &disabled.body["status"]), (200, &json!("disabled")), "{disabled:?}");
+}
+
+async fn count_entries(service: &Service, action: &str) -> usize {
+    let log = service.get("/v1/audit?workspace=acme&limit=500").await.body;
+    log["data"].as_array().unwrap().iter().filter(|entry| entry["action"] == action).count()
+}
+
+/// The store disables the endpoint, as the quota does, at another point of the request each time.
+async fn each_enabling_has_one_entry_whatever_happens_at_the_same_time(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    let (enable, lane) = (format!("{path}/enable"), lane(&path, 0));
+    let rounds = 20;
+    for reads in 0..rounds {
+        let disable = async {
+            for _ in 0..reads {
+                service.store.token_generation(&lane.workspace).await.unwrap();
+            }
+            service.store.disable(&lane.workspace, &lane.endpoint).await.unwrap();
+        };
+        tokio::join!(service.post(&enable, ""), disable);
+        assert_eq!(service.post(&enable, "").await.body["status"], "enabled");
+    }
+    assert_eq!(count_entries(&service, "endpoint_enabled").await, rounds);
+    assert_eq!(service.seen.all(), vec!["enabled"; rounds]);
+}
+
+async fn of_simultaneous_requests_only_the_one_that_switches_the_endpoint_counts(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let path = service.endpoint().await;
+    service.append(&path, "e1").await;
+    for (action, body) in [("disable", ""), ("enable", ""), ("disable", ""), ("enable", r#"{"after": "e1"}"#)] {
+        let path = format!("{path}/{action}");
+        tokio::join!(service.post(&path, body), service.post(&path, body), service.post(&path, body));
+    }
+    assert_eq!(count_entries(&service, "endpoint_disabled").await, 2);
+    assert_eq!(count_entries(&service, "endpoint_enabled").await, 2);
+    assert_eq!(service.seen.all(), ["disabled manual", "enabled", "disabled manual", "handed over 1", "enabled"]);
 }

@@ -29,6 +29,8 @@ promises! {
     a_split_is_explained_by_its_batch_and_is_no_cause_of_disabling,
     enabling_waits_for_the_result_after_a_split,
     the_overview_suggests_batches_only_if_distance_explains_the_backlog,
+    the_console_warns_that_207_delivers_the_whole_batch,
+    erasing_a_contact_keeps_the_responses_to_delivered_batches_without_it,
 }
 
 /// An endpoint with batches whose events `e1`, `e2`, … wait. Returns its paths in the API and in the console.
@@ -48,7 +50,7 @@ async fn send_batch(service: &Service, endpoint: &str, status: u16) -> Batch {
     let followers = service.store.lease_followers(lease, limits).await.unwrap();
     let batch = Batch::new(lease, followers, limits.max_bytes as usize);
     let result = AttemptResult::Response { status, excerpt: format!("answer {status}") };
-    let (outcome, now) = (result.outcome(SuccessRule::Exactly200), service.api.clock.unix());
+    let (outcome, now) = (result.outcome(SuccessRule::Any2xx), service.api.clock.unix());
     let attempted = FinishedAttempt::new(result, Duration::from_millis(12));
     let row = AttemptRow { batch: Some(batch.label), ..attempt_row(lease, outcome, Some(&attempted), now) };
     let commit = Commit::of(lease, row, AfterFailure::RetryAfter(Duration::ZERO));
@@ -275,5 +277,39 @@ async fn the_overview_suggests_batches_only_if_distance_explains_the_backlog(kin
         assert_eq!(service.patch(&endpoint, change).await.body["backlog"]["events"], 15);
         let page = browser.get(&endpoint.replace("/v1", "/console")).await.text;
         assert_eq!(page.contains("Batches or more simultaneous deliveries"), case == "far", "{case}: {page}");
+    }
+}
+
+async fn the_console_warns_that_207_delivers_the_whole_batch(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (endpoint, path) = with_events(&service, 1).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let warning = "answered a batch with 207";
+    send_batch(&service, &endpoint, 200).await;
+    assert!(!browser.get(&path).await.text.contains(warning));
+
+    service.append(&endpoint, "e2").await;
+    service.append(&endpoint, "e3").await;
+    send_batch(&service, &endpoint, 207).await;
+    for page in ["", "/events/e2", "/events/e3"] {
+        assert_shows(&browser.get(&format!("{path}{page}")).await.text, &[warning, "answer 400"]);
+    }
+    assert!(!browser.get(&format!("{path}/events/e1")).await.text.contains(warning));
+}
+
+async fn erasing_a_contact_keeps_the_responses_to_delivered_batches_without_it(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let (endpoint, _) = with_events(&service, 0).await;
+    for (status, contacts) in [(200, ["1", "2"]), (201, ["3", "4"]), (404, ["5", "6"])] {
+        for contact in contacts {
+            service.append_for(&endpoint, 0, &format!("e{contact}"), Some(contact), "{}").await;
+        }
+        send_batch(&service, &endpoint, status).await;
+    }
+    for (contact, expected) in [("never", &["answer 201", "answer 200"][..]), ("4", &["answer 200"]), ("1", &[])] {
+        service.delete(&format!("/v1/workspaces/acme/contacts/{contact}/data")).await;
+        let log = service.get(&format!("{endpoint}/attempts")).await.body;
+        let responses = log["data"].as_array().unwrap().iter().map(|row| row["response_excerpt"].as_str().unwrap());
+        assert_eq!(responses.filter(|text| !text.is_empty()).collect::<Vec<_>>(), expected, "{contact}");
     }
 }

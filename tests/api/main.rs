@@ -69,6 +69,7 @@ mod service;
 mod sessions;
 mod success;
 mod tokens;
+mod unblock;
 mod url_verification;
 mod verify;
 mod workspaces;

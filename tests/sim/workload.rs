@@ -360,7 +360,7 @@ impl Simulation {
             }
             match reply.unwrap() {
                 HandoverStep::More(_) => self.trace.record(TraceEvent::HandoverContinues { endpoint: endpoint() }),
-                HandoverStep::Leased => return,
+                HandoverStep::Leased | HandoverStep::NotDisabled => return,
                 HandoverStep::Done(_) => {
                     self.trace.record(TraceEvent::HandoverEnded { endpoint: endpoint(), after: after() });
                     return self.trace.record(TraceEvent::EndpointEnabled { endpoint: endpoint() });

@@ -15,8 +15,8 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::format::FORMAT_IMPORTS;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::records::{
-    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, TEST_REPEAT_ROWS,
-    Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    AttemptRow, Config, LANE_GENERATIONS_MAX, PutResult, ResendFrom, ResendResult, Retention, StatusChange, Switch,
+    Switched, TEST_REPEAT_ROWS, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
@@ -71,31 +71,8 @@ impl AdminStore for RedisStore {
     }
 
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        let enable = |store: Self| async move {
-            let (mut total_dropped, mut last_event) = (0, String::new());
-            let mut conflicts = 0;
-            while conflicts < RETRIES_MAX {
-                let generations = store.generations(workspace, endpoint).await?;
-                if !generations.exists() {
-                    return Ok(None);
-                }
-                let mut call = store.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
-                call.arg(generations.version)
-                    .arg(flag(discard))
-                    .arg(DISCARDS_PER_STEP.to_string())
-                    .arg(last_event.clone());
-                let [result, dropped, last, _ready] = array_of(store.connections.run(&call).await?)?;
-                total_dropped += number(dropped)?;
-                match string(result)?.as_str() {
-                    "missing" => return Ok(None),
-                    "more" => last_event = number(last)?.to_string(),
-                    "changed" => conflicts += 1,
-                    _ => return Ok(Some(total_dropped)),
-                }
-            }
-            Err(too_many_changes())
-        };
-        self.change(StoreOperation::Enable, self.partition(workspace), enable).await
+        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
+        Ok(switched.map(|switched| switched.discarded))
     }
 
     async fn restore(
@@ -124,9 +101,22 @@ impl AdminStore for RedisStore {
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
-        let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
-        let exists = self.run_change(StoreOperation::Disable, self.partition(workspace), &call).await?;
-        Ok(number(exists)? == 1)
+        Ok(self.switch(workspace, endpoint, Switch::Disable).await?.is_some())
+    }
+
+    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
+        let partition = self.partition(workspace);
+        match to {
+            Switch::Enable { discard } => {
+                let enable = |store: Self| async move { store.enable_in_steps(workspace, endpoint, discard).await };
+                self.change(StoreOperation::Enable, partition, enable).await
+            }
+            Switch::Disable => {
+                let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
+                let result = self.run_change(StoreOperation::Disable, partition, &call).await?;
+                Ok(switched(&string(result)?, 0))
+            }
+        }
     }
 
     async fn resend(
@@ -290,6 +280,32 @@ impl RedisStore {
         }))
     }
 
+    async fn enable_in_steps(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        discard: bool,
+    ) -> Result<Option<Switched>> {
+        let (mut total_dropped, mut last_event) = (0, String::new());
+        let mut conflicts = 0;
+        while conflicts < RETRIES_MAX {
+            let generations = self.generations(workspace, endpoint).await?;
+            if !generations.exists() {
+                return Ok(None);
+            }
+            let mut call = self.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
+            call.arg(generations.version).arg(flag(discard)).arg(DISCARDS_PER_STEP.to_string()).arg(last_event.clone());
+            let [result, dropped, last, _ready] = array_of(self.connections.run(&call).await?)?;
+            total_dropped += number(dropped)?;
+            match string(result)?.as_str() {
+                "more" => last_event = number(last)?.to_string(),
+                "changed" => conflicts += 1,
+                result => return Ok(switched(result, total_dropped)),
+            }
+        }
+        Err(too_many_changes())
+    }
+
     async fn try_restore(
         &self,
         workspace: &WorkspaceId,
@@ -323,6 +339,7 @@ impl RedisStore {
         Ok(match string(result)?.as_str() {
             "changed" => None,
             "leased" => Some(HandoverStep::Leased),
+            "not_disabled" => Some(HandoverStep::NotDisabled),
             "more" => Some(HandoverStep::More(number(removed)?)),
             _ => Some(HandoverStep::Done(number(removed)?)),
         })
@@ -437,6 +454,17 @@ fn generation_for(generations: &Generations, lanes: u16) -> Generation {
         }
         Some(newest) => Generation { number: newest.number + 1, lanes, first_seq: generations.last_seq + 1 },
     }
+}
+
+/// Reads the result of the scripts `enable` and `disable`.
+fn switched(result: &str, discarded: u64) -> Option<Switched> {
+    let change = match result {
+        "missing" => return None,
+        "same" => StatusChange::Nothing,
+        "reason" => StatusChange::Reason,
+        _ => StatusChange::Status,
+    };
+    Some(Switched { change, discarded })
 }
 
 /// A rate as scripts read it.

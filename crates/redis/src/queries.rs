@@ -9,7 +9,7 @@ use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::route::Routing;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::condition_counts::ConditionHour;
-use recadero_core::store::history::{History, LogReach};
+use recadero_core::store::history::{History, LogReach, first_seq};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -20,6 +20,7 @@ use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 use redis::Value;
 
+use crate::admin::flag;
 use crate::append::read_routing;
 use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
@@ -265,7 +266,7 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
-        Ok(self.locate(workspace, endpoint, event).await?.map(|(_, located)| located))
+        Ok(self.locate(workspace, endpoint, event, false).await?.map(|(_, located)| located))
     }
 
     async fn waiting_seq(
@@ -274,8 +275,11 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<u64>> {
-        let located = self.locate(workspace, endpoint, event).await?;
-        Ok(located.and_then(|(seq, located)| located.place.map(|_| seq)))
+        let located = self.locate(workspace, endpoint, event, true).await?;
+        match located.filter(|(_, located)| located.place.is_some()) {
+            Some((_, located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
+            waiting => Ok(waiting.map(|(seq, _)| seq)),
+        }
     }
 }
 
@@ -286,6 +290,7 @@ impl RedisStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
+        finds_erased: bool,
     ) -> Result<Option<(u64, LocatedEvent)>> {
         let locate = async {
             // Each call continues at a higher number, so the search ends.
@@ -293,7 +298,7 @@ impl RedisStore {
             loop {
                 let generations = self.generations(workspace, endpoint).await?;
                 let mut call = self.all_lanes_call(&scripts::LOCATE_EVENT, workspace, endpoint, &generations);
-                call.arg(event.to_string()).arg(continue_at.to_string());
+                call.arg(event.to_string()).arg(continue_at.to_string()).arg(flag(finds_erased));
                 let mut reply = array(self.connections.run(&call).await?)?.into_iter();
                 let mut next = || reply.next().unwrap_or_default();
                 match string(next())?.as_str() {

@@ -14,8 +14,15 @@ impl Model {
         key
     }
 
+    /// The key of the copy that a handover means by the id of an event: the first.
+    fn named_copy(&mut self, endpoint_id: &str, event: &str) -> DeliveryKey {
+        let key = (event.to_owned(), 0);
+        self.endpoint(endpoint_id).deliveries.entry(key.clone()).or_insert_with(Delivery::new);
+        key
+    }
+
     pub fn apply_handover(&mut self, endpoint_id: &str, event: &str, after: &str) {
-        let (key, named) = (self.stored_copy(endpoint_id, event), self.stored_copy(endpoint_id, after));
+        let (key, named) = (self.stored_copy(endpoint_id, event), self.named_copy(endpoint_id, after));
         let deliveries = &self.endpoints[endpoint_id].deliveries;
         if precedes(self, (&named, &deliveries[&named]), (&key, &deliveries[&key])) {
             self.violation(Invariant::Handover, format!("{endpoint_id}: {key:?} is removed, but follows {named:?}"));
@@ -31,7 +38,7 @@ impl Model {
 
     /// Nothing up to the named event can still be sent.
     pub fn check_handover(&mut self, endpoint_id: &str, after: &str) {
-        let key = self.stored_copy(endpoint_id, after);
+        let key = self.named_copy(endpoint_id, after);
         let endpoint = &self.endpoints[endpoint_id];
         let named = (&key, &endpoint.deliveries[&key]);
         let keeps_dropped = self.settings.backlog_bytes >= REACHABLE_BYTES && !endpoint.was_evicted;

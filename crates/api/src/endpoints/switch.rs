@@ -9,7 +9,8 @@ use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::hand_over::hand_over;
+use recadero_core::store::hand_over::try_hand_over;
+use recadero_core::store::records::{StatusChange, Switch};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 
 use super::Backlog;
@@ -59,27 +60,35 @@ impl Api {
     ) -> Result<Enabled, Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         self.require_plan(workspace).await?;
-        match before.disabled {
-            Some(_) => Self::limit_change_rate(workspace)?,
-            None => audit::describe_void(),
+        if before.disabled.is_some() {
+            Self::limit_change_rate(workspace)?;
         }
         if before.config.unverified {
             self.verify_endpoint(workspace, &before).await?;
         }
-        let (mut restored, mut left) = (Restored { events: 0, gone: before.dropped.gone }, before.dropped.events);
-        if backlog == Backlog::All && before.disabled.is_some() {
-            restored = restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
-            left = self.endpoint(workspace, endpoint).await?.dropped.events;
-            let Restored { events: count, gone } = restored;
+        let mut enabled = Enabled { left: before.dropped.events, gone: before.dropped.gone, ..Enabled::default() };
+        if before.disabled.is_none() {
+            // If the quota has disabled it since, that stands: the caller does not know of it, and has restored nothing.
+            audit::describe_void();
+            return Ok(enabled);
+        }
+        if backlog == Backlog::All {
+            let Restored { events: count, gone } =
+                restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
+            let left = self.endpoint(workspace, endpoint).await?.dropped.events;
             self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
+            enabled = Enabled { restored: count, left, gone, ..enabled };
         }
-        let discarded = self.store.enable(workspace, endpoint, backlog == Backlog::Discard).await?;
-        let discarded = discarded.ok_or_else(Problem::no_endpoint)?;
-        if before.disabled.is_some() {
+        let enable = Switch::Enable { discard: backlog == Backlog::Discard };
+        let switched = self.store.switch(workspace, endpoint, enable).await?.ok_or_else(Problem::no_endpoint)?;
+        enabled.discarded = switched.discarded;
+        if switched.change == StatusChange::Status {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+        } else if enabled.discarded == 0 && enabled.restored == 0 {
+            audit::describe_void();
         }
-        self.report_dropped(workspace, endpoint, DropReason::Discarded, discarded);
-        Ok(Enabled { discarded, restored: restored.events, left, gone: restored.gone })
+        self.report_dropped(workspace, endpoint, DropReason::Discarded, enabled.discarded);
+        Ok(enabled)
     }
 
     /// Takes a disabled endpoint over from another sender, which has delivered everything up to the waiting event `after`.
@@ -92,16 +101,20 @@ impl Api {
     ) -> Result<u64, Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         self.require_plan(workspace).await?;
-        if before.disabled.is_none() {
+        let enabled_already = || {
             let detail = "the endpoint is enabled already, so nothing was removed; after is for a disabled endpoint";
-            return Err(Problem::new(Code::Conflict, detail));
+            Problem::new(Code::Conflict, detail)
+        };
+        if before.disabled.is_none() {
+            return Err(enabled_already());
         }
         // This comes first because it also limits the searches, which read the backlog.
         Self::limit_change_rate(workspace)?;
         let Some(last_seq) = self.store.waiting_seq(workspace, endpoint, after).await? else {
             let detail = format!(
                 "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still in \
-                 RabbitMQ, or enable the endpoint without after if it is older than all waiting events"
+                 RabbitMQ, name a later event if it was resent, or enable the endpoint without after if it is older than \
+                 all waiting events"
             );
             return Err(Problem::new(Code::Conflict, detail));
         };
@@ -115,8 +128,13 @@ impl Api {
             removed += count;
             self.telemetry.emit(&TelemetryEvent::HandedOver { workspace, endpoint, count });
         };
-        hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.timeout, count).await?;
-        self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+        if try_hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.timeout, count).await? {
+            self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
+        } else if removed == 0 {
+            // It may also have been deleted.
+            self.endpoint(workspace, endpoint).await?;
+            return Err(enabled_already());
+        }
         Ok(removed)
     }
 
@@ -132,19 +150,21 @@ impl Api {
         let before = self.endpoint(workspace, endpoint).await?;
         match before.disabled {
             None => Self::limit_change_rate(workspace)?,
-            Some(disabled) if disabled.reason == DisableReason::Manual => audit::describe_void(),
-            Some(disabled) if disabled.reason == DisableReason::Unverified => {
+            Some(disabled) if matches!(disabled.reason, DisableReason::Manual | DisableReason::Unverified) => {
                 audit::describe_void();
                 return Ok(());
             }
             // It no longer recovers automatically.
             Some(_) => {}
         }
-        if !self.store.disable(workspace, endpoint).await? {
-            return Err(Problem::no_endpoint());
-        }
-        if before.disabled.is_none() {
-            self.telemetry.emit(&TelemetryEvent::Disabled { workspace, endpoint, reason: DisableReason::Manual });
+        let switched =
+            self.store.switch(workspace, endpoint, Switch::Disable).await?.ok_or_else(Problem::no_endpoint)?;
+        match switched.change {
+            StatusChange::Nothing => audit::describe_void(),
+            StatusChange::Status => {
+                self.telemetry.emit(&TelemetryEvent::Disabled { workspace, endpoint, reason: DisableReason::Manual });
+            }
+            StatusChange::Reason => {}
         }
         Ok(())
     }

@@ -82,6 +82,12 @@ pub enum ProblemReason {
     EventWaiting,
     /// The event does not wait for a retry, so it can be neither tried now nor skipped.
     EventNotRetrying,
+    /// The same, because its endpoint is disabled.
+    EventWaitsForEnabling,
+    /// The same, because it waits until this event is delivered or dropped.
+    EventWaitsForAnother {
+        event: String,
+    },
     EventBodyExpired,
     NoSampleEvent {
         event_type: String,

@@ -32,7 +32,7 @@ use crate::widgets::event_names;
 use crate::widgets::timestamp::{Timestamp, duration};
 use crate::widgets::webhook_name::WebhookName;
 
-mod batch;
+pub mod batch;
 mod elsewhere;
 mod event_state;
 pub mod exchange;
@@ -156,7 +156,7 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
         is_test,
         state: (state.class(), state.label(texts)),
         can_resend: may_act && stored.is_some() && state.can_be_resent(),
-        can_retry: may_act && state == EventState::Retrying,
+        can_retry: may_act && (state == EventState::Retrying || is_first && endpoint.is_in_pause(api.now_ms())),
         can_skip: may_act && (state == EventState::Retrying || state == EventState::OnHold && is_first),
         is_expired: stored.is_none(),
         body,

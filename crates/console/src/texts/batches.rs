@@ -21,6 +21,8 @@ pub struct Batches {
     /// Stands in place of the number of an attempt.
     pub split: Text,
     pub after_split: Text,
+    /// The warning about a batch that was answered with 207.
+    pub multi_status: Text,
     pub summary: Text,
     pub show_first: Text,
     pub no_body: Text,

@@ -29,6 +29,7 @@ use super::quota::Quota;
 use super::state::State;
 use super::story::Story;
 use crate::events::contacts;
+use crate::events::event::batch::may_hide_failures;
 use crate::events::event_log::{Column, EventLog, LoggedEvent};
 use crate::events::retries::{Retries, retries};
 use crate::frame::page::{Page, show};
@@ -53,6 +54,8 @@ pub struct Live {
     delay: Option<Delay>,
     /// What would help if the receiver is far away.
     suggestion: Option<String>,
+    /// Whether one of the latest batches counts as delivered, although some of its events may have failed.
+    may_hide_failures: bool,
     may_write: bool,
     retries: Retries,
     quota: Option<Quota>,
@@ -93,6 +96,7 @@ impl Live {
         let health = Health::of(endpoint, api.now_ms());
         let round_trip_ms =
             limiting_round_trip_ms(endpoint, &health, &attempts, api.now_ms()).filter(|_| state != State::Retrying);
+        let may_hide_failures = attempts.iter().any(|attempt| may_hide_failures(&attempt.row));
         let log = EventLog::new(attempts, &Filter::default());
         let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
@@ -106,6 +110,7 @@ impl Live {
             figures: figures.with_attempts(&api.hours(workspace, &endpoint.id).await?),
             delay: Delay::of(texts, &health),
             suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
+            may_hide_failures,
             may_write: page.may_write(),
             retries: retries(api, texts, workspace, endpoint).await?,
             quota: Quota::of_endpoint(api, page, workspace, endpoint).await?,

@@ -3,7 +3,9 @@
 use async_trait::async_trait;
 
 use super::hand_over::{HandoverRequest, HandoverStep};
-use super::records::{AttemptRow, Config, PutResult, ResendFrom, ResendResult, Unblock, Workspace};
+use super::records::{
+    AttemptRow, Config, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock, Workspace,
+};
 use super::restore::{RestoreRequest, RestoreStep};
 use super::{Result, StoreError};
 use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
@@ -87,6 +89,19 @@ pub trait AdminStore: Send + Sync {
     /// If the endpoint is disabled already, only the reason changes, and the endpoint no longer recovers automatically.
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool>;
 
+    /// Does the same as [`enable`](Self::enable) or [`disable`](Self::disable), and says what has changed. Reading the
+    /// endpoint before cannot tell that: the error quota, a recovery or another request may come in between. `None` if the
+    /// endpoint does not exist.
+    ///
+    /// The default is for a store that cannot tell, and always reports a change.
+    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
+        let discarded = match to {
+            Switch::Enable { discard } => self.enable(workspace, endpoint, discard).await?,
+            Switch::Disable => self.disable(workspace, endpoint).await?.then_some(0),
+        };
+        Ok(discarded.map(|discarded| Switched { change: StatusChange::Status, discarded }))
+    }
+
     /// Appends events to the end of their lanes again, in the given order, and marks them as resent.
     ///
     /// - A dropped event moves to the lane. Repeating the call does not move it again.
@@ -118,11 +133,13 @@ pub trait AdminStore: Send + Sync {
         Ok(None)
     }
 
-    /// Ends the wait of a lane's current event after a failed attempt. Returns `false` if the event is not the current one
-    /// of this lane, has not failed, or is being attempted.
+    /// Ends the wait of a lane's first event. Returns `false` if the event is not the first of this lane, is being attempted,
+    /// or has no such wait.
     ///
-    /// - [`Unblock::Retry`] makes the lane ready before the retry is due. Rates and a failing endpoint can still delay it.
-    ///   If the lane does not wait for a retry, the result is `false`.
-    /// - [`Unblock::Skip`] drops the event with the reason [`Discarded`](crate::decide::notice::DropReason::Discarded).
+    /// - [`Unblock::Retry`] makes a lane ready before the retry of its failed event is due. It also ends a pause that the
+    ///   receiver has asked for, even if the event has not failed or its lane waits for the prober. Rates and a failing
+    ///   endpoint can still delay the event.
+    /// - [`Unblock::Skip`] drops an event that has failed, with the reason
+    ///   [`Discarded`](crate::decide::notice::DropReason::Discarded).
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool>;
 }

@@ -21,6 +21,8 @@ pub trait ErasureStore: Send + Sync {
     ///   If the lease is over, it can no longer commit.
     /// - **Kept payloads** and the **dropped events** are deleted, and **rows of the attempts log** keep what does not
     ///   identify the contact.
+    /// - **The response to a batch** of several events can quote any of them. It is kept only if the batch was delivered and
+    ///   none of its rows has the contact. The log does not know the events of a batch that has failed.
     ///
     /// The 64-bit hash identifies the contact. Two contacts of a workspace have the same one with a probability of 1 to
     /// 10^19, so bodies are not read.

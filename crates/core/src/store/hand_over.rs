@@ -19,10 +19,10 @@ pub const HANDOVER_STEP_EVENTS: usize = 500;
 /// One step of a handover.
 ///
 /// The step removes the events up to a number, lowest first: those in the dropped list, and then those that wait. They
-/// leave no notice and no history, and those that are gone are no longer counted. If none is left, the endpoint is enabled as by
-/// [`AdminStore::enable`]. Otherwise its automatic recovery ends: a probe would deliver an event that is to be removed.
+/// leave no notice, and those that are gone are no longer counted.
 ///
-/// Nothing happens if the endpoint is enabled or does not exist.
+/// If none is left, the drops up to that number leave the history, and the endpoint is enabled as by [`AdminStore::enable`].
+/// Otherwise its automatic recovery ends: a probe would deliver an event that is to be removed.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct HandoverRequest {
     /// The number of the last event that the other sender has delivered.
@@ -34,12 +34,14 @@ pub struct HandoverRequest {
 /// The result of a step.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum HandoverStep {
-    /// This many events were removed, and the endpoint is enabled or does not exist.
+    /// This many events were removed, and the endpoint was enabled.
     Done(u64),
     /// This many events were removed, and more are left.
     More(u64),
     /// Nothing was done, because an attempt is in progress.
     Leased,
+    /// Nothing was done, because the endpoint is enabled or does not exist.
+    NotDisabled,
 }
 
 /// Removes the events up to a number and enables the endpoint. It first waits for attempts in progress, which take at most
@@ -54,16 +56,33 @@ pub async fn hand_over(
     endpoint: &EndpointId,
     last_seq: u64,
     timeout: Duration,
-    mut count: impl FnMut(u64),
+    count: impl FnMut(u64),
 ) -> Result<()> {
+    try_hand_over(store, workspace, endpoint, last_seq, timeout, count).await.map(drop)
+}
+
+/// Like [`hand_over`]. Returns `false` if it has not enabled the endpoint, because something else has enabled or deleted it.
+///
+/// # Errors
+///
+/// The same.
+pub async fn try_hand_over(
+    store: &(impl AdminStore + ?Sized),
+    workspace: &WorkspaceId,
+    endpoint: &EndpointId,
+    last_seq: u64,
+    timeout: Duration,
+    mut count: impl FnMut(u64),
+) -> Result<bool> {
     let request = HandoverRequest { last_seq, limit: HANDOVER_STEP_EVENTS };
     let mut waited = Duration::ZERO;
     loop {
         match store.hand_over(workspace, endpoint, request).await? {
             HandoverStep::Done(removed) => {
                 count(removed);
-                return Ok(());
+                return Ok(true);
             }
+            HandoverStep::NotDisabled => return Ok(false),
             HandoverStep::More(removed) => count(removed),
             HandoverStep::Leased if waited > timeout + LEASE_MARGIN => {
                 return Err(StoreError::Unavailable("attempts to this endpoint are still in progress".to_owned()));

@@ -1,7 +1,8 @@
 //! What became of an endpoint's events, by their numbers (contract, section 3, *Sequence numbers*).
 
+use super::{PAGE_ROWS_MAX, QueryStore, Result};
 use crate::decide::attempt::Outcome;
-use crate::decide::ids::{EventId, EventType};
+use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use crate::decide::notice::DropReason;
 use crate::decide::subscription::SkipReason;
 use crate::store::records::Attempt;
@@ -90,6 +91,36 @@ impl History {
         };
         events.retain(|event| event.seq <= end);
         Self { events, next: next.filter(|next| *next < last_seq) }
+    }
+}
+
+/// Returns the number of the first event with this id. `None` if there is none, or if an earlier event is no longer known,
+/// because that one may have had the id too.
+///
+/// # Errors
+///
+/// Those of the store.
+pub async fn first_seq(
+    store: &(impl QueryStore + ?Sized),
+    workspace: &WorkspaceId,
+    endpoint: &EndpointId,
+    event: &EventId,
+) -> Result<Option<u64>> {
+    let mut known_until = 0;
+    loop {
+        let part = store.history(workspace, endpoint, known_until, PAGE_ROWS_MAX).await?;
+        if part.events.is_empty() {
+            return Ok(None);
+        }
+        for past in part.events {
+            if past.seq > known_until + 1 {
+                return Ok(None);
+            }
+            if past.id == *event {
+                return Ok(Some(past.seq));
+            }
+            known_until = past.seq;
+        }
     }
 }
 

@@ -156,7 +156,8 @@ pub trait QueryStore: Send + Sync {
         event: &EventId,
     ) -> Result<Option<LocatedEvent>>;
 
-    /// Returns the number of the event that [`locate_event`](Self::locate_event) finds, if it waits.
+    /// Returns the number of the event that [`locate_event`](Self::locate_event) finds, if it waits. An erased event that
+    /// waits is found too. For a resent one, the result is the [first number](super::history::first_seq) of its id.
     async fn waiting_seq(
         &self,
         _workspace: &WorkspaceId,

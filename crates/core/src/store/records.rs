@@ -234,6 +234,11 @@ impl DroppedSummary {
 }
 
 impl Endpoint {
+    /// Whether it is enabled, and makes no attempts because its receiver has asked for a pause.
+    pub fn is_in_pause(&self, now_ms: u64) -> bool {
+        self.disabled.is_none() && self.health.probe.is_some_and(|probe| probe.not_before_ms > now_ms)
+    }
+
     /// The status, as in the contract.
     pub fn status(&self) -> EndpointStatus {
         match (self.paused, &self.disabled) {
@@ -305,7 +310,7 @@ pub struct AttemptRow {
     pub resend: bool,
     /// The beginning of the response's body.
     pub excerpt: String,
-    /// The headers of a response with a status other than 200, one per line.
+    /// The headers of the response, one per line, if the attempt has failed with a status other than 200.
     pub response_headers: String,
     /// One line about how the attempt was made or ended. It may be empty.
     pub detail: String,
@@ -456,6 +461,38 @@ pub enum ResendFrom {
     Dropped,
     /// Among the kept payloads of delivered events.
     Kept,
+}
+
+/// What [`AdminStore::switch`](super::AdminStore::switch) does to an endpoint.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Switch {
+    /// Enable it.
+    Enable {
+        /// Whether the waiting events are dropped first.
+        discard: bool,
+    },
+    /// Disable it manually.
+    Disable,
+}
+
+/// The result of [`AdminStore::switch`](super::AdminStore::switch).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Switched {
+    /// What has changed.
+    pub change: StatusChange,
+    /// The number of events that were dropped.
+    pub discarded: u64,
+}
+
+/// What has changed about the status of an endpoint.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum StatusChange {
+    /// It had this status already.
+    Nothing,
+    /// It was enabled and is disabled, or the other way round.
+    Status,
+    /// It was disabled already, for another reason.
+    Reason,
 }
 
 /// How to end the wait of an event that has failed.

@@ -7,8 +7,8 @@ use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{
-    AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, Unblock, WORKSPACE_CONDITIONS_BYTES_MAX,
-    Workspace,
+    AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock,
+    WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
@@ -144,17 +144,8 @@ impl AdminStore for MemoryStore {
     }
 
     async fn enable(&self, workspace: &WorkspaceId, endpoint: &EndpointId, discard: bool) -> Result<Option<u64>> {
-        let mut state = self.lock();
-        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
-        let now_ms = operation.now_ms;
-        if endpoint.disabled.is_some() {
-            if discard {
-                let has_no_lease = |lane: &Lane| !lane.is_leased(now_ms);
-                endpoint.drop_events(DropReason::Discarded, &mut operation, |_| true, has_no_lease);
-            }
-            endpoint.enable(EnableReason::Manual, &mut operation);
-        }
-        Ok(Some(operation.dropped_count()))
+        let switched = self.switch(workspace, endpoint, Switch::Enable { discard }).await?;
+        Ok(switched.map(|switched| switched.discarded))
     }
 
     async fn restore(
@@ -177,22 +168,40 @@ impl AdminStore for MemoryStore {
         let mut state = self.lock();
         let change = state.change_endpoint(workspace, endpoint);
         Ok(change
-            .map_or(HandoverStep::Done(0), |(endpoint, mut operation)| endpoint.hand_over(request, &mut operation)))
+            .map_or(HandoverStep::NotDisabled, |(endpoint, mut operation)| endpoint.hand_over(request, &mut operation)))
     }
 
     async fn disable(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<bool> {
+        Ok(self.switch(workspace, endpoint, Switch::Disable).await?.is_some())
+    }
+
+    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
         let mut state = self.lock();
         let (workspaces, mut operation) = state.change();
-        let Some(workspace) = workspaces.get_mut(workspace) else { return Ok(false) };
-        let Some(endpoint) = workspace.endpoints.get_mut(endpoint) else { return Ok(false) };
-        match &mut endpoint.disabled {
-            Some(disabled) => {
-                disabled.reason = DisableReason::Manual;
-                endpoint.schedule_recovery(&operation);
+        let Some(workspace) = workspaces.get_mut(workspace) else { return Ok(None) };
+        let Some(endpoint) = workspace.endpoints.get_mut(endpoint) else { return Ok(None) };
+        let now_ms = operation.now_ms;
+        let change = match (to, endpoint.disabled) {
+            (Switch::Enable { .. }, None) => StatusChange::Nothing,
+            (Switch::Enable { discard }, Some(_)) => {
+                if discard {
+                    let has_no_lease = |lane: &Lane| !lane.is_leased(now_ms);
+                    endpoint.drop_events(DropReason::Discarded, &mut operation, |_| true, has_no_lease);
+                }
+                endpoint.enable(EnableReason::Manual, &mut operation);
+                StatusChange::Status
             }
-            None => endpoint.disable(DisableReason::Manual, &mut workspace.error_quota, &mut operation),
-        }
-        Ok(true)
+            (Switch::Disable, None) => {
+                endpoint.disable(DisableReason::Manual, &mut workspace.error_quota, &mut operation);
+                StatusChange::Status
+            }
+            (Switch::Disable, Some(before)) => {
+                endpoint.disabled = Some(Disabled { reason: DisableReason::Manual, ..before });
+                endpoint.schedule_recovery(&operation);
+                if before.reason == DisableReason::Manual { StatusChange::Nothing } else { StatusChange::Reason }
+            }
+        };
+        Ok(Some(Switched { change, discarded: operation.dropped_count() }))
     }
 
     async fn resend(
@@ -243,17 +252,22 @@ impl AdminStore for MemoryStore {
         let change = state.change_endpoint(&lane.workspace, &lane.endpoint);
         let Some((endpoint, mut operation)) = change else { return Ok(false) };
         let now_ms = operation.now_ms;
+        let is_in_pause =
+            endpoint.disabled.is_none() && endpoint.health.probe.is_some_and(|it| it.not_before_ms > now_ms);
         let lane = endpoint.lanes.get_mut(lane).filter(|lane| !lane.is_leased(now_ms));
         let Some(lane) = lane else { return Ok(false) };
         let waits = lane.is_waiting(now_ms);
         let has_failed = |current: &mut CurrentEvent| current.was_attempted && current.event.id == *event;
         match how {
             Unblock::Retry => {
-                let Some(current) = lane.current.as_mut().filter(|_| waits) else { return Ok(false) };
-                if !has_failed(current) {
+                let is_first = lane.events().next().is_some_and(|(_, first)| first.id == *event);
+                if waits && lane.current.as_mut().is_some_and(has_failed) {
+                    lane.retry_now(now_ms);
+                } else if is_in_pause && is_first {
+                    lane.forget_retry();
+                } else {
                     return Ok(false);
                 }
-                lane.retry_now(now_ms);
                 endpoint.end_pause(now_ms);
             }
             Unblock::Skip => {

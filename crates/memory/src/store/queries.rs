@@ -9,7 +9,7 @@ use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::decide::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
-use recadero_core::store::history::{EventState, History, LogReach, PastEvent};
+use recadero_core::store::history::{EventState, History, LogReach, PastEvent, first_seq};
 use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
 use recadero_core::store::queue_place::{LocatedEvent, QueuePlace};
@@ -257,7 +257,7 @@ impl QueryStore for MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<LocatedEvent>> {
-        Ok(self.locate(workspace, endpoint, event).map(|(_, located)| located))
+        Ok(self.locate(workspace, endpoint, event, false).map(|(_, located)| located))
     }
 
     async fn waiting_seq(
@@ -266,7 +266,10 @@ impl QueryStore for MemoryStore {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<u64>> {
-        Ok(self.locate(workspace, endpoint, event).and_then(|(seq, _)| seq))
+        match self.locate(workspace, endpoint, event, true) {
+            Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
+            located => Ok(located.and_then(|(seq, _)| seq)),
+        }
     }
 }
 
@@ -277,12 +280,14 @@ impl MemoryStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         event: &EventId,
+        finds_erased: bool,
     ) -> Option<(Option<u64>, LocatedEvent)> {
         let state = self.lock();
         let endpoint = state.endpoint(workspace, endpoint)?;
         let waiting =
             endpoint.lanes.values().flat_map(|lane| lane.events().map(move |(seq, event)| (seq, lane, event)));
-        let waiting: Vec<_> = waiting.filter(|(_, _, found)| found.id == *event && !found.is_erased()).collect();
+        let waiting: Vec<_> =
+            waiting.filter(|(_, _, found)| found.id == *event && (finds_erased || !found.is_erased())).collect();
         let is_current = |seq: u64, lane: &Lane| lane.current.as_ref().is_some_and(|current| current.seq == seq);
         let resent = waiting.iter().filter(|(_, _, event)| event.resend).min_by_key(|(seq, ..)| *seq);
         if resent.is_none()

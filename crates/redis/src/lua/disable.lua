@@ -1,6 +1,6 @@
 -- Disables an endpoint on request.
 --
--- Returns 1, or 0 if the endpoint does not exist.
+-- Returns `done`, `reason` (it was disabled for another one), `same` (it was disabled on request) or `missing`.
 --
 --@flags allow-oom
 --@keys partition key outbox notices disabled
@@ -8,13 +8,15 @@
 --@keys endpoint key failures
 --@include endpoint_state
 local endpoint = endpoints[1]
-if not exists(endpoint) then return 0 end
+if not exists(endpoint) then return 'missing' end
+local result = 'done'
 if endpoint.is_enabled == 1 then
   disable(endpoint, 'manual')
 else
+  result = call('HGET', endpoint.key, 'disabled_reason') == 'manual' and 'same' or 'reason'
   -- It no longer recovers automatically.
   call('HSET', endpoint.key, 'disabled_reason', 'manual')
   schedule_recovery(endpoint, 'manual', now)
 end
 save()
-return 1
+return result

@@ -5,7 +5,8 @@
 -- ARGV[6]  the maximum number of events to drop
 -- ARGV[7]  the number of the last event to drop, from the first step; empty in the first step
 -- Returns {result, events dropped, number of the last event to drop, names of lanes that became ready}. The result is
---         `done`, `missing`, `more` (call again) or `changed` (read the lane generations and call again).
+--         `done`, `same` (it is enabled already), `missing`, `more` (call again) or `changed` (read the lane generations
+--         and call again).
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled
@@ -15,7 +16,7 @@
 --@include dropped endpoint_state release backlog
 local endpoint, discards, limit, last_seq = endpoints[1], ARGV[5] == '1', tonumber(ARGV[6]), tonumber(ARGV[7])
 if not exists(endpoint) then return {'missing', 0, 0, {}} end
-if endpoint.is_enabled == 1 then return {'done', 0, 0, {}} end
+if endpoint.is_enabled == 1 then return {'same', 0, 0, {}} end
 if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0, 0, {}} end
 last_seq = last_seq or endpoint.last_seq
 

@@ -14,6 +14,7 @@
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
 --@include dropped old_rows
+--@constants ROW_BATCH_EVENTS
 local endpoint, contact, logged_contact = endpoints[1], ARGV[5], ARGV[6]
 local waiting, payloads, dropped, rows = 0, 0, 0, 0
 -- A step examines about this many elements, and reads about this many bytes of events. Replacing an element in the middle of
@@ -103,7 +104,26 @@ local function erase_events(after)
   end
 end
 
--- Erases the rows of a list from a position on, and the responses to batches, which may quote any of their events.
+-- Whether the batch whose first row is at this position may have had the contact. Only a delivered batch has rows for its
+-- other events. They follow the first, with those of skipped events in between.
+local function may_have_contact(list, position, first_row)
+  if list ~= endpoint.log or is_failure(first_row) then return true end
+  local unseen = string.match(first_row, ROW_BATCH_EVENTS) - 1
+  while unseen > 0 do
+    local following = call('LRANGE', list, position + 1, position + unseen)
+    if #following == 0 then return true end
+    for _, row in ipairs(following) do
+      if shares_request(row) then
+        if contact_of(row) == logged_contact then return true end
+        unseen = unseen - 1
+      end
+    end
+    position = position + #following
+  end
+  return false
+end
+
+-- Erases the rows of a list from a position on, and the responses to batches that may quote an event of the contact.
 -- Returns the position at which the step has to end.
 local function erase_rows(list, first)
   local elements = rest > 0 and call('LRANGE', list, first, first + rest - 1) or {}
@@ -113,7 +133,7 @@ local function erase_rows(list, first)
       erased = packed_without(row, logged_contact)
     elseif contact_of(row) == logged_contact then
       erased = without_contact(row)
-    elseif shares_request(row) and summary_of(row) ~= row then
+    elseif shares_request(row) and summary_of(row) ~= row and may_have_contact(list, first + i - 1, row) then
       call('LSET', list, first + i - 1, summary_of(row))
     end
     if erased then

@@ -4,8 +4,8 @@
 -- ARGV[4]  the version of the lane generations by which the lanes were named
 -- ARGV[5]  the number of the last event to remove
 -- ARGV[6]  the maximum number of events to remove
--- Returns {result, events removed}. The result is `done`, `more` (call again), `leased` (an attempt is in progress) or
---         `changed` (read the lane generations and call again).
+-- Returns {result, events removed}. The result is `done`, `more` (call again), `leased` (an attempt is in progress),
+--         `not_disabled` or `changed` (read the lane generations and call again).
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled
@@ -13,8 +13,9 @@
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
 --@include dropped endpoint_state release backlog
+--@constants DROP_SEQ
 local endpoint, last_seq, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
-if not exists(endpoint) or endpoint.is_enabled == 1 then return {'done', 0} end
+if not exists(endpoint) or endpoint.is_enabled == 1 then return {'not_disabled', 0} end
 if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0} end
 for _, lane in ipairs(endpoint.lanes) do
   if is_leased(lane) then return {'leased', 0} end
@@ -44,6 +45,14 @@ if is_unfinished then
   save_and_release()
   return {'more', removed}
 end
+
+-- The history of drops is in the order of their times, not of their numbers.
+local drops, later_drops = call('LRANGE', endpoint.drops, 0, -1), {}
+for _, drop in ipairs(drops) do
+  if tonumber(string.match(drop, DROP_SEQ)) > last_seq then later_drops[#later_drops + 1] = drop end
+end
+call('DEL', endpoint.drops)
+for first, last in chunks(1, #later_drops) do call('RPUSH', endpoint.drops, unpack(later_drops, first, last)) end
 enable(endpoint, 'manual')
 release_lanes(endpoint, true)
 save()

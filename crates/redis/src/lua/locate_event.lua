@@ -3,6 +3,7 @@
 --
 -- ARGV[4]  the id of the event
 -- ARGV[5]  the number at which the search among waiting events continues; 0 in the first call
+-- ARGV[6]  `1` to also find a waiting event that was erased
 -- Returns {`found`, metadata, body, shared body, place}, {`more`, the number to continue at} or {`missing`}. The place is {}
 --         if the event does not wait, or {name of its lane, events ahead of it, 1 if the lane waits for those of an older
 --         generation, the lane's retry as `retry_of` in include/retry.lua describes it}.
@@ -20,6 +21,8 @@ local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
 local endpoint, id, from = endpoints[1], ARGV[4], tonumber(ARGV[5])
 if not exists(endpoint) then return {'missing'} end
 
+local function can_be_found(event) return ARGV[6] == '1' or not is_erased(event) end
+
 -- Returns metadata and body of a waiting event, and its place.
 local function found_at(lane, position)
   local first = 2 * (lane.kept_events + position)
@@ -30,7 +33,7 @@ end
 -- Searches what can be found without reading the backlog: resent events, kept payloads, the dropped list, and heads.
 local function find_outside_backlog()
   for _, copy in ipairs(waiting_copies(endpoint, id)) do
-    if not is_erased(read_metadata(waiting_metadata(copy.lane, copy.position))) then
+    if can_be_found(read_metadata(waiting_metadata(copy.lane, copy.position))) then
       return found_at(copy.lane, copy.position)
     end
   end
@@ -41,7 +44,7 @@ local function find_outside_backlog()
   for _, lane in ipairs(endpoint.lanes) do
     local head = lane.attempt ~= NO_ATTEMPT and waiting_metadata(lane, 0)
     local event = head and read_metadata(head)
-    if event and event.id == id and not is_erased(event) then
+    if event and event.id == id and can_be_found(event) then
       return found_at(lane, 0)
     end
   end
@@ -71,7 +74,7 @@ local function find_in_backlog()
     local elements = first <= last and call('LRANGE', lane.queue, start, 2 * (lane.kept_events + last) + 1) or {}
     for i = 1, #elements, 2 do
       local event = string.find(elements[i], id, 1, true) and read_metadata(elements[i])
-      if event and event.id == id and not is_erased(event) and (not lowest or event.seq < lowest) then
+      if event and event.id == id and can_be_found(event) and (not lowest or event.seq < lowest) then
         found_lane, position, lowest = lane, first + (i - 1) / 2, event.seq
       end
     end

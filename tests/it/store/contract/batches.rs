@@ -187,5 +187,10 @@ async fn erased_events_are_left_out_and_responses_to_batches_are_erased(open: &O
     let rows: Vec<_> = rows(&fixture).await.into_iter().map(|it| it.row).collect();
     assert_eq!((rows[1].outcome, rows[1].batch), (Outcome::Skipped(SkipReason::Erased), None));
     assert_eq!((rows[9].outcome, rows[9].contact, rows[10].contact.is_some()), (Outcome::Delivered, None, true));
-    assert!(rows.iter().all(|row| row.excerpt.is_empty()), "{rows:?}");
+    assert!(rows[1..].iter().all(|row| row.excerpt.is_empty()), "{rows:?}");
+    assert_eq!(rows[0].excerpt, "a response body", "the first batch did not have the contact");
+    erase(9).await;
+    assert_eq!(self::rows(&fixture).await[0].row.excerpt, "a response body", "that event was in the next batch");
+    erase(8).await;
+    assert_eq!(self::rows(&fixture).await[0].row.excerpt, "", "that event was its last");
 }

@@ -3,7 +3,7 @@
 use recadero::decide::notice::NoticeKind;
 use recadero::decide::policy::{Limits, Policy};
 use recadero::store::hand_over::{HandoverRequest, HandoverStep, hand_over};
-use recadero::store::records::DroppedSummary;
+use recadero::store::records::{DroppedSummary, ResendFrom};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, ev, lane, ws};
@@ -14,6 +14,7 @@ promises! {
     the_step_that_removes_the_named_event_enables_the_endpoint,
     dropped_events_that_the_other_sender_has_delivered_are_no_longer_missing,
     nothing_is_removed_during_an_attempt_or_from_an_enabled_endpoint,
+    a_resent_event_has_its_first_number_until_the_last_step,
 }
 
 async fn disabled_with(open: &Open, limits: Limits, lanes: u16) -> StoreFixture {
@@ -84,11 +85,27 @@ async fn dropped_events_that_the_other_sender_has_delivered_are_no_longer_missin
 async fn nothing_is_removed_during_an_attempt_or_from_an_enabled_endpoint(open: &Open) {
     let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
     fixture.publish(&["1", "2", "3"]).await;
-    assert_eq!(step(&fixture, 2, 9).await, HandoverStep::Done(0));
+    assert_eq!(step(&fixture, 2, 9).await, HandoverStep::NotDisabled);
     let lease = fixture.lease(&lane("ep_a")).await;
     fixture.disable("ep_a").await;
     assert_eq!(step(&fixture, 2, 9).await, HandoverStep::Leased);
     fixture.fail(&lease).await;
     assert_eq!(step(&fixture, 2, 9).await, HandoverStep::Done(2));
     assert_eq!(fixture.deliver_all().await, ["3"]);
+}
+
+async fn a_resent_event_has_its_first_number_until_the_last_step(open: &Open) {
+    let fixture = disabled_with(open, Limits { backlog_events: 2, ..Limits::default() }, 1).await;
+    let ids: Vec<_> = (1..=603).map(|number| number.to_string()).collect();
+    for ids in ids.chunks(100) {
+        fixture.publish(&ids.iter().map(String::as_str).collect::<Vec<_>>()).await;
+    }
+    fixture.store.resend(&ws("w"), &ep("ep_a"), ResendFrom::Dropped, &[ev("600")]).await.expect("resend");
+    assert_eq!(seq_of(&fixture, "600").await, Some(600));
+    assert_eq!(step(&fixture, 600, 500).await, HandoverStep::More(500));
+    assert_eq!(seq_of(&fixture, "600").await, Some(600), "the request can be repeated");
+    assert_eq!(step(&fixture, 600, 500).await, HandoverStep::Done(99));
+    let history = fixture.store.history(&ws("w"), &ep("ep_a"), 500, 500).await.expect("history");
+    assert_eq!(history.events.iter().map(|event| event.seq).collect::<Vec<_>>(), [601, 602, 603, 604]);
+    assert_eq!(fixture.deliver_all().await, ["602", "603", "600"]);
 }

@@ -20,7 +20,7 @@ use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Follower, Le
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
-use recadero::store::records::{AttemptRow, Config, ResendFrom, Unblock, Workspace};
+use recadero::store::records::{AttemptRow, Config, ResendFrom, Switch, Unblock, Workspace};
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
@@ -243,7 +243,9 @@ impl Subject {
             }
             Op::PutEndpoint(workspace, endpoint, config) => text(store.put_endpoint(workspace, endpoint, config).await),
             Op::DeleteEndpoint(workspace, endpoint) => text(store.delete_endpoint(workspace, endpoint).await),
-            Op::Enable(workspace, endpoint, discard) => text(store.enable(workspace, endpoint, *discard).await),
+            Op::Enable(workspace, endpoint, discard) => {
+                text(store.switch(workspace, endpoint, Switch::Enable { discard: *discard }).await)
+            }
             Op::Restore(workspace, endpoint, request) => {
                 let result = store.restore(workspace, endpoint, *request).await;
                 if let Ok(RestoreStep { progress: RestoreProgress::Below(seq), .. }) = result {
@@ -264,9 +266,14 @@ impl Subject {
                 if let Ok(HandoverStep::More(_)) = result {
                     observed.next_step = Some(op.clone());
                 }
-                format!("{found} handover {} {}", text(result), text(store.endpoint(workspace, endpoint).await))
+                let history = text(store.history(workspace, endpoint, 0, ALL).await);
+                format!(
+                    "{found} handover {} {} {history}",
+                    text(result),
+                    text(store.endpoint(workspace, endpoint).await)
+                )
             }
-            Op::Disable(workspace, endpoint) => text(store.disable(workspace, endpoint).await),
+            Op::Disable(workspace, endpoint) => text(store.switch(workspace, endpoint, Switch::Disable).await),
             Op::Quota(workspace) => text(store.quota(workspace).await),
             Op::Attempts(workspace, endpoint, before, limit) => {
                 text(store.attempts(workspace, endpoint, *before, *limit).await)
@@ -284,7 +291,10 @@ impl Subject {
                 observed.dropped = ids.map(|id| (workspace.clone(), endpoint.clone(), id)).collect();
                 text(result)
             }
-            Op::Payload(workspace, endpoint, event) => text(store.locate_event(workspace, endpoint, event).await),
+            Op::Payload(workspace, endpoint, event) => {
+                let located = text(store.locate_event(workspace, endpoint, event).await);
+                format!("{located} {}", text(store.waiting_seq(workspace, endpoint, event).await))
+            }
             Op::EraseContact(workspace, endpoint, contact) => {
                 {
                     let erased = erase_contact(store, workspace, endpoint, *contact).await;

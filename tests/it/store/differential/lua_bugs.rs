@@ -39,6 +39,12 @@ const BUGS: &[Bug] = &[
     ),
     (2, "for i = 1, removed do delete_dropped", "for i = 2, removed do delete_dropped"),
     (2, "is_unfinished or first and was_delivered(first)", "is_unfinished"),
+    (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
+    (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
+    (61, "return ARGV[6] == '1' or not is_erased(event)", "return not is_erased(event)"),
+    // enable and disable
+    (61, "return {'same', 0, 0, {}}", "return {'done', 0, 0, {}}"),
+    (61, "== 'manual' and 'same' or 'reason'", "and 'same'"),
     // restore
     (61, "if is_leased(lane) and not only_counts then", "if false then"),
     (61, "if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
@@ -154,10 +160,16 @@ const BUGS: &[Bug] = &[
     (61, "  dismiss_witness(lane.endpoint)\n  health.trial_ms = 0", ""),
     (61, "number > 1 or lane.is_tried == REPEATED", "number > 1"),
     // retrying and skipping
-    (104, "return 0 end\n  lane.is_tried = RETRIED_EARLY", "return 0 end\n  lane.is_tried = 1"),
+    (104, "if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
+    (104, "if not waits and not is_in_pause then", "if not waits then"),
+    (104, "if not has_failed then return 0 end", ""),
     (61, "if ARGV[18] == '1' then end_pause(endpoint) end", ""),
     (23, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
-    (104, "or lane.is_tried == 0 or is_leased(lane) then return 0 end", "or lane.is_tried == 0 then return 0 end"),
+    (
+        104,
+        "lane.waiting_events == 0 or is_leased(lane) then return 0 end",
+        "lane.waiting_events == 0 then return 0 end",
+    ),
     (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
     (61, "call('HEXISTS', endpoint.workspace.key, NOTICE_URL_PREFIX .. channel) == 1)", "true)"),
@@ -227,7 +239,9 @@ const BATCH_BUGS: &[Bug] = &[
     (100, " and batch.verdict ~= VERDICT_UNANSWERED", ""),
     (100, "if is_too_large or size.accepted_bytes > 0 then", "if is_too_large then"),
     // the log
-    (100, "elseif shares_request(row) and summary_of(row) ~= row then", "elseif false then"),
+    (100, "and may_have_contact(list, first + i - 1, row) then", "then"),
+    (100, "if list ~= endpoint.log or is_failure(first_row) then", "if false then"),
+    (100, "if contact_of(row) == logged_contact then return true end", ""),
     (100, "tonumber(low, 16), events)", "tonumber(low, 16), 1)"),
 ];
 

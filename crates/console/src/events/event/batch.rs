@@ -5,10 +5,18 @@ use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::batch::BATCH_EVENTS_MAX;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, AttemptRow};
 
 use crate::events::attempt_summary::path_segment;
 use crate::texts::Texts;
+
+/// With this status, a receiver says that the events of a batch had different results.
+const MULTI_STATUS: u16 = 207;
+
+/// Whether the row's batch counts as delivered, although its receiver may have refused some of its events.
+pub fn may_hide_failures(row: &AttemptRow) -> bool {
+    row.batch.is_some() && row.outcome == Outcome::Delivered && row.status == Some(MULTI_STATUS)
+}
 
 pub struct BatchDetails {
     pub id: String,
@@ -20,6 +28,7 @@ pub struct BatchDetails {
     pub body_path: Option<String>,
     /// The page of its first event, once [`Self::find_first`] has found the request and the response there.
     pub first_path: Option<String>,
+    pub may_hide_failures: bool,
 }
 
 impl BatchDetails {
@@ -33,6 +42,7 @@ impl BatchDetails {
             path: format!("{endpoint_path}/attempts?batch={}", batch.id),
             body_path: has_body.then(|| format!("{endpoint_path}/events/{event}/body?sequence={}", attempt.seq)),
             first_path: None,
+            may_hide_failures: may_hide_failures(&attempt.row),
         })
     }
 

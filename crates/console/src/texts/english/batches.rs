@@ -24,6 +24,8 @@ pub const BATCHES: Batches = Batches {
     sent_in: |count| format!("Sent in a batch of {}:", events(count)),
     split: "Batch split, no attempt used",
     after_split: "Continues in a smaller batch",
+    multi_status: "Your server answered a batch with 207. All of its events count as delivered, even those that it refused. \
+                   To refuse an event, answer 400: we then send smaller batches and retry only that event.",
     summary: "The request and the response of a batch are stored only with its first event, for a limited time.",
     show_first: "Show request and response",
     no_body: "The body of the whole batch is not stored, so its signatures and a cURL command cannot be shown.",

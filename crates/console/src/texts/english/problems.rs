@@ -76,6 +76,10 @@ pub fn problem(reason: &ProblemReason) -> String {
         }
         ProblemReason::EventWaiting => "This event is already in the queue.".into(),
         ProblemReason::EventNotRetrying => "This event is no longer waiting for a retry.".into(),
+        ProblemReason::EventWaitsForEnabling => "The webhook is disabled. Enable it to send this event.".into(),
+        ProblemReason::EventWaitsForAnother { event } => {
+            format!("This event is waiting for the event {event}. Retry or skip that one.")
+        }
         ProblemReason::EventBodyExpired => "The event cannot be resent because its body is no longer stored.".into(),
         ProblemReason::NoSampleEvent { event_type } => format!("There is no sample event of the type {event_type}."),
         ProblemReason::TooManyTestEvents => "Too many test events are in progress. Try again in a few seconds.".into(),

@@ -24,6 +24,8 @@ pub const BATCHES: Batches = Batches {
     sent_in: |count| format!("Enviado en un lote de {}:", events(count)),
     split: "Lote dividido, no cuenta como intento",
     after_split: "Continúa en un lote más pequeño",
+    multi_status: "Tu servidor respondió 207 a un lote. Todos sus eventos cuentan como entregados, incluso los que rechazó. \
+                   Para rechazar un evento, responde 400: así enviamos lotes más pequeños y reintentamos solo ese evento.",
     summary: "La solicitud y la respuesta de un lote solo se guardan con su primer evento, por un tiempo limitado.",
     show_first: "Ver la solicitud y la respuesta",
     no_body: "El cuerpo del lote completo no se guarda, así que no se pueden mostrar sus firmas ni un comando cURL.",

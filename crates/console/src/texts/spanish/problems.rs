@@ -85,6 +85,12 @@ pub fn problem(reason: &ProblemReason) -> String {
         }
         ProblemReason::EventWaiting => "Este evento ya está en cola.".into(),
         ProblemReason::EventNotRetrying => "Este evento ya no está a la espera de un reintento.".into(),
+        ProblemReason::EventWaitsForEnabling => {
+            "El webhook está deshabilitado. Habilítalo para enviar este evento.".into()
+        }
+        ProblemReason::EventWaitsForAnother { event } => {
+            format!("Este evento está a la espera del evento {event}. Reintenta o salta ese evento.")
+        }
         ProblemReason::EventBodyExpired => "El evento no se puede reenviar porque su cuerpo ya no se conserva.".into(),
         ProblemReason::NoSampleEvent { event_type } => {
             format!("No hay ningún evento de muestra del tipo {event_type}.")

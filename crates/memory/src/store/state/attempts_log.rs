@@ -117,11 +117,17 @@ impl AttemptsLog {
         self.attempt_before_skips.take_if(|attempt| is_expired(attempt));
     }
 
-    /// Removes what identifies a contact from its rows, and the responses to batches, which may quote any of their events.
+    /// Removes what identifies a contact from its rows, and the responses to batches that may quote one of its events.
     /// Returns how many rows the contact has.
     pub fn erase_contact(&mut self, contact: ContactHash) -> u64 {
-        let complete = self.recent.iter_mut().chain(&mut self.older_failures).chain(&mut self.attempt_before_skips);
-        for attempt in complete.filter(|attempt| attempt.row.shares_request()) {
+        for position in 0..self.recent.len() {
+            let row = &self.recent[position].row;
+            if row.shares_request() && *row != row.summary() && self.may_have_contact(position, contact) {
+                self.recent[position].row = row.summary();
+            }
+        }
+        let others = self.older_failures.iter_mut().chain(&mut self.attempt_before_skips);
+        for attempt in others.filter(|attempt| attempt.row.shares_request()) {
             attempt.row = attempt.row.summary();
         }
         let is_erased = |attempt: &&mut Attempt| attempt.row.contact == Some(contact);
@@ -129,6 +135,15 @@ impl AttemptsLog {
         self.attempt_before_skips.iter_mut().filter(is_erased).for_each(erase);
         let rows = self.recent.iter_mut().chain(&mut self.older_failures).chain(&mut self.summaries);
         rows.filter(is_erased).map(erase).count() as u64
+    }
+
+    /// Whether the batch whose first row is the recent one at this position may have had the contact. Only a delivered batch
+    /// has rows for its other events. They follow the first, with those of skipped events in between.
+    fn may_have_contact(&self, position: usize, contact: ContactHash) -> bool {
+        let first = &self.recent[position].row;
+        let events = first.batch.map_or(1, |batch| usize::from(batch.events));
+        let mut members = self.recent.range(position..).filter(|attempt| attempt.row.shares_request()).take(events);
+        first.outcome != Outcome::Delivered || members.any(|member| member.row.contact == Some(contact))
     }
 
     /// The last attempt. Skipped events and test events do not count.

@@ -12,7 +12,7 @@ impl EndpointState {
     pub fn hand_over(&mut self, request: HandoverRequest, operation: &mut Operation<'_>) -> HandoverStep {
         let HandoverRequest { last_seq, limit } = request;
         if self.disabled.is_none() {
-            return HandoverStep::Done(0);
+            return HandoverStep::NotDisabled;
         }
         if self.lanes.values().any(|lane| lane.is_leased(operation.now_ms)) {
             return HandoverStep::Leased;
@@ -33,6 +33,7 @@ impl EndpointState {
         if is_unfinished {
             return HandoverStep::More(removed as u64);
         }
+        self.drops.retain(|dropped| dropped.seq > last_seq);
         self.enable(EnableReason::Manual, operation);
         HandoverStep::Done(removed as u64)
     }
