@@ -161,6 +161,7 @@ impl RouterFixture {
                 signed_ms: 0,
                 signed_by: SignedBy::default(),
                 batch: None,
+                kept_whole: false,
                 resend: false,
                 config_version: 1,
             };
