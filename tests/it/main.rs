@@ -17,6 +17,8 @@ mod commands;
 mod conditions;
 mod consume;
 mod custom_signatures;
+mod damage;
+mod deliverer_fixture;
 mod delivery;
 mod doctor;
 mod egress;

@@ -390,6 +390,19 @@ cases:
     at: 40m
     fires: []
 
+  - name: maintenance passes over a damaged endpoint
+    set: {'recadero_store_passed_over_total{S,instance="a",reason="damaged"}': 0x20 1x60}
+    at: 40m
+    fires: [RecaderoStoreDamaged]
+  - name: a node of a Cluster stays down
+    set: {'recadero_store_passed_over_total{S,instance="a",reason="unreachable"}': 0x20 100+100x60}
+    at: 30m
+    fires: [RecaderoStorePartlyUnreachable]
+  - name: a node of a Cluster fails over
+    set: {'recadero_store_passed_over_total{S,instance="a",reason="unreachable"}': 0x20 100x60}
+    at: 26m
+    fires: []
+
   - name: events arrive at an empty store
     set: {'recadero_store_without_workspaces{S,instance="a"}': 0x20 1x60}
     at: 26m

@@ -208,7 +208,7 @@ pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params)
     let rows = api.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
     let policy = endpoint.config.policy_under(&api.policy);
     let view = |row| AttemptView::new(row, &policy);
-    let Page { data, next_cursor } = Page::of(rows, limit, |row| row.number.to_string(), view);
+    let Page { data, next_cursor, .. } = Page::of(rows, limit, |row| row.number.to_string(), view);
     let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?.into();
     Ok(Json(AttemptPage { data, next_cursor, reach }))
 }

@@ -116,7 +116,7 @@ pub async fn list(
     api.endpoint(&at.workspace, &at.endpoint).await?;
     let events = api.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
     let page = Page::of(events, limit, |event| event.seq.to_string(), DroppedView::of);
-    Ok(Json(Page { data: page.data.into_iter().flatten().collect(), next_cursor: page.next_cursor }))
+    Ok(Json(Page { data: page.data.into_iter().flatten().collect(), next_cursor: page.next_cursor, incomplete: false }))
 }
 
 /// Selects dropped events. A field that is `None` matches all of them.

@@ -139,17 +139,20 @@ pub struct Page<T> {
     pub data: Vec<T>,
     /// The `cursor` of the next page. Null on the last page.
     pub next_cursor: Option<String>,
+    /// Present and true if a search across workspaces has passed over data that is damaged or unreachable.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 impl<T> Page<T> {
     /// A list that has a single page.
     pub fn whole(data: Vec<T>) -> Self {
-        Self { data, next_cursor: None }
+        Self::with_cursor(data, None)
     }
 
     /// A page with the position at which the next one begins.
     pub fn with_cursor(data: Vec<T>, position: Option<String>) -> Self {
-        Self { data, next_cursor: position.map(|position| encode_cursor(&position)) }
+        Self { data, next_cursor: position.map(|position| encode_cursor(&position)), incomplete: false }
     }
 
     /// A page with the first `limit` rows. If there are more rows, there is a next page, which begins after the

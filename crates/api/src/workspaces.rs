@@ -13,6 +13,7 @@ use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::pace::Rate;
 use recadero_core::decide::policy::Plans;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::{Retention, Workspace};
 use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
@@ -156,17 +157,21 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
     params.allow_only(&["limit", "cursor", "query"])?;
     let limit = params.limit()?;
     let after = params.cursor(WorkspaceId::parse)?;
-    let ids = api.store.workspaces(Seek::after(after.as_ref()), params.get("query"), limit + 1).await?;
+    let query = params.get("query");
+    let omissions = Omissions::new(&api.telemetry, "search");
+    let ids = omissions.take(api.store.readable_workspaces(Seek::after(after.as_ref()), query, limit + 1).await?);
     let ids = Page::of(ids, limit, |id| id.to_string(), |id| id);
-    let views = stream::iter(ids.data).map(|id| {
-        let api = Arc::clone(&api);
-        async move {
-            let record = api.store.workspace(&id).await?;
-            Ok::<_, Problem>(api.workspace_view(id, record))
-        }
-    });
-    let data = views.buffered(RECORDS_AT_ONCE).try_collect().await?;
-    Ok(Json(Page { data, next_cursor: ids.next_cursor }))
+    let view = async |id: WorkspaceId| {
+        let record = omissions.unless_damaged(api.store.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
+        Ok::<_, Problem>(record.map(|record| api.workspace_view(id, record)))
+    };
+    let views: Vec<_> = stream::iter(ids.data).map(view).buffered(RECORDS_AT_ONCE).try_collect().await?;
+    // Programs take the list without a query for all workspaces that exist.
+    if query.is_none() {
+        omissions.finish(()).require_complete()?;
+    }
+    let data = views.into_iter().flatten().collect();
+    Ok(Json(Page { data, next_cursor: ids.next_cursor, incomplete: omissions.is_incomplete() }))
 }
 
 /// Create or replace a workspace

@@ -78,6 +78,7 @@ mod admin;
 pub mod append;
 pub mod audit;
 pub mod condition_counts;
+pub mod damage;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;

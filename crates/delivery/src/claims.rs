@@ -1,14 +1,18 @@
 //! Polls the store for lanes that are due, and claims leases on them.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::store::damage::Omissions;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
 use recadero_core::store::{LeaseStore, StoreError};
 use recadero_core::webhook::BEGIN_WITHIN;
 
+use crate::components::Components;
+use crate::partition_reads;
 use crate::worker::WorkerContext;
 
 /// A lane in another deliverer's partition is claimed only when it has been due for longer than this.
@@ -38,8 +42,10 @@ pub struct PollResult {
     pub polled_at_ms: Vec<(Partition, u64)>,
     /// Where more lanes may be due than the limit allowed to return.
     pub truncated: Vec<(Partition, Pool)>,
-    /// Whether all partitions have answered. In a Cluster, some can be unavailable while others are not.
+    /// Whether all partitions were asked, and the store has answered.
     pub covers_store: bool,
+    /// The partitions that were passed over, because they are damaged or their node is down.
+    pub failed: BTreeSet<Partition>,
 }
 
 /// Polls for due lanes. In partitions of other deliverers, it returns only lanes that are overdue.
@@ -47,7 +53,11 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     if queries.is_empty() {
         return PollResult::default();
     }
-    let replies = context.components.store.due(&queries).await;
+    let Components { store, telemetry, .. } = &context.components;
+    let omissions = Omissions::new(telemetry, "poll");
+    let replies =
+        partition_reads::read(&**store, &omissions, &queries, |query| query.partition, |queries| store.due(queries))
+            .await;
     let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
     match &replies {
         Err(error @ StoreError::Refused(_)) => context.members.set_poll_refusal(Some(error)),
@@ -60,7 +70,10 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     context.delays.record_poll(Duration::from_millis(late_ms));
     let overdue_after = millis(OVERDUE_AFTER);
     let mut result = PollResult { covers_store, ..PollResult::default() };
-    for (DueQuery { partition, pool, limit }, due) in queries.into_iter().zip(replies) {
+    result.failed.extend(queries.iter().map(|query| query.partition));
+    let replies = replies.into_iter().flat_map(|(queries, replies)| queries.iter().zip(replies));
+    for (&DueQuery { partition, pool, limit }, due) in replies {
+        result.failed.remove(&partition);
         let mine = context.members.is_mine(partition);
         if due.len() == limit && mine {
             result.truncated.push((partition, pool));

@@ -31,6 +31,7 @@ mod maintenance;
 pub mod members;
 mod memory;
 mod options;
+mod partition_reads;
 mod per_pool;
 mod permits;
 mod predecessors;

@@ -4,14 +4,18 @@
 //! If a process ends between moving events and recording it, the next one examines the same events again. A dropped event
 //! is moved only once. A delivered one may be sent twice, like any other after a crash.
 
+use std::collections::BTreeSet;
+
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::store::Result;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::ResendFrom;
 use recadero_core::store::replays::{Replay, ReplayState};
+use recadero_core::store::{Result, StoreError};
 
 use crate::components::Components;
+use crate::partition_reads;
 use crate::scheduler::Waker;
 
 /// How many events of a replay are examined in a round.
@@ -20,12 +24,31 @@ const EVENTS_PER_ROUND: usize = 200;
 /// A replay pauses while the endpoint has more waiting events.
 const BACKLOG_MAX: u64 = 1_000;
 
-/// Continues all replays of these partitions.
-pub async fn advance(components: &Components, waker: &Waker, partitions: &[Partition]) -> Result<()> {
-    for (workspace, endpoint) in components.store.replaying(partitions).await? {
-        let replay = components.store.replay(&workspace, &endpoint).await?;
-        if let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) {
-            advance_one(components, waker, &workspace, &endpoint, replay).await?;
+/// Continues all replays of these partitions, and passes over those that fail.
+pub async fn advance(
+    components: &Components,
+    waker: &Waker,
+    partitions: &[Partition],
+    partition_count: u16,
+) -> Result<()> {
+    let Components { store, telemetry, .. } = components;
+    let omissions = Omissions::new(telemetry, "replay");
+    let replaying =
+        partition_reads::read(&**store, &omissions, partitions, |it| *it, |some| store.replaying(some)).await?;
+    let endpoints: Vec<_> = replaying.into_iter().flat_map(|(_, endpoints)| endpoints).collect();
+    // A store that has just stopped answering must not cost a timeout for each replay.
+    let mut unavailable_groups = BTreeSet::new();
+    for (workspace, endpoint) in endpoints {
+        let group = store.call_group(Partition::of(&workspace, partition_count));
+        if unavailable_groups.contains(&group) {
+            continue;
+        }
+        let result = advance_one(components, waker, &workspace, &endpoint).await;
+        // The next round continues after other errors, such as a full store.
+        if let Err(StoreError::Unavailable(_)) =
+            omissions.unless_damaged(result, || StorePart::Endpoint(workspace, endpoint))
+        {
+            unavailable_groups.insert(group);
         }
     }
     Ok(())
@@ -36,9 +59,10 @@ async fn advance_one(
     waker: &Waker,
     workspace: &WorkspaceId,
     endpoint: &EndpointId,
-    replay: Replay,
 ) -> Result<()> {
     let store = &components.store;
+    let replay = store.replay(workspace, endpoint).await?;
+    let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) else { return Ok(()) };
     let Some(state) = store.endpoint(workspace, endpoint).await? else { return Ok(()) };
     if state.status() != EndpointStatus::Enabled || state.backlog_events > BACKLOG_MAX {
         return Ok(());

@@ -457,6 +457,9 @@ impl Scheduler {
         if result.covers_store {
             self.store_availability.record_reply(self.now());
         }
+        for partition in result.failed {
+            self.store_availability.record_failure(partition, self.now());
+        }
         for (partition, at_ms) in result.polled_at_ms {
             self.store_availability.record_due_lanes(partition, at_ms);
         }

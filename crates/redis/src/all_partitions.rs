@@ -1,13 +1,19 @@
 //! Reads that cover all partitions: the list of workspaces, the summary for operators, and the search.
+//!
+//! They pass over what is damaged, and the partitions of a Cluster's nodes that are down.
 
 use std::cmp::Reverse;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::store::damage::{Omissions, Readable, StorePart};
+use recadero_core::store::maintenance::PartitionStats;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
-use recadero_core::store::records::Workspace;
+use recadero_core::store::records::{Config, Workspace};
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
-use recadero_core::store::{PAGE_ROWS_MAX, Result};
+use recadero_core::store::{PAGE_ROWS_MAX, Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::append::id_digest;
@@ -18,11 +24,22 @@ use crate::{RedisStore, stored_config};
 /// An endpoint with the time by which it is sorted.
 type Ranked = (u64, (WorkspaceId, EndpointId));
 
+/// Finds the endpoint in a member of a sorted set.
+type ParseMember = fn(&str) -> Result<(WorkspaceId, EndpointId)>;
+
 /// Where a walk through all workspaces continues.
 #[derive(Default)]
 pub(super) struct WorkspacePosition {
     partition: u16,
     after: Option<String>,
+}
+
+/// One read of all partitions.
+struct Scan<'a> {
+    store: &'a RedisStore,
+    omissions: Omissions,
+    /// Whether Redis has answered any command.
+    has_reply: AtomicBool,
 }
 
 impl RedisStore {
@@ -31,7 +48,8 @@ impl RedisStore {
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
         limit: usize,
-    ) -> Result<Vec<WorkspaceId>> {
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
+        let scan = Scan::new(self);
         let mut found = Vec::new();
         // Where to continue in each partition, or `None` at its end.
         let start = match seek {
@@ -43,13 +61,14 @@ impl RedisStore {
             (0..self.partitions).map(|index| (Partition(index), start.clone())).collect();
         let mut counts = vec![0; usize::from(self.partitions)];
         while !positions.is_empty() {
-            let replies = self.send_to_partitions(&positions, |commands, (partition, from)| {
+            let replies = scan.send(&positions, partition_of, |commands, (partition, from)| {
                 let key = self.keys.of_partition(*partition, "workspaces");
                 commands.cmd(command).arg(key).arg(from).arg(end).arg("LIMIT").arg(0).arg(PAGE_ROWS_MAX);
             });
             let mut next_positions = Vec::new();
             for ((partition, _), reply) in positions.iter().zip(replies.await?) {
-                let ids = array(reply)?.into_iter().map(string).collect::<Result<Vec<_>>>()?;
+                let ids = array(reply).and_then(|ids| ids.into_iter().map(string).collect::<Result<Vec<_>>>());
+                let ids = scan.omissions.unless_failed(ids, || StorePart::Partition(*partition)).unwrap_or_default();
                 let matching = ids.iter().filter(|id| query.is_none_or(|query| id.contains(query)));
                 let before = found.len();
                 found.extend(matching.map(|id| WorkspaceId::trusted(id.as_str())));
@@ -66,39 +85,29 @@ impl RedisStore {
             found.drain(..found.len().saturating_sub(limit));
         }
         found.truncate(limit);
-        Ok(found)
+        scan.finish(found)
     }
 
     pub(super) async fn read_overview(&self, limit: usize) -> Result<Overview> {
         let limit = limit.min(PAGE_ROWS_MAX);
-        let partitions: Vec<Partition> = (0..self.partitions).map(Partition).collect();
-        let stats = self.read_partition_stats(&partitions).await?;
-        let targets: Vec<(Partition, ())> = partitions.into_iter().map(|partition| (partition, ())).collect();
-        let first = limit.saturating_sub(1);
-        let disabled = self.send_to_partitions(&targets, |commands, (partition, ())| {
-            let key = self.keys.of_partition(*partition, "disabled");
-            commands.cmd("ZREVRANGE").arg(key).arg(0).arg(first).arg("WITHSCORES");
+        let scan = Scan::new(self);
+        let targets = self.each_partition();
+        let hashes = scan.send(&targets, partition_of, |commands, (partition, ())| {
+            commands.cmd("HGETALL").arg(self.keys.partition(*partition));
         });
-        let disabled = read_ranked(disabled.await?, split_path)?;
-        let suspect = self.send_to_partitions(&targets, |commands, (partition, ())| {
-            let key = self.keys.of_partition(*partition, "due_suspect");
-            commands.cmd("ZRANGE").arg(key).arg(0).arg(SUSPECT_LANES_MAX - 1).arg("WITHSCORES");
-        });
-        let suspect = read_ranked(suspect.await?, |name| {
+        let hashes = hashes.await?;
+        let read_stats =
+            |(target, hash)| scan.omissions.unless_failed(self.parse_partition_stats(hash), || partition_of(target));
+        let stats: PartitionStats = targets.iter().zip(hashes).filter_map(read_stats).sum();
+        let endpoint_of_lane = |name: &str| {
             let lane = LaneId::parse(name).ok_or_else(|| corrupt("the name of a lane"))?;
             Ok((lane.workspace, lane.endpoint))
-        })?;
+        };
+        let disabled = scan.ranked("ZREVRANGE", "disabled", limit, split_path).await?;
+        let suspect = scan.ranked("ZRANGE", "due_suspect", SUSPECT_LANES_MAX, endpoint_of_lane).await?;
         // The ranks of `backlogs` are from the highest number, those of `oldest` from the earliest time.
-        let largest = self.send_to_partitions(&targets, |commands, (partition, ())| {
-            let key = self.keys.of_partition(*partition, "backlogs");
-            commands.cmd("ZREVRANGE").arg(key).arg(0).arg(first).arg("WITHSCORES");
-        });
-        let largest = read_ranked(largest.await?, split_path)?;
-        let oldest = self.send_to_partitions(&targets, |commands, (partition, ())| {
-            let key = self.keys.of_partition(*partition, "oldest");
-            commands.cmd("ZRANGE").arg(key).arg(0).arg(first).arg("WITHSCORES");
-        });
-        let oldest = read_ranked(oldest.await?, split_path)?;
+        let largest = scan.ranked("ZREVRANGE", "backlogs", limit, split_path).await?;
+        let oldest = scan.ranked("ZRANGE", "oldest", limit, split_path).await?;
         let reversed = |ranked: Vec<Ranked>| ranked.into_iter().map(|(rank, it)| (Reverse(rank), it)).collect();
         Ok(Overview {
             backlog_events: stats.backlog_events,
@@ -107,72 +116,66 @@ impl RedisStore {
             suspect: Overview::first(suspect, limit),
             largest: Overview::first(reversed(largest), limit),
             oldest: Overview::first(oldest, limit),
+            is_incomplete: scan.finish(())?.is_incomplete,
         })
     }
 
-    pub(super) async fn search_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
+    pub(super) async fn search_endpoints(
+        &self,
+        text: &str,
+        limit: usize,
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
+        let scan = Scan::new(self);
         let (mut found, mut position) = (Vec::new(), WorkspacePosition::default());
         while found.len() < limit
-            && let Some(targets) = self.next_workspaces(&mut position).await?
+            && let Some(targets) = scan.next_workspaces(&mut position).await?
         {
-            let replies = self.send_to_partitions(&targets, |commands, (partition, workspace)| {
-                commands.cmd("HGETALL").arg(self.keys.configs(*partition, workspace));
-            });
-            for ((_, workspace), reply) in targets.iter().zip(replies.await?) {
-                let mut configs = array(reply)?.into_iter();
-                while let (Some(id), Some(config)) = (configs.next(), configs.next()) {
-                    let id = EndpointId::trusted(string(id)?);
-                    let config = || stored_config::decode(&self.encryption, workspace, &id, &bytes(config)?);
-                    if id.as_str() == text || config()?.url.contains(text) {
-                        found.push((workspace.clone(), id));
-                    }
-                }
+            for ((_, workspace), reply) in targets.iter().zip(scan.read_configs(&targets).await?) {
+                let configs = scan.decode_configs(workspace, reply)?.into_iter();
+                let matching = configs.filter(|(id, config)| id.as_str() == text || config.url.contains(text));
+                found.extend(matching.map(|(id, _)| (workspace.clone(), id)));
             }
         }
         found.truncate(limit);
-        Ok(found)
+        scan.finish(found)
     }
 
     pub(super) async fn search_records(&self, search: &Search) -> Result<Found> {
+        let scan = Scan::new(self);
         let mut position = search.after.as_ref().map_or_else(WorkspacePosition::default, |after| WorkspacePosition {
             partition: self.partition(after).0,
             after: Some(after.to_string()),
         });
         let mut found = Found::default();
-        while let Some(targets) = self.next_workspaces(&mut position).await? {
-            let records = self.send_to_partitions(&targets, |commands, (partition, workspace)| {
+        while found.next.is_none()
+            && let Some(targets) = scan.next_workspaces(&mut position).await?
+        {
+            let records = scan.send(&targets, workspace_of, |commands, (partition, workspace)| {
                 commands.cmd("HGET").arg(self.keys.workspace(*partition, workspace)).arg("record");
             });
             let records = records.await?;
             let with_configs = if search.has_endpoints { &targets[..] } else { &[] };
-            let configs = self.send_to_partitions(with_configs, |commands, (partition, workspace)| {
-                commands.cmd("HGETALL").arg(self.keys.configs(*partition, workspace));
-            });
-            let mut replies = configs.await?.into_iter();
+            let mut replies = scan.read_configs(with_configs).await?.into_iter();
             for ((_, workspace), record) in targets.iter().zip(records) {
-                let record = optional_string(record)?.map(|json| serde_json::from_str::<Workspace>(&json));
-                let record = record.transpose().map_err(|_| corrupt("a workspace"))?;
-                let mut fields = replies.next().map(array).transpose()?.unwrap_or_default().into_iter();
-                let mut configs = Vec::new();
-                while let (Some(id), Some(config)) = (fields.next(), fields.next()) {
-                    let id = EndpointId::trusted(string(id)?);
-                    let config = stored_config::decode(&self.encryption, workspace, &id, &bytes(config)?)?;
-                    configs.push((id, config));
-                }
-                if search.examine(workspace, record.as_ref(), configs, &mut found).is_break() {
-                    return Ok(found);
+                let record =
+                    scan.omissions.unless_failed(parse_workspace(record), || StorePart::Workspace(workspace.clone()));
+                let configs = scan.decode_configs(workspace, replies.next().unwrap_or_default())?;
+                if search.examine(workspace, record.flatten().as_ref(), configs, &mut found).is_break() {
+                    break;
                 }
             }
         }
+        found.is_incomplete = scan.finish(())?.is_incomplete;
         Ok(found)
     }
 
-    pub(super) async fn search_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
+    pub(super) async fn search_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+        let scan = Scan::new(self);
         let (mut found, mut position) = (Vec::new(), WorkspacePosition::default());
-        while let Some(workspaces) = self.next_workspaces(&mut position).await? {
+        while let Some(workspaces) = scan.next_workspaces(&mut position).await? {
             let Some((partition, _)) = workspaces.first() else { continue };
             let sets: Vec<_> = self.keys.seen(*partition).map(|set| (*partition, set)).collect();
-            let replies = self.send_to_partitions(&sets, |commands, (_, set)| {
+            let replies = scan.send(&sets, partition_of, |commands, (_, set)| {
                 let command = commands.cmd("SMISMEMBER").arg(set);
                 for (_, workspace) in &workspaces {
                     command.arg(&id_digest(workspace, event)[..]);
@@ -186,7 +189,11 @@ impl RedisStore {
                 }
             }
         }
-        Ok(found)
+        scan.finish(found)
+    }
+
+    fn each_partition(&self) -> Vec<(Partition, ())> {
+        (0..self.partitions).map(|index| (Partition(index), ())).collect()
     }
 
     /// Returns more workspaces of one partition, possibly none. `None` at the end of the last partition.
@@ -208,31 +215,119 @@ impl RedisStore {
         }
         Ok(Some(ids.into_iter().map(|id| (current, WorkspaceId::trusted(id.as_str()))).collect()))
     }
+}
 
-    /// Sends a command for each target, whose first element is its partition, and returns the replies in order.
-    async fn send_to_partitions<T>(
+impl<'a> Scan<'a> {
+    fn new(store: &'a RedisStore) -> Self {
+        Self { store, omissions: Omissions::new(&store.telemetry, "search"), has_reply: AtomicBool::new(false) }
+    }
+
+    /// Fails if nothing at all could be read.
+    fn finish<T>(&self, found: T) -> Result<Readable<T>> {
+        if self.omissions.is_incomplete() && !self.has_reply.load(Ordering::Relaxed) {
+            return Err(StoreError::Unavailable("no partition can be read".to_owned()));
+        }
+        Ok(self.omissions.finish(found))
+    }
+
+    /// Returns the value, or passes over the part. A single server that is unavailable ends the scan.
+    fn unless_failed<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Result<Option<T>> {
+        self.has_reply.fetch_or(result.is_ok(), Ordering::Relaxed);
+        if self.store.connections.is_one_server() {
+            return self.omissions.unless_damaged(result, part);
+        }
+        Ok(self.omissions.unless_failed(result, part))
+    }
+
+    /// Like [`RedisStore::next_workspaces`]. A partition that fails has no further workspaces.
+    async fn next_workspaces(&self, position: &mut WorkspacePosition) -> Result<Option<Vec<(Partition, WorkspaceId)>>> {
+        let Some(result) = self.store.next_workspaces(position).await.transpose() else { return Ok(None) };
+        let workspaces = self.unless_failed(result, || StorePart::Partition(Partition(position.partition)))?;
+        if workspaces.is_none() {
+            *position = WorkspacePosition { partition: position.partition + 1, after: None };
+        }
+        Ok(Some(workspaces.unwrap_or_default()))
+    }
+
+    /// Sends a command for each target, whose first element is its partition, and returns the replies in order. The
+    /// reply for a target that is passed over is nil.
+    async fn send<T>(
         &self,
         targets: &[(Partition, T)],
+        part_of: fn(&(Partition, T)) -> StorePart,
         add_command: impl Fn(&mut Pipeline, &(Partition, T)),
     ) -> Result<Vec<Value>> {
         let mut replies = Vec::with_capacity(targets.len());
-        for targets in self.call_groups(targets, |(partition, _)| *partition) {
+        // The next call is last.
+        let mut calls: Vec<_> = self.store.call_groups(targets, |(partition, _)| *partition).collect();
+        calls.reverse();
+        while let Some(targets) = calls.pop() {
             let mut commands = Pipeline::with_capacity(targets.len());
             targets.iter().for_each(|target| add_command(&mut commands, target));
-            replies.extend(self.connections.send_all(&commands).await?);
+            let result = self.store.connections.send_all(&commands).await;
+            if targets.len() > 1 && matches!(result, Err(StoreError::Refused(_))) {
+                let (first, second) = targets.split_at(targets.len() / 2);
+                calls.extend([second, first]);
+                continue;
+            }
+            let part = || if targets.len() == 1 { part_of(&targets[0]) } else { partition_of(&targets[0]) };
+            replies.extend(self.unless_failed(result, part)?.unwrap_or_else(|| vec![Value::Nil; targets.len()]));
         }
         Ok(replies)
     }
+
+    async fn read_configs(&self, workspaces: &[(Partition, WorkspaceId)]) -> Result<Vec<Value>> {
+        let replies = self.send(workspaces, workspace_of, |commands, (partition, workspace)| {
+            commands.cmd("HGETALL").arg(self.store.keys.configs(*partition, workspace));
+        });
+        replies.await
+    }
+
+    /// The configurations in a reply of [`Self::read_configs`] that can be read.
+    fn decode_configs(&self, workspace: &WorkspaceId, reply: Value) -> Result<Vec<(EndpointId, Arc<Config>)>> {
+        let mut fields = array(reply)?.into_iter();
+        let mut configs = Vec::new();
+        while let (Some(id), Some(config)) = (fields.next(), fields.next()) {
+            let id = EndpointId::trusted(String::from_utf8_lossy(&bytes(id)?).into_owned());
+            let config = stored_config::decode(&self.store.encryption, workspace, &id, &bytes(config)?);
+            let config = self.omissions.unless_failed(config, || StorePart::Endpoint(workspace.clone(), id.clone()));
+            configs.extend(config.map(|config| (id, config)));
+        }
+        Ok(configs)
+    }
+
+    /// Reads the first `count` members of a sorted set of each partition, with their scores.
+    async fn ranked(&self, command: &str, set: &str, count: usize, parse: ParseMember) -> Result<Vec<Ranked>> {
+        let targets = self.store.each_partition();
+        let replies = self.send(&targets, partition_of, |commands, (partition, ())| {
+            let key = self.store.keys.of_partition(*partition, set);
+            commands.cmd(command).arg(key).arg(0).arg(count.saturating_sub(1)).arg("WITHSCORES");
+        });
+        let replies = replies.await?;
+        let read = |(target, reply)| self.omissions.unless_failed(read_ranked(reply, parse), || partition_of(target));
+        Ok(targets.iter().zip(replies).filter_map(read).flatten().collect())
+    }
 }
 
-/// Reads members of sorted sets with their scores.
-fn read_ranked(replies: Vec<Value>, parse: impl Fn(&str) -> Result<(WorkspaceId, EndpointId)>) -> Result<Vec<Ranked>> {
+fn partition_of<T>((partition, _): &(Partition, T)) -> StorePart {
+    StorePart::Partition(*partition)
+}
+
+fn workspace_of((_, workspace): &(Partition, WorkspaceId)) -> StorePart {
+    StorePart::Workspace(workspace.clone())
+}
+
+fn parse_workspace(record: Value) -> Result<Option<Workspace>> {
+    let record = optional_string(record)?.map(|json| serde_json::from_str(&json));
+    record.transpose().map_err(|_| corrupt("a workspace"))
+}
+
+/// Reads members of a sorted set with their scores.
+fn read_ranked(reply: Value, parse: ParseMember) -> Result<Vec<Ranked>> {
     let mut ranked = Vec::new();
-    for reply in replies {
-        let mut members = array(reply)?.into_iter();
-        while let (Some(name), Some(score)) = (members.next(), members.next()) {
-            ranked.push((number(score)?, parse(&string(name)?)?));
-        }
+    let mut members = array(reply)?.into_iter();
+    while let (Some(name), Some(score)) = (members.next(), members.next()) {
+        ranked.push((number(score)?, parse(&string(name)?)?));
     }
     Ok(ranked)
 }

@@ -10,7 +10,6 @@ use bytes::Bytes;
 use futures_util::future::try_join_all;
 use recadero_core::batching::fitting_prefix;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::decide::memory_pressure::usage_permille;
 use recadero_core::decide::route::Routing;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::sha256;
@@ -60,14 +59,8 @@ impl AppendStore for RedisStore {
     }
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
-        let ask = self.connections.with_connection(async |connection| server_checks::memory_info(connection).await);
-        let nodes = self.timed(StoreOperation::MemoryUsage, ask).await?.unwrap_or_default();
-        let nodes: Vec<(u64, u64)> = nodes.iter().map(|info| memory::usage(info, self.policy.memory_max)).collect();
-        Ok(MemoryUsage {
-            used: nodes.iter().map(|(used, _)| used).sum(),
-            max: nodes.iter().map(|(_, max)| max).sum(),
-            fullest: nodes.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max)).unwrap_or_default(),
-        })
+        let read = async |connection: &mut Connection| memory::read_usage(connection, self.policy.memory_max).await;
+        self.timed(StoreOperation::MemoryUsage, self.connections.with_connection(read)).await
     }
 
     async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {

@@ -3,7 +3,7 @@
 //! - `address`, `access`: the URL, and settings that the URL does not contain, such as certificates
 //! - `connector`: opens connections to the target of the URL; `server`, `cluster` and `sentinel` are the kinds of
 //!   targets
-//! - `slots`: which node of a Cluster stores which keys
+//! - `slots`: which node of a Cluster stores which keys; `silent_primaries`: which of them do not answer
 //! - `certificate_name`: TLS to servers that are announced by their IP address
 //! - `client`: a connection; `subscription`: one for the messages of a channel
 //! - `pool`: the connections that the store's operations share
@@ -30,6 +30,7 @@ mod script_call;
 mod sentinel;
 mod server;
 pub(super) mod server_checks;
+mod silent_primaries;
 mod slots;
 mod subscription;
 

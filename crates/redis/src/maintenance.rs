@@ -3,7 +3,6 @@
 //! Work that is too much for one script is done in bounded steps. Each leaves the data consistent, and maintenance
 //! completes what a process left unfinished.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -14,9 +13,10 @@ use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryRepor
 use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::store::Result;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
+use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::admin::flag;
@@ -65,8 +65,10 @@ impl MaintenanceStore for RedisStore {
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
         let maintain = async {
             let mut step = MaintenanceStep::default();
+            let omissions = Omissions::new(&self.telemetry, "maintenance");
             if from.is_none() {
-                self.begin_round(partition, &mut step).await?;
+                let begun = self.begin_round(partition, &mut step, &omissions).await;
+                omissions.unless_damaged(begun, || StorePart::Partition(partition))?;
             }
             let start = from.unwrap_or(0);
             let mut command = redis::cmd("ZRANGE");
@@ -78,11 +80,14 @@ impl MaintenanceStore for RedisStore {
                 if endpoints >= ENDPOINTS_PER_STEP {
                     break;
                 }
-                endpoints += self.maintain_workspace(&WorkspaceId::trusted(workspace.as_str()), &mut step).await?;
+                let workspace = WorkspaceId::trusted(workspace.as_str());
+                let maintained = self.maintain_workspace(&workspace, &mut step, &omissions).await;
+                endpoints += omissions.unless_damaged(maintained, || StorePart::Workspace(workspace))?.unwrap_or(0);
                 visited += 1;
             }
             let is_complete = visited == workspaces.len() && workspaces.len() < WORKSPACES_PER_STEP;
             step.next = (!is_complete).then_some(start + visited as u64);
+            step.is_incomplete = omissions.is_incomplete();
             Ok(step)
         };
         self.timed(StoreOperation::Maintain, maintain).await
@@ -220,7 +225,7 @@ impl RedisStore {
     }
 
     /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
-    async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep) -> Result<()> {
+    async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep, omissions: &Omissions) -> Result<()> {
         let others = ["releasing", "purging"].map(|name| self.keys.of_partition(partition, name));
         let keys = [self.keys.partition(partition)].into_iter().chain(others).chain(self.keys.seen(partition));
         let arguments = vec![self.now(), self.policy_argument(), REPAIRS_PER_STEP.to_string().into()];
@@ -229,11 +234,14 @@ impl RedisStore {
         step.ids_bytes = number(ids_bytes)?;
         for path in array(releasing)? {
             let (workspace, endpoint) = split_path(&string(path)?)?;
-            step.ready.extend(self.apply_workspace(&workspace, &endpoint, true).await?);
+            let ready = self.apply_workspace(&workspace, &endpoint, true).await;
+            let ready = omissions.unless_damaged(ready, || StorePart::Endpoint(workspace, endpoint))?;
+            step.ready.extend(ready.unwrap_or_default());
         }
         for path in array(purging)? {
             let (workspace, endpoint) = split_path(&string(path)?)?;
-            self.purge(&workspace, &endpoint).await?;
+            let purged = self.purge(&workspace, &endpoint).await;
+            omissions.unless_damaged(purged, || StorePart::Endpoint(workspace, endpoint))?;
         }
         Ok(())
     }
@@ -265,7 +273,12 @@ impl RedisStore {
     }
 
     /// Maintains all endpoints of a workspace. Returns how many there are.
-    async fn maintain_workspace(&self, workspace: &WorkspaceId, step: &mut MaintenanceStep) -> Result<usize> {
+    async fn maintain_workspace(
+        &self,
+        workspace: &WorkspaceId,
+        step: &mut MaintenanceStep,
+        omissions: &Omissions,
+    ) -> Result<usize> {
         let mut command = redis::cmd("HKEYS");
         command.arg(self.keys.configs(self.partition(workspace), workspace));
         let mut endpoints: Vec<EndpointId> =
@@ -274,12 +287,12 @@ impl RedisStore {
         endpoints.sort_unstable();
         let mut pauses_left = if endpoints.len() > PAUSES_ABOVE_ENDPOINTS { PAUSES_MAX } else { Duration::ZERO };
         let (mut group, mut lanes) = (Vec::new(), 0);
-        for (endpoint, generations) in endpoints.iter().zip(self.generations_of(workspace, &endpoints).await?) {
+        for (endpoint, generations) in self.readable_generations(workspace, &endpoints, omissions).await? {
             lanes += generations.lane_count();
             group.push((endpoint, generations));
             if lanes >= LANES_PER_CALL {
                 let started_at = self.clock.monotonic();
-                self.maintain_endpoints(workspace, &std::mem::take(&mut group), step).await?;
+                self.maintain_group(workspace, &std::mem::take(&mut group), step, omissions).await?;
                 // A delivery needs several calls. Without a pause, each of them would wait for one of these.
                 let pause = pauses_left.min(2 * self.clock.monotonic().saturating_sub(started_at));
                 if !pause.is_zero() {
@@ -289,8 +302,47 @@ impl RedisStore {
                 lanes = 0;
             }
         }
-        self.maintain_endpoints(workspace, &group, step).await?;
+        self.maintain_group(workspace, &group, step, omissions).await?;
         Ok(endpoints.len())
+    }
+
+    /// The lane generations of the endpoints whose hash can be read.
+    async fn readable_generations<'a>(
+        &self,
+        workspace: &WorkspaceId,
+        endpoints: &'a [EndpointId],
+        omissions: &Omissions,
+    ) -> Result<Vec<(&'a EndpointId, Generations)>> {
+        match self.generations_of(workspace, endpoints).await {
+            Err(StoreError::Refused(_)) => {}
+            result => return Ok(endpoints.iter().zip(result?).collect()),
+        }
+        let mut readable = Vec::new();
+        for endpoint in endpoints {
+            let generations = self.generations(workspace, endpoint).await;
+            let part = || StorePart::Endpoint(workspace.clone(), endpoint.clone());
+            readable.extend(omissions.unless_damaged(generations, part)?.map(|generations| (endpoint, generations)));
+        }
+        Ok(readable)
+    }
+
+    /// Maintains endpoints in one call. If the script cannot even load them, each gets a call of its own.
+    async fn maintain_group(
+        &self,
+        workspace: &WorkspaceId,
+        endpoints: &[(&EndpointId, Generations)],
+        step: &mut MaintenanceStep,
+        omissions: &Omissions,
+    ) -> Result<()> {
+        match self.maintain_endpoints(workspace, endpoints, step, omissions).await {
+            Err(StoreError::Refused(_)) => {}
+            result => return result,
+        }
+        for one in endpoints.chunks(1) {
+            let maintained = self.maintain_endpoints(workspace, one, step, omissions).await;
+            omissions.unless_damaged(maintained, || StorePart::Endpoint(workspace.clone(), one[0].0.clone()))?;
+        }
+        Ok(())
     }
 
     async fn maintain_endpoints(
@@ -298,6 +350,7 @@ impl RedisStore {
         workspace: &WorkspaceId,
         endpoints: &[(&EndpointId, Generations)],
         step: &mut MaintenanceStep,
+        omissions: &Omissions,
     ) -> Result<()> {
         if endpoints.is_empty() {
             return Ok(());
@@ -316,8 +369,20 @@ impl RedisStore {
             let now_ms = number(now_ms)?;
             last = MaintenanceStep::default();
             for ((endpoint, _), result) in endpoints.iter().zip(array(results)?) {
-                let [dropped, oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
-                    array_of(result)?;
+                let [dropped, state] = array_of(result)?;
+                let count = number(dropped)?;
+                if count > 0 {
+                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
+                    let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
+                    dropped.add_to(&mut step.dropped);
+                }
+                if !matches!(state, Value::Array(_)) {
+                    let part = StorePart::Endpoint(workspace.clone(), (*endpoint).clone());
+                    omissions.add(&part, &StoreError::Refused(string(state)?));
+                    continue;
+                }
+                let [oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
+                    array_of(state)?;
                 let may_send = number(may_send)? == 1;
                 if number(is_entitled)? == 1 {
                     step.served_workspaces.insert(workspace.clone());
@@ -326,12 +391,6 @@ impl RedisStore {
                 if footprint.total() > 0 {
                     let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
                     last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
-                }
-                let count = number(dropped)?;
-                if count > 0 {
-                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
-                    let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
-                    dropped.add_to(&mut step.dropped);
                 }
                 if number(is_warned)? == 1 {
                     step.expiring_certificates.push((workspace.clone(), (*endpoint).clone()));
@@ -361,30 +420,23 @@ impl RedisStore {
         Ok(())
     }
 
-    pub(super) async fn read_partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
-        let mut stats = PartitionStats::default();
-        let mut endpoints = BTreeMap::<EndpointStatus, u64>::new();
+    async fn read_partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
+        let mut stats = Vec::with_capacity(partitions.len());
         for partitions in self.call_groups(partitions, |partition| *partition) {
             let mut commands = Pipeline::with_capacity(partitions.len());
             for partition in partitions {
                 commands.cmd("HGETALL").arg(self.keys.partition(*partition));
             }
             for reply in self.connections.send_all(&commands).await? {
-                self.add_partition_stats(reply, &mut stats, &mut endpoints)?;
+                stats.push(self.parse_partition_stats(reply)?);
             }
         }
-        stats.endpoints = endpoints.into_iter().filter(|(_, count)| *count > 0).collect();
-        stats.held_events.sort();
-        Ok(stats)
+        Ok(stats.into_iter().sum())
     }
 
-    /// Adds the counters of a partition's hash.
-    fn add_partition_stats(
-        &self,
-        fields: Value,
-        stats: &mut PartitionStats,
-        endpoints: &mut BTreeMap<EndpointStatus, u64>,
-    ) -> Result<()> {
+    /// Reads the counters of a partition's hash.
+    pub(super) fn parse_partition_stats(&self, fields: Value) -> Result<PartitionStats> {
+        let mut stats = PartitionStats::default();
         let mut fields = array(fields)?.into_iter();
         while let (Some(field), Some(value)) = (fields.next(), fields.next()) {
             let field = string(field)?;
@@ -401,11 +453,11 @@ impl RedisStore {
                         (true, "enabled") => EndpointStatus::Enabled,
                         (true, _) => EndpointStatus::Disabled,
                     };
-                    *endpoints.entry(status).or_default() += number(value)?;
+                    add(&mut stats.endpoints, status, number(value)?);
                 }
             }
         }
-        Ok(())
+        Ok(stats)
     }
 }
 

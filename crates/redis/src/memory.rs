@@ -2,16 +2,18 @@
 
 use std::time::Duration;
 
-use futures_util::future::try_join_all;
+use futures_util::future::join_all;
 use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::report::{Footprint, NodeMemory};
+use recadero_core::decide::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
+use recadero_core::decide::memory_pressure::usage_permille;
+use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::connection::server_checks::{self, ServerInfo};
 use crate::connection::{Connection, store_error};
 use crate::keys::Keys;
-use crate::reply::{array_of, number, optional_string};
+use crate::reply::{array_of, bytes, number};
 use crate::schema::constants::MEMORY_REPORT_FIELD;
 
 /// An appender reads the memory again after this time, or after appending this part of the limit.
@@ -26,7 +28,25 @@ pub(super) fn usage(info: &ServerInfo, memory_max: Option<u64>) -> (u64, u64) {
     }
 }
 
-/// Reads the usage of each primary and the reports of its partitions. A report that cannot be read counts as missing.
+/// Reads the usage of all primaries that answer. Fails if none does.
+pub(super) async fn read_usage(connection: &Connection, memory_max: Option<u64>) -> Result<MemoryUsage> {
+    let primaries = connection.primaries();
+    let reads: Vec<_> =
+        primaries.iter().map(|primary| server_checks::memory_info_of(connection.clone(), primary)).collect();
+    let infos = answered(join_all(reads).await)?;
+    let is_incomplete = infos.len() < primaries.len();
+    // If one primary does not show its memory, that of the store is unknown.
+    let infos: Vec<ServerInfo> = infos.into_iter().collect::<Option<_>>().unwrap_or_default();
+    let nodes: Vec<(u64, u64)> = infos.iter().map(|info| usage(info, memory_max)).collect();
+    Ok(MemoryUsage {
+        used: nodes.iter().map(|(used, _)| used).sum(),
+        max: nodes.iter().map(|(_, max)| max).sum(),
+        fullest: nodes.into_iter().max_by_key(|(used, max)| usage_permille(*used, *max)).unwrap_or_default(),
+        is_incomplete,
+    })
+}
+
+/// Reads the usage of each primary that answers, and the reports of its partitions. Fails if none answers.
 pub(super) async fn read_nodes(
     connection: &mut Connection,
     keys: &Keys,
@@ -34,29 +54,63 @@ pub(super) async fn read_nodes(
     memory_max: Option<u64>,
 ) -> Result<Vec<NodeMemory>> {
     let hashes = keys.all_partitions(partitions);
-    let read_reports = async |hashes: &[String]| {
-        let mut commands = Pipeline::with_capacity(hashes.len());
-        for hash in hashes {
-            commands.cmd("HGET").arg(hash).arg(MEMORY_REPORT_FIELD);
-        }
-        connection.clone().send_all(&commands).await.map_err(store_error)
-    };
-    let groups = hashes.chunks(if spans_partitions { hashes.len() } else { 1 });
-    let reports: Vec<Value> = try_join_all(groups.map(read_reports)).await?.into_iter().flatten().collect();
-    let mut nodes = Vec::new();
+    let mut reads = Vec::new();
     for (_, of_node) in connection.by_primary(&hashes) {
-        let info = server_checks::memory_info_at(connection, of_node[0]).await?;
-        let mut node = NodeMemory { usage: info.map_or((0, 0), |it| usage(&it, memory_max)), partitions: Vec::new() };
-        for ((index, hash), report) in (0..).zip(&hashes).zip(&reports) {
-            // The names are in the order of their partitions.
-            if of_node.binary_search(&hash.as_str()).is_ok() {
-                let report = optional_string(report.clone())?.and_then(|json| serde_json::from_str(&json).ok());
-                node.partitions.push((Partition(index), report.unwrap_or_default()));
-            }
-        }
-        nodes.push(node);
+        // The names are in the order of their partitions.
+        let all = (0..).map(Partition).zip(hashes.iter().map(String::as_str));
+        let of_node: Vec<_> = all.filter(|(_, hash)| of_node.binary_search(hash).is_ok()).collect();
+        reads.push(read_node(connection.clone(), of_node, spans_partitions, memory_max));
     }
-    Ok(nodes)
+    answered(join_all(reads).await)
+}
+
+/// Reads a primary with these partitions and their hashes. Leaves out a partition whose hash is damaged.
+async fn read_node(
+    mut connection: Connection,
+    hashes: Vec<(Partition, &str)>,
+    spans_partitions: bool,
+    memory_max: Option<u64>,
+) -> Result<NodeMemory> {
+    let info = server_checks::memory_info_at(&mut connection, hashes[0].1).await?;
+    let usage = info.map_or((0, 0), |info| usage(&info, memory_max));
+    if spans_partitions {
+        match read_reports(connection.clone(), &hashes).await {
+            Err(StoreError::Refused(_)) => {}
+            reports => return Ok(NodeMemory { usage, partitions: reports? }),
+        }
+    }
+    let reads: Vec<_> = hashes.chunks(1).map(|one| read_reports(connection.clone(), one)).collect();
+    let mut partitions = Vec::new();
+    for reports in join_all(reads).await {
+        match reports {
+            // Maintenance reports the damage.
+            Err(StoreError::Refused(_)) => {}
+            reports => partitions.extend(reports?),
+        }
+    }
+    Ok(NodeMemory { usage, partitions })
+}
+
+/// A report that cannot be parsed counts as missing.
+async fn read_reports(
+    mut connection: Connection,
+    hashes: &[(Partition, &str)],
+) -> Result<Vec<(Partition, MemoryReport)>> {
+    let mut commands = Pipeline::with_capacity(hashes.len());
+    for (_, hash) in hashes {
+        commands.cmd("HGET").arg(hash).arg(MEMORY_REPORT_FIELD);
+    }
+    let replies = connection.send_all(&commands).await.map_err(store_error)?;
+    let parse = |reply| bytes(reply).ok().and_then(|json| serde_json::from_slice(&json).ok()).unwrap_or_default();
+    Ok(hashes.iter().map(|(partition, _)| *partition).zip(replies.into_iter().map(parse)).collect())
+}
+
+/// The replies of the primaries that have answered, or the first error if none has.
+fn answered<T>(results: Vec<Result<T>>) -> Result<Vec<T>> {
+    if results.iter().any(Result::is_ok) {
+        return Ok(results.into_iter().flatten().collect());
+    }
+    results.into_iter().collect()
 }
 
 /// Reads what `footprint_of` in `lua/include/footprint.lua` returns.

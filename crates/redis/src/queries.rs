@@ -9,6 +9,7 @@ use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::route::Routing;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::condition_counts::ConditionHour;
+use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{History, LogReach, first_seq};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
@@ -50,6 +51,15 @@ impl QueryStore for RedisStore {
         query: Option<&str>,
         limit: usize,
     ) -> Result<Vec<WorkspaceId>> {
+        self.readable_workspaces(seek, query, limit).await?.require_complete()
+    }
+
+    async fn readable_workspaces(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: Option<&str>,
+        limit: usize,
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
         let limit = limit.min(PAGE_ROWS_MAX);
         self.timed(StoreOperation::Workspaces, self.find_workspaces(seek, query, limit)).await
     }
@@ -59,6 +69,14 @@ impl QueryStore for RedisStore {
     }
 
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>> {
+        self.find_readable_endpoints(text, limit).await?.require_complete()
+    }
+
+    async fn find_readable_endpoints(
+        &self,
+        text: &str,
+        limit: usize,
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
         self.timed(StoreOperation::FindEndpoints, self.search_endpoints(text, limit.min(PAGE_ROWS_MAX))).await
     }
 
@@ -67,6 +85,10 @@ impl QueryStore for RedisStore {
     }
 
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>> {
+        self.find_readable_event(event).await?.require_complete()
+    }
+
+    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         self.timed(StoreOperation::FindEvent, self.search_event(event)).await
     }
 

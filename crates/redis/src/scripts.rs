@@ -156,6 +156,7 @@ includes!(
     "generations",
     "health",
     "kept",
+    "key_types",
     "lane_choice",
     "lane_state",
     "lease",

@@ -30,6 +30,15 @@ pub(super) async fn start(
             }
         }));
     }
+    if !connections.is_one_server() {
+        let connections = connections.clone();
+        tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
+            loop {
+                connections.connector().ping_primaries().await;
+                tokio::time::sleep(WATCH_EVERY).await;
+            }
+        }));
+    }
     if replication.is_some() || !connections.is_one_server() {
         look(&connections, replication.as_deref(), tries_wait).await;
         tokio::spawn(stop.clone().run_until_cancelled_owned(async move {

@@ -27,6 +27,8 @@ use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::trace::Traceparent;
 use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::store::StoreError;
+use recadero_core::store::damage::StorePart;
 use recadero_core::store::format::FORMAT_NEWEST;
 use tracing::{debug, error, info, trace, warn};
 use tracing_subscriber::Layer as _;
@@ -93,6 +95,8 @@ pub struct LogSink {
     schemas: LineLimiter<EventType>,
     priorities: LineLimiter<EventType>,
     unknown_rows: LineLimiter<&'static str>,
+    damaged: LineLimiter<StorePart>,
+    unreachable: LineLimiter<()>,
     no_workspaces: LineLimiter<()>,
     history_cuts: LineLimiter<()>,
     evicted_drops: LineLimiter<EndpointId>,
@@ -287,6 +291,7 @@ impl Sink for LogSink {
                 let Some(count) = self.unknown_rows.record(list, *count) else { return };
                 warn!(list, count, "rows of a later release are left out; upgrade this process");
             }
+            TelemetryEvent::PassedOver { work, part, error } => self.log_passed_over(work, part, error),
             TelemetryEvent::NoWorkspaces { events: 0 } => info!("the store has a workspace"),
             TelemetryEvent::NoWorkspaces { events } => {
                 let Some(count) = self.no_workspaces.record((), *events) else { return };
@@ -315,6 +320,7 @@ impl Sink for LogSink {
             | TelemetryEvent::Backlog { .. }
             | TelemetryEvent::Endpoints { .. }
             | TelemetryEvent::PacedEndpoints { .. }
+            | TelemetryEvent::Gauges { .. }
             | TelemetryEvent::Memory { .. }
             | TelemetryEvent::MemoryByKind { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {
@@ -326,6 +332,21 @@ impl Sink for LogSink {
 }
 
 impl LogSink {
+    /// Each damaged part has a line per minute. All that are unreachable share one, because they have one cause.
+    fn log_passed_over(&self, work: &str, part: &StorePart, error: &StoreError) {
+        let (partition, workspace, endpoint) = match part {
+            StorePart::Partition(partition) => (Some(partition.0), None, None),
+            StorePart::Workspace(workspace) => (None, Some(workspace.as_str()), None),
+            StorePart::Endpoint(workspace, endpoint) => (None, Some(workspace.as_str()), Some(endpoint.as_str())),
+        };
+        if matches!(error, StoreError::Refused(_)) {
+            let Some(count) = self.damaged.record(part.clone(), 1) else { return };
+            warn!(partition, workspace, endpoint, work, count, %error, "damaged data passed over");
+        } else if let Some(count) = self.unreachable.record((), 1) {
+            warn!(partition, workspace, endpoint, work, count, %error, "unreachable data passed over");
+        }
+    }
+
     /// Drops by a limit are warnings, because no user asked for them.
     fn log_drop(&self, event: &TelemetryEvent<'_>) {
         let TelemetryEvent::Dropped { reason, count, workspace, endpoint, event_id, traceparent } = event else {

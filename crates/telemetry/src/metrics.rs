@@ -385,6 +385,8 @@ impl Sink for Metrics {
             | TelemetryEvent::Durability { .. } => self.servers.record(event),
             TelemetryEvent::Format { .. }
             | TelemetryEvent::UnknownRows { .. }
+            | TelemetryEvent::PassedOver { .. }
+            | TelemetryEvent::Gauges { .. }
             | TelemetryEvent::NoWorkspaces { .. } => {
                 self.stored_data.record(event);
             }

@@ -70,6 +70,27 @@ groups:
             {{ $labels.instance }} cannot reach Redis, and other processes of {{ $labels.job }} can. They have taken
             over its work.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoreunreachablefromprocess
+      - alert: RecaderoStoreDamaged
+        # With 100,000 endpoints, maintenance comes to each only every few minutes.
+        expr: sum by (namespace, job) (increase(recadero_store_passed_over_total{job="recadero",reason="damaged"}[30m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Data in Redis is damaged.
+          description: >-
+            {{ $labels.job }} passes over an endpoint, a workspace or a partition that it cannot read. Its events may
+            be neither delivered nor expired. The log names it.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoredamaged
+      - alert: RecaderoStorePartlyUnreachable
+        # A failover ends before the alert fires.
+        expr: sum by (namespace, job) (increase(recadero_store_passed_over_total{job="recadero",reason="unreachable"}[3m])) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: A part of Redis cannot be reached.
+          description: >-
+            {{ $labels.job }} passes over the partitions of a node of the Cluster. Their workspaces get no deliveries,
+            and gauges and searches leave them out.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorepartlyunreachable
       - alert: RecaderoDurabilityDegraded
         expr: max by (namespace, job, reason) (recadero_durability_degraded{job="recadero"}) > 0
         for: 5m

@@ -9,11 +9,12 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Endpoint;
+use recadero_core::store::{PAGE_ROWS_MAX, StoreError};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -85,10 +86,12 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
         Some("paused") => Some(EndpointStatus::Paused),
         Some(_) => return Err(invalid("status", "must be enabled, disabled or paused")),
     };
+    let omissions = Omissions::new(&api.telemetry, "search");
     let found = match params.get("query") {
-        Some(query) => api.store.find_endpoints(query, PAGE_ROWS_MAX).await?,
+        Some(query) => omissions.take(api.store.find_readable_endpoints(query, PAGE_ROWS_MAX).await?),
         None => {
             let overview = api.store.overview(PAGE_ROWS_MAX).await?;
+            omissions.include(overview.is_incomplete);
             match order {
                 Order::Failing => [overview.suspect, overview.disabled].concat(),
                 Order::Backlog => overview.largest,
@@ -96,7 +99,7 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
             }
         }
     };
-    let mut endpoints = api.read_endpoints(&found).await?;
+    let mut endpoints = api.readable_endpoints(&found, &omissions).await;
     endpoints.retain(|(_, endpoint)| status.is_none_or(|status| endpoint.status() == status));
     match order {
         Order::Failing => {}
@@ -104,7 +107,8 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
         Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| endpoint.oldest_ms.unwrap_or(u64::MAX)),
     }
     let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &api) };
-    Ok(Json(Page { data: endpoints.into_iter().take(params.limit()?).map(view).collect(), next_cursor: None }))
+    let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
+    Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
 }
 
 impl Api {
@@ -113,6 +117,17 @@ impl Api {
         &self,
         wanted: &[(WorkspaceId, EndpointId)],
     ) -> Result<Vec<(WorkspaceId, Endpoint)>, Problem> {
+        let omissions = Omissions::new(&self.telemetry, "search");
+        let endpoints = self.readable_endpoints(wanted, &omissions).await;
+        Ok(omissions.finish(endpoints).require_complete()?)
+    }
+
+    /// Like [`Self::read_endpoints`], but passes over those that cannot be read.
+    pub async fn readable_endpoints(
+        &self,
+        wanted: &[(WorkspaceId, EndpointId)],
+        omissions: &Omissions,
+    ) -> Vec<(WorkspaceId, Endpoint)> {
         let mut by_workspace = BTreeMap::<&WorkspaceId, Vec<EndpointId>>::new();
         for (workspace, endpoint) in wanted {
             let endpoints = by_workspace.entry(workspace).or_default();
@@ -121,14 +136,38 @@ impl Api {
             }
         }
         let read = async |(workspace, ids): (&WorkspaceId, Vec<EndpointId>)| {
-            let endpoints = self.store.endpoints_among(workspace, &ids).await?;
+            let endpoints = self.readable_among(workspace, &ids, omissions).await;
             let keyed = endpoints.into_iter().map(|endpoint| ((workspace.clone(), endpoint.id.clone()), endpoint));
-            Ok::<_, Problem>(keyed.collect::<Vec<_>>())
+            keyed.collect::<Vec<_>>()
         };
-        let endpoints: Vec<Vec<_>> =
-            stream::iter(by_workspace).map(read).buffered(CONCURRENT_READS).try_collect().await?;
+        let endpoints: Vec<Vec<_>> = stream::iter(by_workspace).map(read).buffered(CONCURRENT_READS).collect().await;
         let mut endpoints: BTreeMap<_, _> = endpoints.into_iter().flatten().collect();
         let in_order = wanted.iter().filter_map(|key| endpoints.remove_entry(key));
-        Ok(in_order.map(|((workspace, _), endpoint)| (workspace, endpoint)).collect())
+        in_order.map(|((workspace, _), endpoint)| (workspace, endpoint)).collect()
+    }
+
+    /// Reads endpoints of a workspace. If the store refuses that, each is read by itself.
+    async fn readable_among(
+        &self,
+        workspace: &WorkspaceId,
+        ids: &[EndpointId],
+        omissions: &Omissions,
+    ) -> Vec<Endpoint> {
+        let result = self.store.endpoints_among(workspace, ids).await;
+        if !matches!(result, Err(StoreError::Refused(_))) {
+            return omissions.unless_failed(result, || StorePart::Workspace(workspace.clone())).unwrap_or_default();
+        }
+        let mut endpoints = Vec::new();
+        for id in ids {
+            let part = || StorePart::Endpoint(workspace.clone(), id.clone());
+            match omissions.unless_damaged(self.store.endpoint(workspace, id).await, part) {
+                Ok(endpoint) => endpoints.extend(endpoint.flatten()),
+                Err(error) => {
+                    omissions.add(&StorePart::Workspace(workspace.clone()), &error);
+                    break;
+                }
+            }
+        }
+        endpoints
     }
 }

@@ -12,17 +12,18 @@ use axum::Router;
 use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::damage::Omissions;
 use recadero_core::store::records::{Attempt, Endpoint};
 
 use self::selection::{Count, Criterion, Selection, SelectionLink};
-use super::workspace_link::WorkspaceLink;
+use super::workspace_link::{WorkspaceLink, readable_record};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::webhooks::state::{State, StateWithCause};
@@ -55,6 +56,8 @@ struct NeedsAttention {
     figures: [Figure; 6],
     /// Whether no webhook needs attention.
     is_all_well: bool,
+    /// Whether a part of the store was passed over.
+    is_incomplete: bool,
     path: String,
     selection: Selection,
     /// How many webhooks have the same cause or host, with the title of each group.
@@ -116,9 +119,11 @@ async fn needs_attention(
     let (texts, selection) = (page.texts, Selection::of(&params));
     let path = format!("{}/trouble", page.base());
     let overview = api.store.overview(LIST_MAX).await?;
-    let mut disabled = api.read_endpoints(&overview.disabled).await?;
+    let omissions = Omissions::new(&api.telemetry, "search");
+    omissions.include(overview.is_incomplete);
+    let mut disabled = api.readable_endpoints(&overview.disabled, &omissions).await;
     disabled.retain(|(_, endpoint)| endpoint.disabled.is_some());
-    let mut failing = api.read_endpoints(&overview.suspect).await?;
+    let mut failing = api.readable_endpoints(&overview.suspect, &omissions).await;
     failing.retain(|(_, endpoint)| endpoint.disabled.is_none());
     let oldest_ms = disabled.iter().chain(&failing).filter_map(|(_, endpoint)| endpoint.oldest_ms).min();
     let oldest = oldest_ms.map_or(texts.terms.none.to_owned(), |at_ms| Age::new(at_ms, api.now_ms()).text());
@@ -145,19 +150,19 @@ async fn needs_attention(
     ];
     failing.retain(|(_, endpoint)| selection.has_list(FAILING) && selection.matches(endpoint));
     disabled.retain(|(_, endpoint)| selection.has_list(DISABLED) && selection.matches(endpoint));
-    let workspaces = workspaces(&api, &page, &failing, &disabled).await?;
+    let workspaces = workspaces(&api, &page, &failing, &disabled, &omissions).await;
     let mut lists = vec![
         List {
             id: FAILING,
             title: texts.attention.failing_list,
             empty: texts.attention.none_failing,
-            rows: rows(&api, &page, failing).await?,
+            rows: rows(&api, &page, failing, &omissions).await,
         },
         List {
             id: DISABLED,
             title: texts.attention.disabled_list,
             empty: texts.attention.none_disabled,
-            rows: rows(&api, &page, disabled).await?,
+            rows: rows(&api, &page, disabled, &omissions).await,
         },
     ];
     lists.retain(|list| selection.has_list(list.id));
@@ -168,6 +173,7 @@ async fn needs_attention(
         texts,
         figures,
         is_all_well,
+        is_incomplete: omissions.is_incomplete(),
         path,
         selection,
         groups,
@@ -184,7 +190,8 @@ async fn workspaces(
     page: &Page,
     failing: &[(WorkspaceId, Endpoint)],
     disabled: &[(WorkspaceId, Endpoint)],
-) -> Result<Vec<WorkspaceRow>, Problem> {
+    omissions: &Omissions,
+) -> Vec<WorkspaceRow> {
     let mut found = BTreeMap::<&WorkspaceId, (usize, usize, u64)>::new();
     for (workspace, endpoint) in failing {
         let (failing, _, queued) = found.entry(workspace).or_default();
@@ -195,26 +202,35 @@ async fn workspaces(
         (*disabled, *queued) = (*disabled + 1, *queued + endpoint.backlog_events);
     }
     let read = async |(id, (failing, disabled, queued)): (&WorkspaceId, (usize, usize, u64))| {
-        let record = api.store.workspace(id).await?.unwrap_or_default();
-        Ok::<_, Problem>(WorkspaceRow {
+        let record = readable_record(api, id, omissions).await;
+        WorkspaceRow {
             link: WorkspaceLink::new(page, id, &record),
             plan: if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan },
             notified: record.notify.join(", "),
             failing,
             disabled,
             queued,
-        })
+        }
     };
-    let mut rows: Vec<_> = stream::iter(found).map(read).buffered(CONCURRENT_READS).try_collect().await?;
+    let mut rows: Vec<_> = stream::iter(found).map(read).buffered(CONCURRENT_READS).collect().await;
     rows.sort_by_key(|row: &WorkspaceRow| std::cmp::Reverse(row.failing + row.disabled));
-    Ok(rows)
+    rows
 }
 
-async fn rows(api: &Api, page: &Page, endpoints: Vec<(WorkspaceId, Endpoint)>) -> Result<Vec<Row>, Problem> {
-    stream::iter(endpoints).map(|endpoint| row(api, page, endpoint)).buffered(CONCURRENT_READS).try_collect().await
+async fn rows(api: &Api, page: &Page, endpoints: Vec<(WorkspaceId, Endpoint)>, omissions: &Omissions) -> Vec<Row> {
+    let rows = stream::iter(endpoints).map(|endpoint| row(api, page, endpoint, omissions));
+    let rows: Vec<_> = rows.buffered(CONCURRENT_READS).collect().await;
+    // The log has the cause of a problem.
+    omissions.include(rows.iter().any(Result::is_err));
+    rows.into_iter().flatten().collect()
 }
 
-async fn row(api: &Api, page: &Page, (workspace, endpoint): (WorkspaceId, Endpoint)) -> Result<Row, Problem> {
+async fn row(
+    api: &Api,
+    page: &Page,
+    (workspace, endpoint): (WorkspaceId, Endpoint),
+    omissions: &Omissions,
+) -> Result<Row, Problem> {
     let texts = page.texts;
     let state = State::find(api, &workspace, &endpoint).await?;
     let last_error = endpoint.last_attempt.as_ref().filter(|last| last.row.outcome != Outcome::Delivered);
@@ -226,7 +242,7 @@ async fn row(api: &Api, page: &Page, (workspace, endpoint): (WorkspaceId, Endpoi
     Ok(Row {
         path: format!("{workspace_path}/endpoints/{}", endpoint.id),
         name: WebhookName::of(&endpoint.config),
-        workspace: WorkspaceLink::find(api, page, &workspace).await?,
+        workspace: WorkspaceLink::find(api, page, &workspace, omissions).await,
         state: StateWithCause::new(api, texts, state, &endpoint),
         notices: owner::notices(api, texts, &workspace, &endpoint).await?,
         last_error: last_error.map(|last| (result::label(texts, &last.row, api.policy.timeout), Timestamp(last.at_ms))),

@@ -10,7 +10,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use recadero_api::attempts::Filter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
@@ -18,10 +18,12 @@ use recadero_api::{Api, Problem};
 use recadero_core::decide::batch::BatchId;
 use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::decide::search_text::SearchText;
+use recadero_core::store::StoreError;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::search::{Found, Search};
 
-use super::workspace_link::WorkspaceLink;
+use super::workspace_link::{WorkspaceLink, readable_record};
 use crate::events::attempt_summary::path_segment;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
@@ -52,6 +54,8 @@ struct Results {
     searched: Option<String>,
     /// The URL of the next step, if there are workspaces left to search.
     further: Option<String>,
+    /// Whether a part of the store was passed over.
+    is_incomplete: bool,
 }
 
 /// What the logs of a workspace have on an id.
@@ -84,8 +88,10 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
     let query = params.get("query").unwrap_or_default().trim().to_owned();
     let (texts, after) = (page.texts, params.get("after").and_then(WorkspaceId::parse));
+    let omissions = Omissions::new(&api.telemetry, "search");
+    // Any word can be the id of a workspace whose partition fails.
     if let Some(id) = WorkspaceId::parse(&query)
-        && exists(&api, &id).await?
+        && omissions.unless_failed(exists(&api, &id).await, || StorePart::Workspace(id.clone())) == Some(true)
     {
         return Ok(page.context.redirect(&format!("/workspaces/{id}")));
     }
@@ -94,14 +100,17 @@ async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Param
         Some(text) => api.store.search(&Search { after, ..Search::new(text, RESULTS_MAX) }).await?,
         None => Found::default(),
     };
+    omissions.include(found.is_incomplete);
     let LogResults { mut webhooks, searched } =
-        if is_first_step { find_event(&api, texts, &query).await? } else { LogResults::default() };
-    let endpoints = api.read_endpoints(&found.endpoints).await?;
+        if is_first_step { find_event(&api, texts, &query, &omissions).await? } else { LogResults::default() };
+    let endpoints = api.readable_endpoints(&found.endpoints, &omissions).await;
     webhooks.extend(endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)));
     if is_first_step && found.workspaces.is_empty() {
         let path = match &*webhooks {
-            [] => path_within_workspace(&api, &query).await?,
-            [only] if searched.is_none() && found.next.is_none() => Some(only.path.clone()),
+            [] => path_within_workspace(&api, &query, &omissions).await,
+            [only] if searched.is_none() && found.next.is_none() && !omissions.is_incomplete() => {
+                Some(only.path.clone())
+            }
             _ => None,
         };
         if let Some(path) = path {
@@ -109,33 +118,42 @@ async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Param
         }
     }
     let with_addresses = async |id: WorkspaceId| {
-        let record = api.store.workspace(&id).await?.unwrap_or_default();
-        Ok::<_, Problem>((WorkspaceLink::new(&page, &id, &record), record.notify.join(", ")))
+        let record = readable_record(&api, &id, &omissions).await;
+        (WorkspaceLink::new(&page, &id, &record), record.notify.join(", "))
     };
     let with_workspace = async |webhook: Webhook| {
-        let workspace = WorkspaceLink::find(&api, &page, &webhook.workspace).await?;
-        Ok::<_, Problem>((webhook, workspace))
+        let workspace = WorkspaceLink::find(&api, &page, &webhook.workspace, &omissions).await;
+        (webhook, workspace)
     };
-    let workspaces =
-        stream::iter(found.workspaces).map(with_addresses).buffered(CONCURRENT_READS).try_collect().await?;
-    let webhooks = stream::iter(webhooks).map(with_workspace).buffered(CONCURRENT_READS).try_collect().await?;
+    let workspaces = stream::iter(found.workspaces).map(with_addresses).buffered(CONCURRENT_READS).collect().await;
+    let webhooks = stream::iter(webhooks).map(with_workspace).buffered(CONCURRENT_READS).collect().await;
     let further = found.next.map(|after| url_query([("query", &*query), ("after", after.as_str())]));
     let further = further.map(|step| format!("{}/search?{step}", page.base()));
     let breadcrumbs = vec![Breadcrumb::current(texts.search.title)];
-    Ok(show(&Results { page, breadcrumbs, texts, query, workspaces, webhooks, searched, further }))
+    Ok(show(&Results {
+        page,
+        breadcrumbs,
+        texts,
+        query,
+        workspaces,
+        webhooks,
+        searched,
+        further,
+        is_incomplete: omissions.is_incomplete(),
+    }))
 }
 
 /// Whether a workspace was set or has endpoints.
-async fn exists(api: &Api, workspace: &WorkspaceId) -> Result<bool, Problem> {
+async fn exists(api: &Api, workspace: &WorkspaceId) -> Result<bool, StoreError> {
     Ok(api.store.workspace(workspace).await?.is_some() || !api.store.routing(workspace).await?.routes.is_empty())
 }
 
 /// The pages of an event at each webhook that has a record of it.
-async fn find_event(api: &Api, texts: &Texts, query: &str) -> Result<LogResults, Problem> {
+async fn find_event(api: &Api, texts: &Texts, query: &str, omissions: &Omissions) -> Result<LogResults, Problem> {
     let mut found = LogResults::default();
     let Some(event) = EventId::parse(query) else { return Ok(found) };
-    for workspace in api.store.find_event(&event).await?.into_iter().take(WORKSPACES_MAX) {
-        let LogResults { webhooks, searched } = find_in_logs(api, texts, &workspace, query).await?;
+    for workspace in omissions.take(api.store.find_readable_event(&event).await?).into_iter().take(WORKSPACES_MAX) {
+        let LogResults { webhooks, searched } = search_logs(api, texts, &workspace, query, omissions).await;
         found.webhooks.extend(webhooks);
         found.searched = found.searched.or(searched);
     }
@@ -143,30 +161,42 @@ async fn find_event(api: &Api, texts: &Texts, query: &str) -> Result<LogResults,
 }
 
 /// The path of the search within a workspace, for a workspace's id that is followed by a space and another id.
-async fn path_within_workspace(api: &Api, query: &str) -> Result<Option<String>, Problem> {
-    let Some((workspace, id)) = query.split_once(' ') else { return Ok(None) };
-    let Some(workspace) = WorkspaceId::parse(workspace) else { return Ok(None) };
+async fn path_within_workspace(api: &Api, query: &str, omissions: &Omissions) -> Option<String> {
+    let (workspace, id) = query.split_once(' ')?;
+    let workspace = WorkspaceId::parse(workspace)?;
     let query = url_query([("query", id.trim())]);
-    let is_known = api.store.workspace(&workspace).await?.is_some();
-    Ok(is_known.then(|| format!("/workspaces/{workspace}?{query}")))
+    let record =
+        omissions.unless_failed(api.store.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
+    record.map(|_| format!("/workspaces/{workspace}?{query}"))
 }
 
 /// Searches the logs of a workspace for the id of an event or a contact.
-pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str) -> Result<LogResults, Problem> {
-    let endpoints = api.store.endpoints(workspace).await?;
-    let count = endpoints.len();
-    let find = async |endpoint: Endpoint| {
-        let page = find_in_log(api, workspace, &endpoint, id).await?;
+pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str) -> LogResults {
+    let omissions = Omissions::new(&api.telemetry, "search");
+    let mut results = search_logs(api, texts, workspace, id, &omissions).await;
+    if omissions.is_incomplete() {
+        results.searched = Some(texts.search.is_incomplete.to_owned());
+    }
+    results
+}
+
+async fn search_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str, omissions: &Omissions) -> LogResults {
+    let routing =
+        omissions.unless_failed(api.store.routing(workspace).await, || StorePart::Workspace(workspace.clone()));
+    let Some(routing) = routing else { return LogResults::default() };
+    let count = routing.routes.len();
+    let routes = routing.routes.iter().take(ENDPOINTS_MAX);
+    let wanted: Vec<_> = routes.map(|route| (workspace.clone(), route.endpoint.clone())).collect();
+    let find = async |(_, endpoint): (WorkspaceId, Endpoint)| {
+        // The log has the cause of a problem.
+        let page = find_in_log(api, workspace, &endpoint, id).await.inspect_err(|_| omissions.include(true)).ok()??;
         let webhook = Webhook::of(workspace, &endpoint);
-        Ok::<_, Problem>(page.map(|page| Webhook { path: webhook.path.clone() + &page, ..webhook }))
+        Some(Webhook { path: webhook.path.clone() + &page, ..webhook })
     };
-    let found: Vec<_> = stream::iter(endpoints.into_iter().take(ENDPOINTS_MAX))
-        .map(find)
-        .buffered(CONCURRENT_READS)
-        .try_collect()
-        .await?;
+    let endpoints = api.readable_endpoints(&wanted, omissions).await;
+    let found: Vec<_> = stream::iter(endpoints).map(find).buffered(CONCURRENT_READS).collect().await;
     let searched = (count > ENDPOINTS_MAX).then(|| (texts.search.searched)(ENDPOINTS_MAX, count));
-    Ok(LogResults { webhooks: found.into_iter().flatten().collect(), searched })
+    LogResults { webhooks: found.into_iter().flatten().collect(), searched }
 }
 
 /// The page of the event with this id, or the log of the batch or contact with it. The path is that below the webhook's.

@@ -2,8 +2,9 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::{Api, Problem};
+use recadero_api::Api;
 use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Workspace;
 
 use crate::frame::page::Page;
@@ -27,7 +28,13 @@ impl WorkspaceLink {
         Self { path: format!("{}/workspaces/{id}", page.base()), id: id.clone(), name }
     }
 
-    pub async fn find(api: &Api, page: &Page, id: &WorkspaceId) -> Result<Self, Problem> {
-        Ok(Self::new(page, id, &api.store.workspace(id).await?.unwrap_or_default()))
+    pub async fn find(api: &Api, page: &Page, id: &WorkspaceId, omissions: &Omissions) -> Self {
+        Self::new(page, id, &readable_record(api, id, omissions).await)
     }
+}
+
+/// The record of a workspace. It is empty if it was never set or cannot be read.
+pub async fn readable_record(api: &Api, id: &WorkspaceId, omissions: &Omissions) -> Workspace {
+    let record = omissions.unless_failed(api.store.workspace(id).await, || StorePart::Workspace(id.clone()));
+    record.flatten().unwrap_or_default()
 }

@@ -8,13 +8,15 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::{StreamExt, stream};
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::search_text::SearchText;
+use recadero_core::store::StoreError;
+use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::search::Search;
 use recadero_core::store::seek::Seek;
 
@@ -42,6 +44,8 @@ struct Workspaces {
     query: String,
     rows: Vec<Row>,
     links: PageLinks,
+    /// Whether a part of the store was passed over.
+    is_incomplete: bool,
 }
 
 struct Row {
@@ -67,14 +71,19 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let href =
         |cursor: &str| format!("{}/workspaces?{}", page.base(), url_query([("query", &*query), ("cursor", cursor)]));
     let seek = list_page::seek(&params, WorkspaceId::parse)?;
-    let ids = matching(&api, seek.as_ref(), query.trim()).await?;
+    let omissions = Omissions::new(&api.telemetry, "search");
+    let ids = matching(&api, seek.as_ref(), query.trim(), &omissions).await?;
     let Some(list) = ListPage::new(&seek, ids, PAGE_ROWS, ToString::to_string) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let rows = stream::iter(list.rows).map(|id| row(&api, &page, id)).buffered(CONCURRENT_READS).try_collect().await?;
+    let read = async |id: WorkspaceId| {
+        omissions.unless_failed(row(&api, &page, &id).await, || StorePart::Workspace(id.clone()))
+    };
+    let rows: Vec<_> = stream::iter(list.rows).map(read).buffered(CONCURRENT_READS).collect().await;
+    let rows = rows.into_iter().flatten().collect();
     let breadcrumbs = vec![Breadcrumb::current(texts.workspaces.title)];
-    Ok(show(&Workspaces { page, breadcrumbs, texts, query, rows, links }))
+    Ok(show(&Workspaces { page, breadcrumbs, texts, query, rows, links, is_incomplete: omissions.is_incomplete() }))
 }
 
 async fn confirm_revoke(page: Page, _: Admin, WorkspacePath(workspace): WorkspacePath) -> Response {
@@ -103,24 +112,32 @@ async fn revoke(
 }
 
 /// The workspaces of a page, and one more. Names and addresses are matched in one step of a search, ids in all workspaces.
-async fn matching(api: &Api, seek: Seek<&WorkspaceId>, query: &str) -> Result<Vec<WorkspaceId>, Problem> {
-    let Some(text) = SearchText::new(query) else { return Ok(api.store.workspaces(seek, None, PAGE_ROWS + 1).await?) };
+async fn matching(
+    api: &Api,
+    seek: Seek<&WorkspaceId>,
+    query: &str,
+    omissions: &Omissions,
+) -> Result<Vec<WorkspaceId>, Problem> {
+    let Some(text) = SearchText::new(query) else {
+        return Ok(omissions.take(api.store.readable_workspaces(seek, None, PAGE_ROWS + 1).await?));
+    };
     let found = api.store.search(&Search { has_endpoints: false, ..Search::new(text, usize::MAX) }).await?;
+    omissions.include(found.is_incomplete);
     let mut ids = BTreeSet::from_iter(found.workspaces);
     if found.next.is_some() {
-        ids.extend(api.store.workspaces(seek, Some(query), PAGE_ROWS + 1).await?);
+        ids.extend(omissions.take(api.store.readable_workspaces(seek, Some(query), PAGE_ROWS + 1).await?));
     }
     Ok(seek.select(ids.iter(), PAGE_ROWS + 1, Ord::cmp).into_iter().cloned().collect())
 }
 
-async fn row(api: &Api, page: &Page, id: WorkspaceId) -> Result<Row, Problem> {
-    let record = api.store.workspace(&id).await?;
+async fn row(api: &Api, page: &Page, id: &WorkspaceId) -> Result<Row, StoreError> {
+    let record = api.store.workspace(id).await?;
     // The routing table lists the endpoints, so they need not be read to count them.
-    let endpoints = api.store.routing(&id).await?.routes.len();
+    let endpoints = api.store.routing(id).await?.routes.len();
     let is_entitled = api.policy.plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str()));
     let is_set = record.is_some();
     let record = record.unwrap_or_default();
-    let link = WorkspaceLink::new(page, &id, &record);
+    let link = WorkspaceLink::new(page, id, &record);
     let plan = if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan };
     Ok(Row { link, plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
 }

@@ -88,6 +88,8 @@ pub struct Search {
     /// The search has reached a bound, and can be continued.
     pub is_partial: Text,
     pub further: Text,
+    /// A part of the store was passed over.
+    pub is_incomplete: Text,
     /// Followed by webhooks.
     pub in_logs: Text,
     /// The link that searches for these events.

@@ -134,7 +134,7 @@ async fn list(
     match selection.text.trim() {
         "" => {}
         id if matches == 0 || params.get("logs").is_some() => {
-            found_in_logs = search::find_in_logs(&api, texts, &workspace, id).await?;
+            found_in_logs = search::find_in_logs(&api, texts, &workspace, id).await;
         }
         _ => log_search = Some(href(selection.sort, "") + "&logs=1"),
     }

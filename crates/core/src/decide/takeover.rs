@@ -29,6 +29,8 @@ pub struct StoreAvailability {
     last_reply_at: Option<Duration>,
     /// When each partition last had due lanes, on the clock of its server.
     polled_at_ms: BTreeMap<Partition, u64>,
+    /// When each partition last failed while others answered.
+    failed_at: BTreeMap<Partition, Duration>,
 }
 
 impl StoreAvailability {
@@ -40,6 +42,11 @@ impl StoreAvailability {
         self.last_reply_at = Some(now);
     }
 
+    /// Records that a partition has failed while others have answered. Only its own lanes wait for their holders.
+    pub fn record_failure(&mut self, partition: Partition, now: Duration) {
+        self.failed_at.insert(partition, now);
+    }
+
     /// Records that a poll has found due lanes in a partition, at this time of the store.
     pub fn record_due_lanes(&mut self, partition: Partition, at_ms: u64) {
         self.polled_at_ms.insert(partition, at_ms);
@@ -47,7 +54,8 @@ impl StoreAvailability {
 
     /// A claim may take over leases that had ended by this time of the store. It is 0 if none may be taken over.
     pub fn takeover_until_ms(&self, partition: Partition, now: Duration) -> u64 {
-        match self.may_take_over(now) {
+        let has_failed = self.failed_at.get(&partition).is_some_and(|at| now.saturating_sub(*at) <= COMMIT_WITHIN);
+        match self.may_take_over(now) && !has_failed {
             true => self.polled_at_ms.get(&partition).copied().unwrap_or(0),
             false => 0,
         }
@@ -87,6 +95,17 @@ mod tests {
         assert!(!may_take_over(&[0, 5, 10], 16));
         assert!(!may_take_over(&[0, 5, 10, 16, 20], 20));
         assert!(may_take_over(&[0, 5, 10, 16, 20, 23], 23));
+    }
+
+    #[test]
+    fn a_partition_that_fails_delays_only_its_own_takeovers() {
+        let (mut availability, seconds) = (StoreAvailability::default(), Duration::from_secs);
+        [0, 4, 8].into_iter().for_each(|second| availability.record_reply(seconds(second)));
+        [1, 2].into_iter().for_each(|index| availability.record_due_lanes(Partition(index), 5_000));
+        availability.record_failure(Partition(1), seconds(4));
+        assert_eq!(availability.takeover_until_ms(Partition(1), seconds(8)), 0);
+        assert_eq!(availability.takeover_until_ms(Partition(2), seconds(8)), 5_000);
+        assert_eq!(availability.takeover_until_ms(Partition(1), seconds(12)), 5_000);
     }
 
     #[test]

@@ -16,6 +16,8 @@ use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use crate::decide::memory_pressure::report::Footprint;
 use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::decide::subscription::SkipReason;
+use crate::store::StoreError;
+use crate::store::damage::StorePart;
 use crate::store::format::MigrationStep;
 
 /// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
@@ -305,6 +307,10 @@ pub enum TelemetryEvent<'a> {
     Format { format: u64, pending: Option<MigrationStep> },
     /// Rows were left out of a list, because they have a reason, an action or a channel that this release does not know.
     UnknownRows { list: &'static str, count: u64 },
+    /// A part of the store has failed, and work that covers many workspaces has continued without it.
+    PassedOver { work: &'static str, part: &'a StorePart, error: &'a StoreError },
+    /// Whether the gauges of backlogs, endpoints and memory lack a part of the store that was passed over.
+    Gauges { is_incomplete: bool },
     /// Events were acknowledged as unmatched while the store had no workspace at all. With 0 events, it has one again.
     NoWorkspaces { events: u64 },
     /// Writes to the store continue without a replica, or are confirmed by all replicas again.

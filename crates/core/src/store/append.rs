@@ -187,6 +187,8 @@ pub struct MemoryUsage {
     pub max: u64,
     /// The memory that the node nearest to its limit uses, and its limit; 0 if there is no limit.
     pub fullest: (u64, u64),
+    /// Whether a node has not answered. The other values leave it out.
+    pub is_incomplete: bool,
 }
 
 /// What an append did with an event.

@@ -1,6 +1,7 @@
 //! Maintenance of partitions, and what operators see of them.
 
 use std::collections::BTreeSet;
+use std::iter::Sum;
 
 use async_trait::async_trait;
 
@@ -29,6 +30,8 @@ pub trait MaintenanceStore: Send + Sync {
     /// - Releases and purges that were interrupted are completed.
     /// - The lanes of a lane generation that has ended are deleted, once their last commits can no longer be repeated
     ///   and newer lanes keep enough payloads.
+    ///
+    /// An endpoint or workspace that is damaged is [passed over](super::damage).
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 
     /// Deletes about `bytes` bytes of an endpoint's event bodies to relieve memory pressure, in one bounded step.
@@ -71,7 +74,8 @@ pub trait MaintenanceStore: Send + Sync {
         Ok(())
     }
 
-    /// Returns each node with its memory usage and the reports of its partitions.
+    /// Returns each node with its memory usage and the reports of its partitions. A node that is down is left out, and so
+    /// is a partition that is too damaged to have a report.
     async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
         Ok(Vec::new())
     }
@@ -106,6 +110,8 @@ pub struct MaintenanceStep {
     pub ids_bytes: u64,
     /// The workspaces of this step that have an endpoint, and a plan with webhooks.
     pub served_workspaces: BTreeSet<WorkspaceId>,
+    /// Whether something was passed over. The other values leave it out.
+    pub is_incomplete: bool,
 }
 
 /// The result of a cut of history.
@@ -147,4 +153,27 @@ pub struct PartitionStats {
     pub suppressed_notices: u64,
     /// The number of endpoints by status. A status without endpoints is missing.
     pub endpoints: Vec<(EndpointStatus, u64)>,
+}
+
+impl Sum for PartitionStats {
+    fn sum<I: Iterator<Item = Self>>(parts: I) -> Self {
+        let mut sum = Self::default();
+        for part in parts {
+            sum.backlog_events += part.backlog_events;
+            sum.suppressed_notices += part.suppressed_notices;
+            add_counts(&mut sum.held_events, part.held_events);
+            add_counts(&mut sum.endpoints, part.endpoints);
+        }
+        sum
+    }
+}
+
+/// Adds counts by status, and keeps them sorted.
+fn add_counts(sums: &mut Vec<(EndpointStatus, u64)>, counts: Vec<(EndpointStatus, u64)>) {
+    for (status, count) in counts.into_iter().filter(|(_, count)| *count > 0) {
+        match sums.binary_search_by_key(&status, |(known, _)| *known) {
+            Ok(at) => sums[at].1 += count,
+            Err(at) => sums.insert(at, (status, count)),
+        }
+    }
 }

@@ -24,6 +24,8 @@ pub struct Overview {
     pub largest: Vec<(WorkspaceId, EndpointId)>,
     /// Endpoints with events in their lanes, those with the oldest event first, as of their last maintenance.
     pub oldest: Vec<(WorkspaceId, EndpointId)>,
+    /// Whether a partition was [passed over](super::damage).
+    pub is_incomplete: bool,
 }
 
 impl Overview {

@@ -5,6 +5,7 @@ use std::ops::Range;
 use async_trait::async_trait;
 
 use super::condition_counts::ConditionHour;
+use super::damage::Readable;
 use super::history::{History, LogReach};
 use super::overview::Overview;
 use super::queue_place::LocatedEvent;
@@ -29,6 +30,16 @@ pub trait QueryStore: Send + Sync {
     async fn workspaces(&self, seek: Seek<&WorkspaceId>, query: Option<&str>, limit: usize)
     -> Result<Vec<WorkspaceId>>;
 
+    /// Like [`Self::workspaces`], but [passes over](super::damage) partitions that fail.
+    async fn readable_workspaces(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: Option<&str>,
+        limit: usize,
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.workspaces(seek, query, limit).await.map(Readable::complete)
+    }
+
     /// Returns the counters of the whole store, and lists of endpoints that need attention, with at most `limit` each.
     /// Endpoints that were deleted or enabled a moment ago may still be listed.
     async fn overview(&self, limit: usize) -> Result<Overview>;
@@ -36,6 +47,15 @@ pub trait QueryStore: Send + Sync {
     /// Finds at most `limit` endpoints that have this id, or whose URL contains the text, in no particular order. It
     /// reads the configurations of all endpoints.
     async fn find_endpoints(&self, text: &str, limit: usize) -> Result<Vec<(WorkspaceId, EndpointId)>>;
+
+    /// Like [`Self::find_endpoints`], but passes over the parts of the store that fail.
+    async fn find_readable_endpoints(
+        &self,
+        text: &str,
+        limit: usize,
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
+        self.find_endpoints(text, limit).await.map(Readable::complete)
+    }
 
     /// Runs one step of a [search](super::search) through the workspaces that were set or have endpoints. The default
     /// is for a store that has no search, and refuses.
@@ -45,6 +65,11 @@ pub trait QueryStore: Send + Sync {
 
     /// Finds the workspaces that received an event with this id within the dedupe window, in no particular order.
     async fn find_event(&self, event: &EventId) -> Result<Vec<WorkspaceId>>;
+
+    /// Like [`Self::find_event`], but passes over partitions that fail.
+    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.find_event(event).await.map(Readable::complete)
+    }
 
     /// Returns the generation of a workspace's tokens, which is 0 until they are revoked. It outlives the workspace.
     async fn token_generation(&self, workspace: &WorkspaceId) -> Result<u64>;

@@ -42,6 +42,8 @@ pub struct Found {
     pub records: usize,
     /// The last workspace that was examined, if the step has reached a bound. The next step begins after it.
     pub next: Option<WorkspaceId>,
+    /// Whether a part of the store was [passed over](super::damage).
+    pub is_incomplete: bool,
 }
 
 impl Search {

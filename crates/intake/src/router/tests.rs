@@ -259,7 +259,8 @@ async fn no_event_is_rejected_while_the_store_refuses_everything() {
 async fn events_stay_in_rabbitmq_while_the_store_is_full() {
     let fixture = RouterFixture::new().await;
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() = MemoryUsage { used: 10, max: 10, fullest: (10, 10) };
+    *fixture.faults.memory_usage.lock().unwrap() =
+        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish_thirty().await;
     let stop = CancellationToken::new();
     tokio::join!(fixture.router(8).run(stop.clone()), async {
@@ -282,7 +283,8 @@ async fn events_stay_in_rabbitmq_while_the_store_is_full() {
 async fn a_router_stops_reporting_a_full_store_once_another_one_has_taken_over() {
     let fixture = RouterFixture::new().await;
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() = MemoryUsage { used: 10, max: 10, fullest: (10, 10) };
+    *fixture.faults.memory_usage.lock().unwrap() =
+        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish("acme", "acme-0").await;
     let stop = CancellationToken::new();
     tokio::join!(fixture.router(8).run(stop.clone()), async {

@@ -28,7 +28,7 @@ impl AppendStore for MemoryStore {
 
     async fn memory_usage(&self) -> Result<MemoryUsage> {
         let (used, max) = self.lock().memory_usage();
-        Ok(MemoryUsage { used, max, fullest: (used, max) })
+        Ok(MemoryUsage { used, max, fullest: (used, max), is_incomplete: false })
     }
 
     async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {

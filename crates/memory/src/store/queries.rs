@@ -56,6 +56,7 @@ impl QueryStore for MemoryStore {
             lanes.map(|(due_ms, lane)| (due_ms, (lane.workspace.clone(), lane.endpoint.clone())))
         });
         Ok(Overview {
+            is_incomplete: false,
             backlog_events: stats.backlog_events,
             endpoints: stats.endpoints,
             disabled: Overview::first(disabled.collect(), limit),

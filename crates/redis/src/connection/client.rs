@@ -6,9 +6,10 @@ use std::time::Duration;
 use redis::aio::{ConnectionLike, MultiplexedConnection};
 use redis::cluster_async::ClusterConnection;
 use redis::cluster_routing::{MultipleNodeRoutingInfo, Route, RoutingInfo, SingleNodeRoutingInfo, Slot, SlotAddr};
-use redis::{Cmd, Pipeline, RedisResult, Value};
+use redis::{Arg, Cmd, Pipeline, RedisResult, Value};
 use tokio_util::sync::CancellationToken;
 
+use super::silent_primaries::SilentPrimaries;
 use super::slots::{Node, SlotMap};
 
 /// Time limit for opening a connection.
@@ -29,7 +30,7 @@ pub struct Connection {
 enum Client {
     Server(MultiplexedConnection),
     /// With the slots as they were when the connection was opened.
-    Cluster(ClusterConnection, Arc<SlotMap>),
+    Cluster(ClusterConnection, Arc<SlotMap>, Arc<SilentPrimaries>),
 }
 
 /// One of the primaries behind a connection.
@@ -54,8 +55,13 @@ impl Connection {
     }
 
     /// A connection to the nodes of a Cluster.
-    pub fn to_cluster(connection: ClusterConnection, slots: Arc<SlotMap>, address: Arc<str>) -> Self {
-        Self { client: Client::Cluster(connection, slots), address, replaced: None }
+    pub fn to_cluster(
+        connection: ClusterConnection,
+        slots: Arc<SlotMap>,
+        silent: Arc<SilentPrimaries>,
+        address: Arc<str>,
+    ) -> Self {
+        Self { client: Client::Cluster(connection, slots, silent), address, replaced: None }
     }
 
     /// Makes the connection outdated as soon as `replaced` is cancelled.
@@ -72,13 +78,13 @@ impl Connection {
     pub fn primaries(&self) -> Vec<Primary> {
         match &self.client {
             Client::Server(_) => vec![Primary { address: self.address.to_string(), place: None }],
-            Client::Cluster(_, slots) => slots.primaries().map(Primary::of_cluster).collect(),
+            Client::Cluster(_, slots, _) => slots.primaries().map(Primary::of_cluster).collect(),
         }
     }
 
     /// Groups keys by the primary that stored them when the connection was opened.
     pub fn by_primary<'a>(&self, keys: &'a [String]) -> Vec<(Primary, Vec<&'a str>)> {
-        let Client::Cluster(_, slots) = &self.client else {
+        let Client::Cluster(_, slots, _) = &self.client else {
             let all = |primary| (primary, keys.iter().map(String::as_str).collect());
             return self.primaries().into_iter().filter(|_| !keys.is_empty()).map(all).collect();
         };
@@ -102,13 +108,16 @@ impl Connection {
     /// Sends several commands to one primary in one write, and returns each reply or error. A command with a key that
     /// the primary does not store fails.
     pub async fn send_all_to(&mut self, primary: &Primary, commands: Pipeline) -> RedisResult<Vec<RedisResult<Value>>> {
+        self.check_silence(|slots, node| {
+            primary.place.as_ref().is_some_and(|(_, slot)| slots.primary_of(*slot) == Some(node))
+        })?;
         let count = commands.len();
         let replies = match (&mut self.client, &primary.place) {
-            (Client::Cluster(connection, _), Some((_, slot))) => {
+            (Client::Cluster(connection, ..), Some((_, slot))) => {
                 let route = SingleNodeRoutingInfo::SpecificNode(Route::with_slot(*slot, SlotAddr::Master));
                 connection.route_pipeline(commands, 0, count, route).await?
             }
-            (Client::Cluster(connection, _), None) => connection.req_packed_commands(&commands, 0, count).await?,
+            (Client::Cluster(connection, ..), None) => connection.req_packed_commands(&commands, 0, count).await?,
             (Client::Server(connection), _) => connection.req_packed_commands(&commands, 0, count).await?,
         };
         Ok(replies.into_iter().map(Value::extract_error).collect())
@@ -126,9 +135,10 @@ impl Connection {
 
     /// Sends a command and returns its reply.
     pub async fn send(&mut self, command: &Cmd) -> RedisResult<Value> {
+        self.check_silence(|slots, node| is_for(command, slots, node))?;
         match &mut self.client {
             Client::Server(connection) => connection.req_packed_command(command).await,
-            Client::Cluster(connection, _) => connection.req_packed_command(command).await,
+            Client::Cluster(connection, ..) => connection.req_packed_command(command).await,
         }
         .and_then(Value::extract_error)
     }
@@ -143,18 +153,20 @@ impl Connection {
         if commands.is_empty() {
             return Ok(Vec::new()); // The client library refuses to send nothing.
         }
+        self.check_silence(|slots, node| commands.cmd_iter().take(1).any(|command| is_for(command, slots, node)))?;
         let replies = match &mut self.client {
             Client::Server(connection) => connection.req_packed_commands(commands, 0, commands.len()).await?,
-            Client::Cluster(connection, _) => connection.req_packed_commands(commands, 0, commands.len()).await?,
+            Client::Cluster(connection, ..) => connection.req_packed_commands(commands, 0, commands.len()).await?,
         };
         replies.into_iter().map(Value::extract_error).collect()
     }
 
     /// Sends a command that has no key to the primary that stores `key`.
     pub async fn send_to(&mut self, key: &str, command: Cmd) -> RedisResult<Value> {
+        self.check_silence(|slots, node| slots.primary_of(Slot::for_key(key)) == Some(node))?;
         match &mut self.client {
             Client::Server(connection) => connection.req_packed_command(&command).await,
-            Client::Cluster(connection, _) => {
+            Client::Cluster(connection, ..) => {
                 let primary = SingleNodeRoutingInfo::SpecificNode(Route::with_key(key, SlotAddr::Master));
                 connection.route_command(command, RoutingInfo::SingleNode(primary)).await
             }
@@ -164,9 +176,10 @@ impl Connection {
 
     /// Sends a command to every primary and returns their replies in any order.
     pub async fn send_to_all_primaries(&mut self, command: Cmd) -> RedisResult<Vec<Value>> {
+        self.check_silence(|slots, node| slots.primaries().any(|(primary, _)| primary == node))?;
         match &mut self.client {
             Client::Server(_) => self.send(&command).await.map(|reply| vec![reply]),
-            Client::Cluster(connection, _) => {
+            Client::Cluster(connection, ..) => {
                 let primaries = RoutingInfo::MultiNode((MultipleNodeRoutingInfo::AllMasters, None));
                 match connection.route_command(command, primaries).await.and_then(Value::extract_error)? {
                     Value::Map(replies) => Ok(replies.into_iter().map(|(_, reply)| reply).collect()),
@@ -175,4 +188,20 @@ impl Connection {
             }
         }
     }
+
+    /// Fails at once if a command `needs` a primary that is known to be silent.
+    fn check_silence(&self, needs: impl Fn(&SlotMap, &Node) -> bool) -> RedisResult<()> {
+        match &self.client {
+            Client::Server(_) => Ok(()),
+            Client::Cluster(_, slots, silent) => silent.check(|node| needs(slots, node)),
+        }
+    }
+}
+
+/// Whether a node stores the first key of a command.
+fn is_for(command: &Cmd, slots: &SlotMap, node: &Node) -> bool {
+    let is_script = matches!(command.args_iter().next(), Some(Arg::Simple(b"EVAL" | b"EVALSHA")));
+    // The script and the number of keys stand before the keys.
+    let key = command.args_iter().nth(if is_script { 3 } else { 1 });
+    matches!(key, Some(Arg::Simple(key)) if slots.primary_of(Slot::for_key(key)) == Some(node))
 }

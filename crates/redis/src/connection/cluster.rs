@@ -17,9 +17,10 @@ use tokio_util::sync::CancellationToken;
 use super::access::Access;
 use super::address::{PROTOCOL, tcp_settings};
 use super::certificate_name::Aliases;
-use super::client::{CONNECT_TIMEOUT, Connection, RESPONSE_TIMEOUT};
+use super::client::{CONNECT_TIMEOUT, Connection, Primary, RESPONSE_TIMEOUT};
 use super::error::{connection_error, store_error};
 use super::server::Server;
+use super::silent_primaries::SilentPrimaries;
 use super::slots::{Node, SlotMap};
 
 /// Maximum number of nodes in a message.
@@ -33,6 +34,7 @@ pub struct Cluster {
     /// The addresses of the first nodes, for messages.
     address: Arc<str>,
     discovered: Mutex<Discovered>,
+    silent: Arc<SilentPrimaries>,
 }
 
 /// What the nodes have reported last.
@@ -52,7 +54,7 @@ impl Cluster {
         ClusterClient::new(infos.clone()).map_err(|error| StoreError::Refused(error.to_string()))?;
         let configured: Vec<_> = infos.into_iter().map(Server::new).collect();
         let address = format_addresses(&configured).into();
-        Ok(Self { configured, address, discovered: Mutex::default() })
+        Ok(Self { configured, address, discovered: Mutex::default(), silent: Arc::default() })
     }
 
     /// The user name in the first URL.
@@ -86,7 +88,8 @@ impl Cluster {
         if let Some(command) = access.set_name_command() {
             let _ = command.query_async::<Value>(&mut connection).await;
         }
-        Ok(Connection::to_cluster(connection, Arc::new(slots), self.address.clone()).until(replaced))
+        Ok(Connection::to_cluster(connection, Arc::new(slots), self.silent.clone(), self.address.clone())
+            .until(replaced))
     }
 
     /// The first node that reports the slots, and its report. The error is that of the first URL.
@@ -113,8 +116,13 @@ impl Cluster {
     }
 
     /// Reads the slots again, so that new nodes become known and connections to previous primaries are replaced.
-    pub async fn refresh(&self, connection: &mut Connection) -> Result<()> {
-        let Some(primary) = connection.primaries().into_iter().next() else { return Ok(()) };
+    pub async fn refresh(&self, connection: &mut Connection, access: &Access) -> Result<()> {
+        let answers = |primary: &Primary| primary.place.as_ref().is_none_or(|(node, _)| !self.silent.contains(node));
+        let Some(primary) = connection.primaries().into_iter().find(answers) else {
+            // Replicas may have replaced all of them.
+            self.note(&self.find_node(access).await?.1);
+            return Ok(());
+        };
         let mut commands = Pipeline::new();
         commands.add_command(SlotMap::command());
         for reply in connection.send_all_to(&primary, commands).await.map_err(store_error)? {
@@ -122,6 +130,12 @@ impl Cluster {
             self.note(&SlotMap::parse(reply.map_err(store_error)?, host)?);
         }
         Ok(())
+    }
+
+    /// Finds out which primaries are silent.
+    pub async fn ping_primaries(&self, access: &Access) {
+        let primaries = self.discovered().primaries.iter().map(|node| (node.clone(), self.server(node))).collect();
+        self.silent.ping_all(primaries, access).await;
     }
 
     /// Asks all primaries which of them stores a slot. Succeeds if most of them name `node`, and none another one.

@@ -116,7 +116,14 @@ impl Connector {
     /// Asks a Cluster for its nodes. Connections become outdated if the primaries have changed.
     pub async fn follow_cluster(&self, connection: &mut Connection) -> Result<()> {
         let Target::Cluster(cluster) = &self.target else { return Ok(()) };
-        cluster.refresh(connection).await
+        cluster.refresh(connection, &self.access).await
+    }
+
+    /// Pings the primaries of a Cluster. Commands to one that does not answer then fail at once.
+    pub async fn ping_primaries(&self) {
+        if let Target::Cluster(cluster) = &self.target {
+            cluster.ping_primaries(&self.access).boxed().await;
+        }
     }
 
     /// Asks whether a server is still a primary. Returns the number of its replicas as far as the witnesses know it, or

@@ -20,6 +20,7 @@ use super::client::Connection;
 use super::connector::Connector;
 use super::error::store_error;
 use super::script_call::ScriptCall;
+use super::silent_primaries::SilentPrimaries;
 
 /// The number of connections. Concurrent operations are pipelined on them.
 const CONNECTIONS: usize = 2;
@@ -171,7 +172,9 @@ impl ConnectionPool {
         };
         let result = operation(&mut connection).await.map_err(|error| error.with_address(connection.address()));
         // `NotDurable` removes the connection too: a primary that lacks its replicas may have been replaced.
-        if let Err(StoreError::Unavailable(_) | StoreError::NotDurable(_)) = &result {
+        if let Err(error @ (StoreError::Unavailable(_) | StoreError::NotDurable(_))) = &result
+            && !SilentPrimaries::has_caused(error)
+        {
             // The spare connections have probably ended too.
             self.shared.spare().clear();
             let mut state = self.shared.slots[index].state();

@@ -6,9 +6,9 @@
 use std::collections::BTreeSet;
 
 use recadero_core::store::{Result, StoreError};
-use redis::{Cmd, Value};
+use redis::{Cmd, Pipeline, RedisResult, Value};
 
-use super::client::Connection;
+use super::client::{Connection, Primary};
 use super::error::{is_command_unavailable, store_error};
 use crate::reply::{array, bytes, string};
 
@@ -98,7 +98,19 @@ pub async fn server_info(connection: &mut Connection) -> Result<Option<Vec<Serve
 
 /// The section `memory` of `INFO` from the primary that stores `key`. `None` if it does not show it.
 pub async fn memory_info_at(connection: &mut Connection, key: &str) -> Result<Option<ServerInfo>> {
-    match connection.send_to(key, memory_command()).await {
+    parse_memory_info(connection.send_to(key, memory_command()).await)
+}
+
+/// The same from one primary.
+pub async fn memory_info_of(mut connection: Connection, primary: &Primary) -> Result<Option<ServerInfo>> {
+    let mut commands = Pipeline::new();
+    commands.add_command(memory_command());
+    let replies = connection.send_all_to(primary, commands).await;
+    parse_memory_info(replies.and_then(|mut replies| replies.pop().unwrap_or(Ok(Value::Nil))))
+}
+
+fn parse_memory_info(reply: RedisResult<Value>) -> Result<Option<ServerInfo>> {
+    match reply {
         Ok(reply) => ServerInfo::parse(reply).map(Some),
         Err(error) if is_command_unavailable(&error) => Ok(None),
         Err(error) => Err(store_error(error)),

@@ -4,17 +4,17 @@
 -- ARGV[4]   the maximum number of items to delete
 -- ARGV[5…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
 -- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
---         Each endpoint is {events dropped, when its oldest event was received in Unix ms or 0, 1 if it may send, bytes that
---         can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its client certificate expires,
---         its footprint, 1 if its workspace's plan includes webhooks}. An endpoint whose lane generations have changed is
---         left to the next pass.
+--         Each endpoint is {events dropped, its state}. The state is {when its oldest event was received in Unix ms or 0, 1 if
+--         it may send, bytes that can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its
+--         client certificate expires, its footprint, 1 if its workspace's plan includes webhooks}, or the error if the
+--         endpoint is damaged. An endpoint whose lane generations have changed is left to the next pass.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size
+--@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types
 --@records retention ended_generation certificate
 --@constants ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
@@ -167,14 +167,20 @@ local function warn_of_expiry(endpoint)
 end
 
 local function maintain(endpoint, version)
-  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
+  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
+  -- `save_and_release` needs this record, and must not be the first to find it damaged.
+  if endpoint.is_restricted == 1 then health_of(endpoint) end
   local list = dropped_list(endpoint)
-  local function is_expired(event) return math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms <= now end
+  local function is_expired(event)
+    if math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms > now then return false end
+    -- A drop that fails halfway would lose its event.
+    check_key_types(endpoint)
+    return true
+  end
   local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
-  local dropped = 0
   if sum_backlog(endpoint.lanes) > 0 then
-    dropped = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, was_never_tried)
-    rest = rest - dropped
+    endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, was_never_tried)
+    rest = rest - endpoint.expired_events
   else
     call('DEL', endpoint.resent)
   end
@@ -199,10 +205,21 @@ local function maintain(endpoint, version)
   local paced = is_paced(endpoint, events) and 1 or 0
   local sends, is_warned = may_send(endpoint) and 1 or 0, warn_of_expiry(endpoint)
   local entitled = is_entitled(endpoint.workspace) and 1 or 0
-  return {dropped, oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
+  return {oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
 end
 
-local results = {}
-for i = 1, #endpoints do results[i] = maintain(endpoints[i], ARGV[4 + i]) end
+-- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
+local results, intact = {}, {}
+for i, endpoint in ipairs(endpoints) do
+  local is_intact, state = pcall(maintain, endpoint, ARGV[4 + i])
+  if is_intact then
+    intact[#intact + 1] = endpoint
+  else
+    save_endpoint(endpoint)
+    state = wrong_key_type(endpoint) or type(state) == 'table' and state.err or tostring(state)
+  end
+  results[i] = {endpoint.expired_events or 0, state}
+end
+endpoints = intact
 save_and_release()
 return {rest, now_text, ready_lanes, results}

@@ -98,7 +98,25 @@ pub const APPEND_OUTDATED: u8 = b'o';
 
 /// All constants, with their values as Lua literals.
 pub fn lua_constants() -> Vec<(&'static str, String)> {
-    [rules(), stored_values(), names(), patterns()].concat()
+    [rules(), stored_values(), names(), key_types(), patterns()].concat()
+}
+
+/// The keys of each kind of thing, as lists of their names and what `TYPE` returns for them.
+fn key_types() -> Vec<(&'static str, String)> {
+    let list = |keys: &[(&str, &str, &str)]| {
+        let entry = |(name, kind, _): &(&str, &str, &str)| match *kind {
+            "sorted set" => format!("{{'{name}', 'zset'}}"),
+            "counter" => format!("{{'{name}', 'string'}}"),
+            kind => format!("{{'{name}', '{kind}'}}"),
+        };
+        format!("{{{}}}", keys.iter().map(entry).collect::<Vec<_>>().join(", "))
+    };
+    vec![
+        ("PARTITION_KEY_TYPES", list(super::PARTITION_KEYS)),
+        ("WORKSPACE_KEY_TYPES", list(super::WORKSPACE_KEYS)),
+        ("ENDPOINT_KEY_TYPES", list(super::ENDPOINT_KEYS)),
+        ("LANE_KEY_TYPES", list(super::LANE_KEYS)),
+    ]
 }
 
 /// The rules that the memory store also follows.

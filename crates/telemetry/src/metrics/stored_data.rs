@@ -1,17 +1,24 @@
 //! Metrics of the data in the store: its format, and what is wrong with it.
 
-use prometheus::{IntCounter, IntGauge, IntGaugeVec};
+use prometheus::{IntCounter, IntCounterVec, IntGauge, IntGaugeVec};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::StoreError;
 use recadero_core::store::format::MigrationStep;
 
 use super::clamp;
 use super::factory::Factory;
+
+/// Why a part of the store was passed over.
+const DAMAGED: &str = "damaged";
+const UNREACHABLE: &str = "unreachable";
 
 pub struct StoredDataMetrics {
     format: IntGauge,
     migration_pending: IntGaugeVec,
     unknown_rows: IntCounter,
     without_workspaces: IntGauge,
+    passed_over: IntCounterVec,
+    gauges_incomplete: IntGauge,
 }
 
 impl StoredDataMetrics {
@@ -29,8 +36,20 @@ impl StoredDataMetrics {
             ),
             without_workspaces: make
                 .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
+            passed_over: make.counters(
+                "store_passed_over_total",
+                "Times that an endpoint, a workspace or a partition failed and was passed over",
+                &["reason"],
+            ),
+            gauges_incomplete: make.gauge(
+                "gauges_incomplete",
+                "1 while the gauges of backlogs, endpoints and memory lack a part of the store",
+            ),
         };
         metrics.set_pending(None);
+        for reason in [DAMAGED, UNREACHABLE] {
+            metrics.passed_over.with_label_values(&[reason]);
+        }
         metrics
     }
 
@@ -46,6 +65,11 @@ impl StoredDataMetrics {
             }
             TelemetryEvent::UnknownRows { count, .. } => self.unknown_rows.inc_by(*count),
             TelemetryEvent::NoWorkspaces { events } => self.without_workspaces.set(i64::from(*events > 0)),
+            TelemetryEvent::PassedOver { error, .. } => {
+                let reason = if matches!(error, StoreError::Refused(_)) { DAMAGED } else { UNREACHABLE };
+                self.passed_over.with_label_values(&[reason]).inc();
+            }
+            TelemetryEvent::Gauges { is_incomplete } => self.gauges_incomplete.set(i64::from(*is_incomplete)),
             _ => {}
         }
     }

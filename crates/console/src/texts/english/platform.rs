@@ -99,6 +99,7 @@ pub const SEARCH: Search = Search {
     label: "Customer, webhook or event",
     hint: "Enter a part of a workspace's name or e-mail address, a part of a webhook's description or URL, or the ID of a \
            workspace, webhook or event. For a contact, put the workspace ID first: acme 12345.",
+    is_incomplete: "Some data could not be read, so results may be missing. The service log says which.",
     is_partial: "Not all workspaces were searched yet.",
     further: "Search further",
     no_results: "No results.",

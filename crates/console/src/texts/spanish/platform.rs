@@ -102,6 +102,7 @@ pub const SEARCH: Search = Search {
     hint: "Escribe parte del nombre o del correo de un espacio de trabajo, parte de la descripción o de la URL de un \
            webhook, o el ID de un espacio de trabajo, un webhook o un evento. Para un contacto, pon delante el ID del \
            espacio de trabajo: acme 12345.",
+    is_incomplete: "No se han podido leer algunos datos, así que pueden faltar resultados. El registro del servicio indica cuáles.",
     is_partial: "Aún no se ha buscado en todos los espacios de trabajo.",
     further: "Seguir buscando",
     no_results: "Sin resultados.",

@@ -127,7 +127,8 @@ async fn no_publish_of_a_rejected_message_stays_in_progress_while_the_store_is_f
     let fixture = RouterFixture::new().await;
     *fixture.faults.plan.lock().unwrap() = vec![(Op::Reject, 1, Failure::Hang)];
     fixture.faults.check(|_| Some(StoreError::Full("OOM".to_owned())));
-    *fixture.faults.memory_usage.lock().unwrap() = MemoryUsage { used: 10, max: 10, fullest: (10, 10) };
+    *fixture.faults.memory_usage.lock().unwrap() =
+        MemoryUsage { used: 10, max: 10, fullest: (10, 10), is_incomplete: false };
     fixture.publish_poison("not json").await;
     fixture.publish("acme", "acme-0").await;
     let stop = CancellationToken::new();

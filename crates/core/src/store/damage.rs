@@ -1,0 +1,98 @@
+//! Work that covers many workspaces passes over the parts of the store that fail.
+//!
+//! A part is *damaged* if the store refuses it, for example because a key has the wrong type or a record cannot be read.
+//! It is *unreachable* if its node of a Cluster is down. Either is reported, and the result says that it is incomplete.
+
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use super::{Result, StoreError};
+use crate::decide::ids::{EndpointId, Partition, WorkspaceId};
+use crate::observe::telemetry::{Telemetry, TelemetryEvent};
+
+/// A part of the store that can fail by itself.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub enum StorePart {
+    Partition(Partition),
+    Workspace(WorkspaceId),
+    Endpoint(WorkspaceId, EndpointId),
+}
+
+/// What was found in the parts of the store that can be read.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Readable<T> {
+    pub found: T,
+    /// Whether a part was passed over.
+    pub is_incomplete: bool,
+}
+
+impl<T> Readable<T> {
+    /// A result for which nothing was passed over.
+    pub fn complete(found: T) -> Self {
+        Self { found, is_incomplete: false }
+    }
+
+    /// The result, for a caller that cannot use an incomplete one.
+    pub fn require_complete(self) -> Result<T> {
+        if self.is_incomplete {
+            return Err(StoreError::Unavailable("a part of it is damaged or down".to_owned()));
+        }
+        Ok(self.found)
+    }
+}
+
+/// Reports the parts that one piece of work passes over, and remembers whether there were any.
+pub struct Omissions {
+    telemetry: Telemetry,
+    /// Names the work in the log, such as `maintenance` or `search`.
+    work: &'static str,
+    is_incomplete: AtomicBool,
+}
+
+impl Omissions {
+    /// Begins a piece of work.
+    pub fn new(telemetry: &Telemetry, work: &'static str) -> Self {
+        Self { telemetry: telemetry.clone(), work, is_incomplete: AtomicBool::new(false) }
+    }
+
+    /// Reports that a part is passed over.
+    pub fn add(&self, part: &StorePart, error: &StoreError) {
+        self.telemetry.emit(&TelemetryEvent::PassedOver { work: self.work, part, error });
+        self.include(true);
+    }
+
+    /// Takes in whether another result is incomplete. Its parts have been reported.
+    pub fn include(&self, is_incomplete: bool) {
+        self.is_incomplete.fetch_or(is_incomplete, Ordering::Relaxed);
+    }
+
+    /// Returns what was found for another result, and takes in whether that is incomplete.
+    pub fn take<T>(&self, readable: Readable<T>) -> T {
+        self.include(readable.is_incomplete);
+        readable.found
+    }
+
+    /// Returns the value, or passes over the part after any error.
+    pub fn unless_failed<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Option<T> {
+        result.inspect_err(|error| self.add(&part(), error)).ok()
+    }
+
+    /// Returns the value, or passes over the part if it is damaged. Other errors are not the part's own, and end the work.
+    pub fn unless_damaged<T>(&self, result: Result<T>, part: impl FnOnce() -> StorePart) -> Result<Option<T>> {
+        match result {
+            Ok(_) | Err(StoreError::Refused(_)) => Ok(self.unless_failed(result, part)),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Whether anything was passed over.
+    pub fn is_incomplete(&self) -> bool {
+        self.is_incomplete.load(Ordering::Relaxed)
+    }
+
+    /// The result of the work.
+    pub fn finish<T>(&self, found: T) -> Readable<T> {
+        Readable { found, is_incomplete: self.is_incomplete() }
+    }
+}
