@@ -13,6 +13,7 @@ mod attack_fixture;
 mod batches;
 mod bench;
 mod caches;
+mod clock_steps;
 mod commands;
 mod conditions;
 mod consume;

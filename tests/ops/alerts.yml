@@ -403,6 +403,15 @@ cases:
     at: 26m
     fires: []
 
+  - name: the clock of Redis jumps ahead
+    set: {'recadero_store_clock_steps_total{S,instance="a",direction="ahead"}': 0x20 64x80}
+    at: 24m
+    fires: [RecaderoStoreClockStepped]
+  - name: the clock of Redis jumped more than an hour ago
+    set: {'recadero_store_clock_steps_total{S,instance="a",direction="ahead"}': 0x20 64x80}
+    at: 1h24m
+    fires: []
+
   - name: events arrive at an empty store
     set: {'recadero_store_without_workspaces{S,instance="a"}': 0x20 1x60}
     at: 26m

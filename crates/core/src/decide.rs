@@ -11,6 +11,7 @@ pub mod attempt;
 pub mod audit;
 pub mod batch;
 pub mod client_certificate;
+pub mod clock_steps;
 pub mod conditions;
 pub mod custom_signature;
 pub mod drop_warnings;

@@ -224,6 +224,12 @@ impl Maintenance {
                 return Err(error);
             }
         };
+        if let Some(step_ms) = step.clock_step_ms {
+            self.components.telemetry.emit(&TelemetryEvent::ClockStepped { partition, step_ms });
+        }
+        if step.has_shortened_waits {
+            self.components.telemetry.emit(&TelemetryEvent::WaitsShortened { partition });
+        }
         for dropped in &step.dropped {
             self.components.telemetry.emit(&dropped.into());
         }

@@ -28,7 +28,7 @@ use recadero_core::decide::ids::Partition;
 use recadero_core::decide::notice::{Channel, Notice};
 use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent};
 use recadero_core::store::notice_status::NoticeStatus;
-use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
+use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NOTICE_PAUSE_MAX, NoticeResult};
 use recadero_core::store::{Store, notice_status};
 use tokio::sync::Semaphore;
 use tokio_util::sync::CancellationToken;
@@ -74,7 +74,7 @@ const SETTLE_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The pause after the first failure to send a notice. It doubles with each further failure, up to the maximum.
 const RETRY_DELAY_FIRST: Duration = Duration::from_secs(1);
-const RETRY_DELAY_MAX: Duration = Duration::from_secs(15 * 60);
+const RETRY_DELAY_MAX: Duration = NOTICE_PAUSE_MAX;
 
 /// A notice to an owner that could not be sent for this long is given up.
 const GIVE_UP_AFTER: Duration = Duration::from_secs(24 * 60 * 60);

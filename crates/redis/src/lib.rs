@@ -64,11 +64,12 @@ mod unknown_rows;
 mod watch;
 mod writers;
 
-use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use recadero_core::clock::Clock;
+use recadero_core::decide::clock_steps::ClockWatch;
 use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
@@ -121,6 +122,7 @@ pub struct RedisStore {
     clock: Clock,
     /// Replaces the server's time in scripts. Only tests set it.
     script_clock: Option<Clock>,
+    clock_watch: Arc<Mutex<ClockWatch>>,
     telemetry: Telemetry,
 }
 

@@ -3,9 +3,11 @@
 //! Work that is too much for one script is done in bounded steps. Each leaves the data consistent, and maintenance
 //! completes what a process left unfinished.
 
+use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::decide::clock_steps::{ClockReading, ClockWatch, WaitLimits};
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
@@ -226,11 +228,15 @@ impl RedisStore {
 
     /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
     async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep, omissions: &Omissions) -> Result<()> {
-        let others = ["releasing", "purging"].map(|name| self.keys.of_partition(partition, name));
-        let keys = [self.keys.partition(partition)].into_iter().chain(others).chain(self.keys.seen(partition));
-        let arguments = vec![self.now(), self.policy_argument(), REPAIRS_PER_STEP.to_string().into()];
-        let call = ScriptCall { script: &scripts::BEGIN_MAINTENANCE, keys: keys.collect(), arguments };
-        let [ids_bytes, releasing, purging] = array_of(self.connections.run(&call).await?)?;
+        let asked_at = self.monotonic();
+        let [ids_bytes, releasing, purging, now_ms, late_notices] = array_of(self.run_begin(partition, false).await?)?;
+        let reading = ClockReading { store_ms: number(now_ms)?, asked_at, answered_at: self.monotonic() };
+        step.clock_step_ms = self.clock_watch().step_ms(partition, reading);
+        if step.clock_step_ms.is_some_and(i64::is_positive) {
+            self.run_begin(partition, true).await?;
+        }
+        self.clock_watch().record(partition, reading);
+        step.has_shortened_waits = number(late_notices)? > 0;
         step.ids_bytes = number(ids_bytes)?;
         for path in array(releasing)? {
             let (workspace, endpoint) = split_path(&string(path)?)?;
@@ -244,6 +250,28 @@ impl RedisStore {
             omissions.unless_damaged(purged, || StorePart::Endpoint(workspace, endpoint))?;
         }
         Ok(())
+    }
+
+    async fn run_begin(&self, partition: Partition, suspends_expiry: bool) -> Result<Value> {
+        let key = |name| self.keys.of_partition(partition, name);
+        let mut keys = vec![self.keys.partition(partition), key("releasing"), key("purging")];
+        keys.extend(self.keys.seen(partition).chain([key("outbox")]));
+        let mut call = ScriptCall {
+            script: &scripts::BEGIN_MAINTENANCE,
+            keys,
+            arguments: vec![self.now(), self.policy_argument()],
+        };
+        call.arg(REPAIRS_PER_STEP.to_string()).arg(flag(suspends_expiry)).arg(EVENTS_PER_STEP.to_string());
+        self.connections.run(&call).await
+    }
+
+    /// The monotonic time with which the time of scripts is compared.
+    fn monotonic(&self) -> Duration {
+        self.script_clock.as_ref().unwrap_or(&self.clock).monotonic()
+    }
+
+    fn clock_watch(&self) -> MutexGuard<'_, ClockWatch> {
+        self.clock_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Applies a change of a workspace to one of its endpoints. On request, its held lanes become ready.
@@ -358,13 +386,17 @@ impl RedisStore {
         let mut frame = self.frame();
         endpoints.iter().for_each(|(endpoint, generations)| generations.add_all_lanes(&mut frame, workspace, endpoint));
         let mut call = self.call(&scripts::MAINTAIN, &frame.sorted());
-        call.arg(EVENTS_PER_STEP.to_string());
+        let trusted_until_ms = self.clock_watch().trusted_until_ms(self.partition(workspace), self.monotonic());
+        call.arg(EVENTS_PER_STEP.to_string()).arg(trusted_until_ms.map(|ms| ms.to_string()).unwrap_or_default());
+        let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
+        call.arg(retry_ms.to_string()).arg(enabled_ms.to_string()).arg(disabled_ms.to_string());
         for (_, generations) in endpoints {
             call.arg(generations.version.clone());
         }
         let mut last = MaintenanceStep::default();
         for _ in 0..MAINTAIN_STEPS_MAX {
-            let [rest, now_ms, ready, results] = array_of(self.connections.run(&call).await?)?;
+            let [rest, now_ms, ready, results, is_shortened] = array_of(self.connections.run(&call).await?)?;
+            step.has_shortened_waits |= number(is_shortened)? == 1;
             step.ready.extend(self.lanes(ready)?);
             let now_ms = number(now_ms)?;
             last = MaintenanceStep::default();

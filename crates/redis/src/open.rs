@@ -119,6 +119,7 @@ impl RedisStore {
             writers: Writers::default(),
             clock: Clock::system(),
             script_clock,
+            clock_watch: Arc::default(),
             telemetry,
         })
     }

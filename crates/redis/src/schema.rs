@@ -54,7 +54,11 @@ pub(super) const SEEN_SETS: u32 = SEEN_BUCKETS + 1;
 
 /// The keys of a partition: name, type, content. `key` is the partition's own hash.
 pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
-    ("key", "hash", "counters, the state of the sets of seen ids, and the report on its memory"),
+    (
+        "key",
+        "hash",
+        "counters, the state of the sets of seen ids, the report on its memory, and until when expiry is suspended",
+    ),
     ("due_healthy", "sorted set", "healthy lanes that are due, by time in ms"),
     ("due_suspect", "sorted set", "suspect lanes that are due, by time in ms"),
     ("bodies", "hash", "bodies of events that went to several lanes, by id"),

@@ -137,6 +137,7 @@ includes!(
     "batch_size",
     "behind",
     "chunks",
+    "clock_steps",
     "commit",
     "condition_counts",
     "delivered",

@@ -23,7 +23,7 @@ use std::sync::{Mutex, PoisonError};
 
 use recadero_core::clock::{micros, millis};
 use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::{EndpointId, EventType};
+use recadero_core::decide::ids::{EndpointId, EventType, Partition};
 use recadero_core::decide::notice::{DisableReason, DropReason};
 use recadero_core::decide::trace::Traceparent;
 use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
@@ -97,6 +97,9 @@ pub struct LogSink {
     unknown_rows: LineLimiter<&'static str>,
     damaged: LineLimiter<StorePart>,
     unreachable: LineLimiter<()>,
+    /// By whether the step was ahead.
+    clock_steps: LineLimiter<bool>,
+    shortened_waits: LineLimiter<()>,
     no_workspaces: LineLimiter<()>,
     history_cuts: LineLimiter<()>,
     evicted_drops: LineLimiter<EndpointId>,
@@ -292,6 +295,21 @@ impl Sink for LogSink {
                 warn!(list, count, "rows of a later release are left out; upgrade this process");
             }
             TelemetryEvent::PassedOver { work, part, error } => self.log_passed_over(work, part, error),
+            TelemetryEvent::ClockStepped { partition: Partition(partition), step_ms } => {
+                let Some(count) = self.clock_steps.record(*step_ms > 0, 1) else { return };
+                if *step_ms > 0 {
+                    warn!(partition, step_ms, count, "Redis' clock has jumped ahead; expiry is suspended for an hour");
+                } else {
+                    warn!(partition, step_ms, count, "Redis' clock has stepped back");
+                }
+            }
+            TelemetryEvent::WaitsShortened { partition: Partition(partition) } => {
+                let Some(count) = self.shortened_waits.record((), 1) else { return };
+                warn!(
+                    partition,
+                    count, "stored waits shortened: Redis' clock has stepped back, or a limit was lowered"
+                );
+            }
             TelemetryEvent::NoWorkspaces { events: 0 } => info!("the store has a workspace"),
             TelemetryEvent::NoWorkspaces { events } => {
                 let Some(count) = self.no_workspaces.record((), *events) else { return };

@@ -387,11 +387,13 @@ impl Sink for Metrics {
             | TelemetryEvent::UnknownRows { .. }
             | TelemetryEvent::PassedOver { .. }
             | TelemetryEvent::Gauges { .. }
+            | TelemetryEvent::ClockStepped { .. }
             | TelemetryEvent::NoWorkspaces { .. } => {
                 self.stored_data.record(event);
             }
             TelemetryEvent::Enabled { .. }
             | TelemetryEvent::Restored { .. }
+            | TelemetryEvent::WaitsShortened { .. }
             | TelemetryEvent::Resent { .. }
             | TelemetryEvent::ContactErased { .. }
             | TelemetryEvent::LeaseLost { .. } => {}

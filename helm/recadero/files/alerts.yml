@@ -91,6 +91,16 @@ groups:
             {{ $labels.job }} passes over the partitions of a node of the Cluster. Their workspaces get no deliveries,
             and gauges and searches leave them out.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorepartlyunreachable
+      - alert: RecaderoStoreClockStepped
+        # Expiry is suspended for an hour after a jump ahead.
+        expr: sum by (namespace, job, direction) (increase(recadero_store_clock_steps_total{job="recadero"}[1h])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: The clock of Redis has stepped.
+          description: >-
+            The clock of the Redis of {{ $labels.job }} has stepped {{ $labels.direction }} by more than a minute. If it
+            is ahead, correct it within an hour, or events expire too early.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoreclockstepped
       - alert: RecaderoDurabilityDegraded
         expr: max by (namespace, job, reason) (recadero_durability_degraded{job="recadero"}) > 0
         for: 5m

@@ -50,6 +50,8 @@ pub struct Options {
     pub faulty_disk: bool,
     /// Whether to start without repairing the append-only file first (see docs/operations/servers.md).
     pub skip_repair: bool,
+    /// Allows [`Redis::shift_clock`].
+    pub adjustable_clock: bool,
 }
 
 /// A private `redis-server` on 127.0.0.1 and a Unix socket. It stops when this is dropped, or when the test process
@@ -239,6 +241,23 @@ impl Redis {
         assert!(result.status.success(), "{}", String::from_utf8_lossy(&result.stdout));
     }
 
+    /// Sets the server's date this many seconds ahead of the machine's.
+    pub fn shift_clock(&self, seconds: i64) {
+        // The server has mapped the file into memory, so it must never become shorter.
+        let path = self.directory.path().join("clock");
+        let mut file = std::fs::File::options().write(true).create(true).truncate(false).open(path).unwrap();
+        file.write_all(&[seconds.to_ne_bytes(), [0; 8]].concat()).unwrap();
+    }
+
+    /// Compiles a library for `LD_PRELOAD`.
+    fn compile_library(&self, source: &str) -> std::path::PathBuf {
+        let library = self.directory.path().join("preload.so");
+        let mut command = Command::new("cc");
+        command.args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).args([source, "-ldl"]);
+        assert!(command.current_dir(env!("CARGO_MANIFEST_DIR")).status().unwrap().success(), "cc {source} failed");
+        library
+    }
+
     async fn launch(&mut self) {
         if !self.options.skip_repair {
             self.repair();
@@ -262,15 +281,15 @@ impl Redis {
         }
         command.args(&self.options.extra);
         if self.options.faulty_disk {
-            let library = self.directory.path().join("aof.so");
-            let source = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/rig/aof.c");
-            let compiled =
-                Command::new("cc").args(["-shared", "-fPIC", "-O1", "-o"]).arg(&library).arg(source).status();
-            assert!(compiled.unwrap().success(), "cc {source} failed");
-            command.env("LD_PRELOAD", library);
+            command.env("LD_PRELOAD", self.compile_library("tests/it/rig/aof.c"));
             command
                 .env("AOF_SYNCED", self.directory.path().join("synced"))
                 .env("AOF_TEAR", self.directory.path().join("tear"));
+        }
+        if self.options.adjustable_clock {
+            self.shift_clock(0);
+            command.env("LD_PRELOAD", self.compile_library("tests/ops/clock.c"));
+            command.env("CLOCK_SHIFT_FILE", self.directory.path().join("clock"));
         }
         let url = self.url();
         let mut server = Guarded::start("redis-server", command, &self.directory.path().join("log"));

@@ -7,7 +7,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use base64::prelude::*;
-use recadero::clock::{Clock, TimeSource};
+use recadero::clock::{Clock, TimeSource, millis};
 use recadero::decide::ids::Partition;
 use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
@@ -77,27 +77,36 @@ pub fn encryption_key_of(id: &str, seed: &str) -> EncryptionKey {
 
 /// A clock that stands still until the test advances it.
 #[derive(Clone)]
-pub struct ManualClock(Arc<AtomicU64>);
+pub struct ManualClock {
+    unix_ms: Arc<AtomicU64>,
+    monotonic_ms: Arc<AtomicU64>,
+}
 
 impl Default for ManualClock {
     fn default() -> Self {
-        Self(Arc::new(AtomicU64::new(START_MS)))
+        Self { unix_ms: Arc::new(AtomicU64::new(START_MS)), monotonic_ms: Arc::new(AtomicU64::new(START_MS)) }
     }
 }
 
 impl ManualClock {
     pub fn now_ms(&self) -> u64 {
-        self.0.load(Ordering::SeqCst)
+        self.unix_ms.load(Ordering::SeqCst)
     }
 
     pub fn advance(&self, duration: Duration) {
-        self.0.fetch_add(u64::try_from(duration.as_millis()).expect("the duration is short"), Ordering::SeqCst);
+        self.unix_ms.fetch_add(millis(duration), Ordering::SeqCst);
+        self.monotonic_ms.fetch_add(millis(duration), Ordering::SeqCst);
+    }
+
+    /// Sets the date ahead or back. No time passes.
+    pub fn step(&self, step_ms: i64) {
+        self.unix_ms.store(self.now_ms().saturating_add_signed(step_ms), Ordering::SeqCst);
     }
 }
 
 impl TimeSource for ManualClock {
     fn monotonic(&self) -> Duration {
-        self.unix()
+        Duration::from_millis(self.monotonic_ms.load(Ordering::SeqCst))
     }
 
     fn unix(&self) -> Duration {

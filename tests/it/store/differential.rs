@@ -20,7 +20,7 @@ use std::time::Duration;
 use recadero::decide::policy::{GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
-use self::generate::Generator;
+use self::generate::{FIRST_CLOCK_SEED, Generator};
 use super::backends::{Open, open_memory, open_redis};
 
 /// The number of operations in a run, unless `RECADERO_DIFF_OPS` is set.
@@ -59,7 +59,8 @@ fn policy(seed: u64) -> Policy {
             log_events: 7,
             log_age: 45 * MINUTE,
             log_payloads: 3,
-            dedupe_window: 8 * MINUTE,
+            // After a step back, the stores may forget an id at different times.
+            dedupe_window: if seed >= FIRST_CLOCK_SEED { 9_000_000 * MINUTE } else { 8 * MINUTE },
         },
         ..Policy::default()
     }
@@ -77,6 +78,10 @@ async fn compare(
     let mut generator = Generator::new(seed, policy_left);
     let mut seen = BTreeSet::new();
     let traced = std::env::var("RECADERO_DIFF_TRACE").ok();
+    // After a step back, the stores differ in which hours of statistics they have forgotten.
+    let is_undefined =
+        |text: &str| seed >= FIRST_CLOCK_SEED && (text.contains("HourStats") || text.contains("ConditionHour"));
+    let differ = |left: &str, right: &str| left != right && !is_undefined(left) && !is_undefined(right);
     for step in 0..ops {
         let op = generator.next(left.now_ms());
         let (result_left, observed) = left.apply(&op).await;
@@ -93,7 +98,7 @@ async fn compare(
                 step + 1
             )
         };
-        if result_left != result_right {
+        if differ(&result_left, &result_right) {
             return Err(difference(&result_left, &result_right));
         }
         note_expected_results(&mut seen, &result_left);
@@ -101,7 +106,7 @@ async fn compare(
         if step % COMPARE_EVERY == 0 || step + 1 == ops {
             let (contents_left, contents_right) = (left.contents(&generator).await, right.contents(&generator).await);
             for (part_left, part_right) in contents_left.iter().zip(&contents_right) {
-                if part_left != part_right {
+                if differ(part_left, part_right) {
                     return Err(difference(part_left, part_right));
                 }
                 note_expected_results(&mut seen, part_left);
@@ -116,6 +121,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .iter()
         .chain(HANDOVER_RESULTS)
         .chain(BATCH_RESULTS)
+        .chain(CLOCK_RESULTS)
         .filter(|word| !seen.contains(**word))
         .collect();
     seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
@@ -197,6 +203,9 @@ const HANDOVER_RESULTS: &[&str] = &["handover Ok(More(", "handover Ok(Done(2", "
 /// The same for a run with batches.
 const BATCH_RESULTS: &[&str] = &["}, Follower {", "), events: 4 })", "config_version: 0, batch: Some("];
 
+/// The same for a run in which the clock steps.
+const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3", "has_shortened_waits: true"];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -219,6 +228,15 @@ async fn the_stores_agree_on_batches() {
     let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
     let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(BATCH_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_steps_of_the_clock() {
+    let seed = FIRST_CLOCK_SEED;
+    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
+    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(CLOCK_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -387,6 +387,9 @@ pub async fn maintenance_round(store: &dyn Store, partition: Partition) -> Maint
         round.memory.extend(step.memory);
         round.ids_bytes += step.ids_bytes;
         round.served_workspaces.extend(step.served_workspaces);
+        round.is_incomplete |= step.is_incomplete;
+        round.clock_step_ms = round.clock_step_ms.or(step.clock_step_ms);
+        round.has_shortened_waits |= step.has_shortened_waits;
         round.oldest_ms = round.oldest_ms.max(step.oldest_ms);
         round.oldest_enabled_ms = round.oldest_enabled_ms.max(step.oldest_enabled_ms);
         round.next = step.next;

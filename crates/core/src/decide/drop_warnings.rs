@@ -57,6 +57,15 @@ impl DropWarnings {
         warns
     }
 
+    /// All times that are remembered.
+    pub fn times_mut(&mut self) -> Vec<&mut u64> {
+        let Self { warned_ms, expiry_warned_ms, behind_warned_ms, eviction_warned_ms, unwarned_since_ms } = self;
+        [warned_ms, expiry_warned_ms, behind_warned_ms, eviction_warned_ms, unwarned_since_ms]
+            .into_iter()
+            .flatten()
+            .collect()
+    }
+
     /// An event was added to the dropped list.
     pub fn record_kept(&mut self, now_ms: u64) {
         self.unwarned_since_ms.get_or_insert(now_ms);

@@ -42,6 +42,11 @@ impl ErrorWindow {
         }
     }
 
+    /// Removes failures that have ended after this time, which only a clock that has stepped back allows.
+    pub fn remove_after(&mut self, at_ms: u64) {
+        self.failures.retain(|failure| failure.at_ms <= at_ms);
+    }
+
     /// Removes the failures of an endpoint that is no longer enabled, so they do not count against other endpoints.
     pub fn remove_endpoint(&mut self, endpoint: &EndpointId) {
         self.failures.retain(|failure| failure.endpoint != *endpoint);

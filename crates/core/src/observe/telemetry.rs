@@ -12,7 +12,7 @@ use crate::decide::attempt::{FailureReason, Outcome, Shortage};
 use crate::decide::batch::BatchLabel;
 use crate::decide::endpoint_status::EndpointStatus;
 use crate::decide::event::Event;
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::decide::memory_pressure::report::Footprint;
 use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::decide::subscription::SkipReason;
@@ -309,6 +309,10 @@ pub enum TelemetryEvent<'a> {
     UnknownRows { list: &'static str, count: u64 },
     /// A part of the store has failed, and work that covers many workspaces has continued without it.
     PassedOver { work: &'static str, part: &'a StorePart, error: &'a StoreError },
+    /// The clock of a partition's server has stepped against this process's monotonic one. Negative if it went back.
+    ClockStepped { partition: Partition, step_ms: i64 },
+    /// Stored waits in a partition were longer than any that the configuration allows, and were shortened.
+    WaitsShortened { partition: Partition },
     /// Whether the gauges of backlogs, endpoints and memory lack a part of the store that was passed over.
     Gauges { is_incomplete: bool },
     /// Events were acknowledged as unmatched while the store had no workspace at all. With 0 events, it has one again.

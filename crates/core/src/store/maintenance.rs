@@ -31,6 +31,15 @@ pub trait MaintenanceStore: Send + Sync {
     /// - The lanes of a lane generation that has ended are deleted, once their last commits can no longer be repeated
     ///   and newer lanes keep enough payloads.
     ///
+    /// It also follows [steps of the store's clock](crate::decide::clock_steps):
+    ///
+    /// - Nothing expires while expiry is suspended, except event ids, and no owner is warned of an expiry. An automatic
+    ///   recovery that the jump has ended is scheduled again.
+    /// - A lane that became ready at a later time than now is due now.
+    /// - A wait beyond its limit is shortened: a retry or pause to the longest retry delay, a lease or the pause of a notice
+    ///   to one lease. If a rate's tokens reach too far ahead, its lanes ask again.
+    /// - Failures at a later time leave the error quota, and warnings at a later time count as given now.
+    ///
     /// An endpoint or workspace that is damaged is [passed over](super::damage).
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 
@@ -112,6 +121,10 @@ pub struct MaintenanceStep {
     pub served_workspaces: BTreeSet<WorkspaceId>,
     /// Whether something was passed over. The other values leave it out.
     pub is_incomplete: bool,
+    /// By how many milliseconds the store's clock has stepped since the last round, if it has. Negative if it went back.
+    pub clock_step_ms: Option<i64>,
+    /// Whether a wait beyond its limit was shortened.
+    pub has_shortened_waits: bool,
 }
 
 /// The result of a cut of history.

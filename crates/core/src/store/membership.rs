@@ -13,7 +13,8 @@ pub trait MembershipStore: Send + Sync {
     /// Records that a deliverer is alive, and returns the names of all that are, in order. Without a name it only
     /// returns the names.
     ///
-    /// Deliverers call this every second. One that has not done so for three seconds is considered dead.
+    /// Deliverers call this every second. One that has not done so for three seconds is considered dead. So is
+    /// one whose last heartbeat lies more than three seconds ahead, because the store's clock has stepped back.
     async fn heartbeat(&self, member: Option<&str>) -> Result<Vec<String>>;
 
     /// The [format](super::format) of the stored data, as of the last heartbeat. Nothing may be written that needs a

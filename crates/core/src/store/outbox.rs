@@ -50,6 +50,9 @@ use crate::decide::notice::{Channel, Notice};
 /// How long a notifier has a notice to itself.
 pub const NOTICE_LEASE: Duration = Duration::from_secs(60);
 
+/// The longest pause before a notice is due again.
+pub const NOTICE_PAUSE_MAX: Duration = Duration::from_secs(15 * 60);
+
 /// The period in which the dropped events of an endpoint and reason share one notice.
 pub const DROP_NOTICE_PERIOD_MS: u64 = 60_000;
 

@@ -24,16 +24,28 @@ impl MaintenanceStore for MemoryStore {
     async fn maintain(&self, partition: Partition, _from: Option<u64>) -> Result<MaintenanceStep> {
         let mut state = self.lock();
         let partitions = state.partitions;
+        let now_ms = state.now_ms;
+        let clock_step_ms = state.clock_steps.check(partition, now_ms, self.clock.monotonic());
+        let may_expire = !state.clock_steps.is_expiry_suspended(partition, now_ms);
+        let has_shortened_waits = state.outbox(partition).shorten_pauses(now_ms);
         let (workspaces, mut operation) = state.change();
         let window_ms = millis(operation.policy.limits.dedupe_window);
-        let mut step = MaintenanceStep::default();
+        let mut step = MaintenanceStep { clock_step_ms, has_shortened_waits, ..MaintenanceStep::default() };
         for (_, workspace) in workspaces.iter_mut().filter(|(id, _)| Partition::of(id, partitions) == partition) {
+            workspace.seen_ids.merge_later_buckets(now_ms, window_ms);
             workspace.seen_ids.expire(operation.now_ms, window_ms);
             step.ids_bytes += workspace.seen_ids.count() * ID_BYTES;
             let retention = workspace.record.as_ref().map(|record| record.retention).unwrap_or_default();
             for endpoint in workspace.endpoints.values_mut() {
-                maintain_endpoint(endpoint, retention, &mut operation);
-                if warn_of_expiry(endpoint, &mut operation) {
+                step.has_shortened_waits |= endpoint.shorten_waits(&mut operation);
+                endpoint.forget_later_times(&mut workspace.error_quota, now_ms);
+                if may_expire {
+                    expire(endpoint, retention, &mut operation);
+                } else {
+                    endpoint.resume_recovery(&mut operation);
+                }
+                maintain_endpoint(endpoint, retention, &operation);
+                if may_expire && warn_of_expiry(endpoint, &mut operation) {
                     step.expiring_certificates.push((endpoint.workspace.clone(), endpoint.id.clone()));
                 }
                 let age_ms = endpoint.oldest_ms().map_or(0, |oldest_ms| operation.now_ms.saturating_sub(oldest_ms));
@@ -120,8 +132,8 @@ impl MaintenanceStore for MemoryStore {
     }
 }
 
-/// Enforces the limits on age and retention. Held lanes need no maintenance here, because the policy cannot change.
-fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operation: &mut Operation<'_>) {
+/// Enforces the limits on age.
+fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Operation<'_>) {
     let (now_ms, policy) = (operation.now_ms, operation.policy);
     let max_age_ms = millis(policy.limits.backlog_age);
     let restored_ms = endpoint.dropped_list.restored_ms;
@@ -133,12 +145,17 @@ fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operati
     endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, was_never_attempted);
     endpoint.dropped_list.expire(now_ms, millis(policy.limits.dropped_retention));
     endpoint.warn_of_expiring_drops(operation);
-    endpoint.dropped_list.gone = endpoint.gone();
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));
     endpoint.attempts_log.expire(now_ms, log_age_ms);
     while endpoint.drops.front().is_some_and(|drop| drop.at_ms.saturating_add(log_age_ms) <= now_ms) {
         endpoint.drops.pop_front();
     }
+}
+
+/// Does what does not depend on age. Held lanes need no maintenance here, because the policy cannot change.
+fn maintain_endpoint(endpoint: &mut EndpointState, retention: Retention, operation: &Operation<'_>) {
+    let (now_ms, policy) = (operation.now_ms, operation.policy);
+    endpoint.dropped_list.gone = endpoint.gone();
     if retention.deletes_payloads {
         endpoint.lanes.values_mut().for_each(|lane| lane.kept_payloads.clear());
     }

@@ -23,6 +23,7 @@ impl MembershipStore for MemoryStore {
             state.heartbeats_ms.insert(member.to_owned(), now_ms);
         }
         state.heartbeats_ms.retain(|_, heartbeat_ms| *heartbeat_ms + HEARTBEAT_TIMEOUT_MS > now_ms);
+        state.heartbeats_ms.retain(|_, heartbeat_ms| *heartbeat_ms <= now_ms + HEARTBEAT_TIMEOUT_MS);
         Ok(state.heartbeats_ms.keys().cloned().collect())
     }
 

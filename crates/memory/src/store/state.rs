@@ -2,6 +2,7 @@
 
 mod attempts_log;
 mod audit_log;
+mod clock_steps;
 mod dropped_list;
 mod endpoint;
 mod error_quota;
@@ -31,6 +32,7 @@ use recadero_core::store::maintenance::PartitionStats;
 use tokio::sync::mpsc;
 
 pub use self::audit_log::AuditLog;
+use self::clock_steps::ClockSteps;
 pub use self::endpoint::{EndpointState, is_wanted};
 pub use self::error_quota::ErrorQuota;
 pub use self::footprint::ID_BYTES;
@@ -55,6 +57,7 @@ pub struct State {
     pub subscribers: BTreeMap<String, mpsc::Sender<Vec<LaneId>>>,
     pub ephemeral_texts: BTreeMap<EphemeralKey, EphemeralText>,
     pub memory_reports: BTreeMap<Partition, MemoryReport>,
+    pub clock_steps: ClockSteps,
 }
 
 /// A short text that expires.
@@ -91,6 +94,7 @@ impl State {
             subscribers: BTreeMap::new(),
             ephemeral_texts: BTreeMap::new(),
             memory_reports: BTreeMap::new(),
+            clock_steps: ClockSteps::default(),
         }
     }
 

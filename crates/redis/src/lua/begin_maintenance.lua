@@ -1,20 +1,39 @@
 -- Begins a round of a partition's maintenance. It forgets old event ids, which a full store needs: it refuses the appends
--- that otherwise do so.
+-- that otherwise do so. It also repairs the partition's own times after a step of the clock; see `decide::clock_steps`.
 --
 -- KEYS[1]  the partition's hash
 -- KEYS[2]  its key `releasing`
 -- KEYS[3]  its key `purging`
 -- KEYS[4], KEYS[5], KEYS[6], KEYS[7], KEYS[8]  its sets of seen ids
+-- KEYS[9]  its outbox
 -- ARGV[3]  the maximum number of unfinished operations of each kind
--- Returns {the memory of the ids in bytes, endpoints that have to be released, endpoints that have to be purged}.
+-- ARGV[4]  1 to suspend expiry
+-- ARGV[5]  the maximum number of notices whose pause is shortened
+-- Returns {the memory of the ids in bytes, endpoints that have to be released, endpoints that have to be purged, now in
+--         Unix ms, the number of notices whose pause was shortened}.
 --
 --@flags allow-oom
 --@include seen memory_usage
+--@constants CLOCK_TOLERANCE_MS EXPIRY_SUSPENSION_MS NOTICE_LEASE_MS NOTICE_PAUSE_MS_MAX
 local ID_BYTES = 46
+
+local times = call('HMGET', KEYS[1], 'expiry_suspended_until_ms', 'seen_set_ends_ms')
+if ARGV[4] == '1' or (tonumber(times[1]) or 0) > now + EXPIRY_SUSPENSION_MS then
+  call('HSET', KEYS[1], 'expiry_suspended_until_ms', decimal(now + EXPIRY_SUSPENSION_MS))
+end
+if (tonumber(times[2]) or 0) > now + policy.dedupe_period_ms + CLOCK_TOLERANCE_MS then
+  call('HSET', KEYS[1], 'seen_set_ends_ms', decimal((math.floor(now / policy.dedupe_period_ms) + 1) * policy.dedupe_period_ms))
+end
+
+-- A damaged outbox yields an error, which has no elements. Notifiers report it.
+local notice_limit = '(' .. decimal(now + NOTICE_PAUSE_MS_MAX + CLOCK_TOLERANCE_MS)
+local late_notices = redis.pcall('ZRANGEBYSCORE', KEYS[9], notice_limit, '(+inf', 'LIMIT', 0, ARGV[5])
+for i = 1, #late_notices do call('ZADD', KEYS[9], decimal(now + NOTICE_LEASE_MS), late_notices[i]) end
+
 local ids_bytes = 0
 if call('EXISTS', KEYS[4], KEYS[5], KEYS[6], KEYS[7], KEYS[8]) > 0 then
   local partition = {key = KEYS[1]}
-  for i = 4, #KEYS do partition['seen_' .. (i - 4)] = KEYS[i] end
+  for i = 4, 8 do partition['seen_' .. (i - 4)] = KEYS[i] end
   for _, set in ipairs((seen_sets(partition))) do ids_bytes = ids_bytes + memory_of(set, call('SCARD', set), ID_BYTES) end
 end
-return {ids_bytes, call('SRANDMEMBER', KEYS[2], ARGV[3]), call('HRANDFIELD', KEYS[3], ARGV[3])}
+return {ids_bytes, call('SRANDMEMBER', KEYS[2], ARGV[3]), call('HRANDFIELD', KEYS[3], ARGV[3]), now_text, #late_notices}

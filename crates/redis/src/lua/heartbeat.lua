@@ -9,6 +9,8 @@
 local members, timeout_ms, name = KEYS[1], tonumber(ARGV[2]), ARGV[3]
 if name ~= '' then redis.call('ZADD', members, now, name) end
 redis.call('ZREMRANGEBYSCORE', members, '-inf', now - timeout_ms)
+-- After the clock has stepped back, a dead deliverer would otherwise keep its partitions.
+redis.call('ZREMRANGEBYSCORE', members, '(' .. decimal(now + timeout_ms), '+inf')
 local alive = redis.call('ZRANGE', members, 0, -1)
 table.sort(alive)
 return alive

@@ -2,8 +2,11 @@
 -- One bounded step.
 --
 -- ARGV[4]   the maximum number of items to delete
--- ARGV[5…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
--- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints}. If the rest is 0, call again.
+-- ARGV[5]   the latest time that the clock can show without having jumped, in Unix ms; empty if that is unknown
+-- ARGV[6], ARGV[7], ARGV[8]  the fields of `WaitLimits`
+-- ARGV[9…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
+-- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints, 1 if a wait was shortened}.
+--         If the rest is 0, call again.
 --         Each endpoint is {events dropped, its state}. The state is {when its oldest event was received in Unix ms or 0, 1 if
 --         it may send, bytes that can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its
 --         client certificate expires, its footprint, 1 if its workspace's plan includes webhooks}, or the error if the
@@ -11,13 +14,17 @@
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
---@keys workspace key
---@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
+--@keys workspace key failures
+--@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types
+--@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
 --@records retention ended_generation certificate
 --@constants ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
+-- What follows from steps of the clock.
+local clock = {retry_ms = tonumber(ARGV[6]), enabled_ms = tonumber(ARGV[7]), disabled_ms = tonumber(ARGV[8])}
+clock.is_suspended = now < (tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0)
+clock.may_expire = not clock.is_suspended and now <= (tonumber(ARGV[5]) or now)
 
 local function delete_expired_dropped(endpoint)
   local until_ms = now - policy.dropped_retention_ms
@@ -63,6 +70,7 @@ local function drop_ms(drop) return tonumber(string.match(drop, DROP_DROPPED_MS)
 
 local function delete_expired_rows(endpoint)
   move_old_rows(endpoint)
+  if not clock.may_expire then return end
   local log_age_ms = endpoint.workspace.log_age_ms
   local count = delete_expired(endpoint.log, recent_row_ms, log_age_ms)
   if count > 0 then call('HINCRBY', endpoint.key, 'log_removed', count) end
@@ -158,6 +166,7 @@ local function warn_of_expiry(endpoint)
   local fields = call('HMGET', endpoint.key, 'certificate', 'warned_certificate')
   local certificate = fields[1]
   if not certificate or certificate == fields[2] then return 0 end
+  if not clock.may_expire then return 0 end
   local expiry = read_certificate(certificate)
   if expiry.warn_at_ms > now then return 0 end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
@@ -170,8 +179,12 @@ local function maintain(endpoint, version)
   if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
   if endpoint.is_restricted == 1 then health_of(endpoint) end
+  if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
+  forget_later_times(endpoint)
+  if clock.is_suspended then resume_recovery(endpoint) end
   local list = dropped_list(endpoint)
   local function is_expired(event)
+    if not clock.may_expire then return false end
     if math.max(event.at_ms, list.restored_ms) + policy.backlog_age_ms > now then return false end
     -- A drop that fails halfway would lose its event.
     check_key_types(endpoint)
@@ -185,8 +198,10 @@ local function maintain(endpoint, version)
     call('DEL', endpoint.resent)
   end
   repair_lanes(endpoint)
-  if list.events > 0 then delete_expired_dropped(endpoint) end
-  warn_of_expiring_drops(endpoint)
+  if clock.may_expire then
+    if list.events > 0 then delete_expired_dropped(endpoint) end
+    warn_of_expiring_drops(endpoint)
+  end
   if list.gone > 0 and gone_events(endpoint) == 0 then
     list.gone, list.gone_seq = 0, 0
     save_dropped_list(endpoint)
@@ -211,7 +226,7 @@ end
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
 local results, intact = {}, {}
 for i, endpoint in ipairs(endpoints) do
-  local is_intact, state = pcall(maintain, endpoint, ARGV[4 + i])
+  local is_intact, state = pcall(maintain, endpoint, ARGV[8 + i])
   if is_intact then
     intact[#intact + 1] = endpoint
   else
@@ -222,4 +237,4 @@ for i, endpoint in ipairs(endpoints) do
 end
 endpoints = intact
 save_and_release()
-return {rest, now_text, ready_lanes, results}
+return {rest, now_text, ready_lanes, results, clock.has_shortened_waits and 1 or 0}

@@ -16,7 +16,8 @@ local meta, timeout_ms = KEYS[1], tonumber(ARGV[4])
 local fields = redis.call('HGETALL', meta)
 for i = 1, #fields, 2 do
   local is_process = string.sub(fields[i], 1, #PROCESS_PREFIX) == PROCESS_PREFIX
-  if is_process and (read_process(fields[i + 1]).seen_ms or 0) + timeout_ms <= now then
+  -- The time lies ahead if the clock has stepped back.
+  if is_process and math.abs(now - (read_process(fields[i + 1]).seen_ms or 0)) >= timeout_ms then
     redis.call('HDEL', meta, fields[i])
   end
 end

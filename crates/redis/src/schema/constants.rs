@@ -2,6 +2,7 @@
 
 use recadero_core::clock::{HOUR_MS, millis};
 use recadero_core::decide::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
+use recadero_core::decide::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
 use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
 use recadero_core::decide::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
 use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
@@ -11,7 +12,7 @@ use recadero_core::decide::notice::{Channel, EVICTION_WARNING_PREFIX};
 use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
-use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_SUPPRESS};
+use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
 
@@ -132,6 +133,10 @@ fn rules() -> Vec<(&'static str, String)> {
         ("EVICTION_WARNING_PREFIX", lua_string(EVICTION_WARNING_PREFIX)),
         ("CEILING_MS", CEILING_MS.to_string()),
         ("CLOSE_MS", CLOSE_MS.to_string()),
+        ("CLOCK_TOLERANCE_MS", CLOCK_TOLERANCE_MS.to_string()),
+        ("EXPIRY_SUSPENSION_MS", EXPIRY_SUSPENSION_MS.to_string()),
+        ("NOTICE_LEASE_MS", millis(NOTICE_LEASE).to_string()),
+        ("NOTICE_PAUSE_MS_MAX", millis(NOTICE_PAUSE_MAX).to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),

@@ -12,6 +12,10 @@ use super::factory::Factory;
 const DAMAGED: &str = "damaged";
 const UNREACHABLE: &str = "unreachable";
 
+/// The directions in which the store's clock can step.
+const AHEAD: &str = "ahead";
+const BACK: &str = "back";
+
 pub struct StoredDataMetrics {
     format: IntGauge,
     migration_pending: IntGaugeVec,
@@ -19,6 +23,7 @@ pub struct StoredDataMetrics {
     without_workspaces: IntGauge,
     passed_over: IntCounterVec,
     gauges_incomplete: IntGauge,
+    clock_steps: IntCounterVec,
 }
 
 impl StoredDataMetrics {
@@ -45,8 +50,16 @@ impl StoredDataMetrics {
                 "gauges_incomplete",
                 "1 while the gauges of backlogs, endpoints and memory lack a part of the store",
             ),
+            clock_steps: make.counters(
+                "store_clock_steps_total",
+                "Steps of Redis' clock by more than a minute, once for each partition that notices one",
+                &["direction"],
+            ),
         };
         metrics.set_pending(None);
+        for direction in [AHEAD, BACK] {
+            metrics.clock_steps.with_label_values(&[direction]);
+        }
         for reason in [DAMAGED, UNREACHABLE] {
             metrics.passed_over.with_label_values(&[reason]);
         }
@@ -70,6 +83,9 @@ impl StoredDataMetrics {
                 self.passed_over.with_label_values(&[reason]).inc();
             }
             TelemetryEvent::Gauges { is_incomplete } => self.gauges_incomplete.set(i64::from(*is_incomplete)),
+            TelemetryEvent::ClockStepped { step_ms, .. } => {
+                self.clock_steps.with_label_values(&[if *step_ms > 0 { AHEAD } else { BACK }]).inc();
+            }
             _ => {}
         }
     }

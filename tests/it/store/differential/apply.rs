@@ -46,6 +46,8 @@ pub enum Op {
     LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
+    /// Sets the clock ahead or back by this many milliseconds.
+    StepClock(i64),
     Maintain(Partition),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
@@ -121,6 +123,10 @@ impl Subject {
         let result = match op {
             Op::Pass(span) => {
                 self.fixture.clock.advance(*span);
+                String::new()
+            }
+            Op::StepClock(step_ms) => {
+                self.fixture.clock.step(*step_ms);
                 String::new()
             }
             Op::Append(events, permits) => {

@@ -43,6 +43,12 @@ const REPEATED_WITHIN_MS: u64 = 15_000;
 /// When the owner of a new client certificate is warned of its expiry.
 const CERTIFICATE_WARNED_AFTER_MS: u64 = 60_000;
 
+/// In the seeds from this one on, the clock steps.
+pub const FIRST_CLOCK_SEED: u64 = 200;
+
+/// The steps of the clock, in seconds.
+const CLOCK_STEPS: [i64; 8] = [-345_600, -7_200, -3_600, -600, -90, -2, 90, 345_600];
+
 /// The number of endpoints per workspace, including deleted ones.
 const ENDPOINTS: usize = 6;
 
@@ -60,6 +66,7 @@ pub struct Generator {
     /// Events that were leased. They are delivered or dropped later, and can then be resent.
     leased_events: Vec<(WorkspaceId, EndpointId, EventId)>,
     planned: Vec<Op>,
+    steps_clock: bool,
     /// An endpoint whose number of lanes changes repeatedly, and how many changes remain.
     changing_lanes: Option<(WorkspaceId, EndpointId, usize)>,
     last_number: u64,
@@ -90,6 +97,7 @@ impl Generator {
             notices: Vec::new(),
             leased_events: Vec::new(),
             planned: Vec::new(),
+            steps_clock: seed >= FIRST_CLOCK_SEED,
             changing_lanes: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
@@ -212,6 +220,14 @@ impl Generator {
         let partition = Partition::of(&workspace, PARTITIONS);
         let pool = if self.chance(2) { Pool::Healthy } else { Pool::Suspect };
         match self.random.random_range(0..1000) {
+            0..10 if self.steps_clock => {
+                // A lane is deleted with its last commit once the clock is a lease further.
+                self.commits.clear();
+                if !self.chance(4) {
+                    self.planned.extend([Op::Maintain(Partition(0)), Op::Maintain(Partition(1))]);
+                }
+                Op::StepClock(1_000 * CLOCK_STEPS.choose(&mut self.random).expect("there are steps"))
+            }
             0..130 => Op::Pass(self.duration()),
             130..240 => self.append(),
             240..360 => self.query_due(pool),

@@ -11,6 +11,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
+use super::generate::FIRST_CLOCK_SEED;
 use super::{MUTATION_SEEDS, batches};
 
 /// The seeds up to this one are tried for a bug that its own seed misses. Any new operation changes what a seed finds.
@@ -194,7 +195,7 @@ const BUGS: &[Bug] = &[
     (15, "if last_attempt and contact_of(last_attempt) == logged_contact then", "if false then"),
     // maintenance
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
-    (61, "+ policy.backlog_age_ms <= now end", "+ policy.backlog_age_ms < now - 60000 end"),
+    (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     (15, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
@@ -245,6 +246,16 @@ const BATCH_BUGS: &[Bug] = &[
     (100, "tonumber(low, 16), events)", "tonumber(low, 16), 1)"),
 ];
 
+/// Bugs that only a step of the clock shows.
+const CLOCK_BUGS: &[Bug] = &[
+    (200, "= not clock.is_suspended and", "="),
+    (200, "if lane.state == READY and due_ms > now then", "if false then"),
+    (200, "set_state(lane, lane.state, now + policy.lease_ms)", ""),
+    (200, "set_state(lane, WAITING, now + limits.retry_ms)", ""),
+    (200, "health.taken_until_us > token_limit_ms * 1000", "false"),
+    (200, "for i = 1, #late_notices do", "for i = 1, 0 do"),
+];
+
 /// The number of times that the scripts contain a text.
 fn occurrences(text: &str) -> usize {
     let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src/lua");
@@ -271,7 +282,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS) {
+    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS) {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -288,6 +299,12 @@ fn every_bug_in_a_script_is_found() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_in_batches() {
     assert_found(BATCH_BUGS, &Vec::from_iter(batches::FIRST_SEED..batches::FIRST_SEED + SEEDS_MAX));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_when_the_clock_steps() {
+    assert_found(CLOCK_BUGS, &Vec::from_iter(FIRST_CLOCK_SEED..FIRST_CLOCK_SEED + SEEDS_MAX));
 }
 
 fn assert_found(bugs: &[Bug], seeds: &[u64]) {

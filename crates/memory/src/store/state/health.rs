@@ -106,7 +106,7 @@ impl EndpointState {
         for (position, id) in self.lanes_in_order_of_waiting().into_iter().enumerate() {
             if let Some(lane) = self.lanes.get_mut(&id) {
                 lane.lease = None;
-                lane.wait_until(resume_ms(now_ms, position));
+                lane.resume_at(resume_ms(now_ms, position), now_ms);
             }
         }
     }

@@ -27,6 +27,8 @@ pub struct Lane {
     pub pool: Pool,
     /// Only valid while the lane has events. See [`Lane::due_ms`].
     due_ms: Option<u64>,
+    /// Whether it was made ready at that time, and waits for nothing.
+    pub is_ready: bool,
     /// Since when the lane is held, if it is.
     held_since_ms: u64,
     /// Whether the next attempt already has its token. See [`decide::pace`](recadero_core::decide::pace).
@@ -90,6 +92,7 @@ impl Lane {
             id,
             pool: Pool::Healthy,
             due_ms: None,
+            is_ready: false,
             held_since_ms: 0,
             has_token: false,
             current: None,
@@ -179,7 +182,7 @@ impl Lane {
 
     /// Whether the lane is due later, for example to retry an event.
     pub fn is_waiting(&self, now_ms: u64) -> bool {
-        self.due_ms().is_some_and(|due_ms| due_ms > now_ms) && !self.is_leased(now_ms)
+        self.due_ms().is_some_and(|due_ms| due_ms > now_ms) && !self.is_leased(now_ms) && !self.is_ready
     }
 
     /// The events of the lane with their numbers, in order.
@@ -190,15 +193,32 @@ impl Lane {
 
     pub fn make_ready(&mut self, now_ms: u64) {
         (self.due_ms, self.has_token) = (Some(now_ms), false);
+        self.is_ready = true;
     }
 
     pub fn wait_until(&mut self, at_ms: u64) {
         (self.due_ms, self.has_token) = (Some(at_ms), false);
+        self.is_ready = false;
+    }
+
+    /// Waits until a time, or becomes ready if that is now.
+    pub fn resume_at(&mut self, at_ms: u64, now_ms: u64) {
+        self.wait_until(at_ms);
+        self.is_ready = at_ms <= now_ms;
     }
 
     /// Waits until the token of the next attempt is valid.
     pub fn wait_with_token(&mut self, valid_ms: u64) {
         (self.due_ms, self.has_token) = (Some(valid_ms), true);
+        self.is_ready = false;
+    }
+
+    /// Moves the end of the lease.
+    pub fn end_lease_at(&mut self, end_ms: u64) {
+        if let Some(lease) = &mut self.lease {
+            lease.end_ms = end_ms;
+            self.due_ms = Some(end_ms);
+        }
     }
 
     pub fn hold(&mut self, now_ms: u64) {
@@ -233,6 +253,7 @@ impl Lane {
         let followers = if self.is_leased_to(token) && !is_new_epoch { self.followers() } else { 0 };
         self.lease = Some(LaneLease { token, end_ms, is_before_erasure: false, followers });
         self.due_ms = Some(end_ms);
+        self.is_ready = false;
         let current = self.current.insert(current);
         Lease {
             lane: self.id.clone(),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use recadero_core::decide::clock_steps::CLOCK_TOLERANCE_MS;
 use recadero_core::decide::ids::EventId;
 
 /// The number of buckets in a dedupe window.
@@ -28,6 +29,14 @@ impl SeenIds {
     pub fn expire(&mut self, now_ms: u64, window_ms: u64) {
         let oldest = bucket_at(now_ms, window_ms).saturating_sub(BUCKETS_PER_WINDOW);
         self.buckets.retain(|bucket, _| *bucket >= oldest);
+    }
+
+    /// Moves the ids of later buckets into the current one. There are such buckets after the clock has stepped back.
+    pub fn merge_later_buckets(&mut self, now_ms: u64, window_ms: u64) {
+        let later = self.buckets.split_off(&(bucket_at(now_ms + CLOCK_TOLERANCE_MS, window_ms) + 1));
+        for ids in later.into_values() {
+            self.buckets.entry(bucket_at(now_ms, window_ms)).or_default().extend(ids);
+        }
     }
 
     /// The number of ids in all buckets.
