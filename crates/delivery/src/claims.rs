@@ -66,7 +66,7 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     }
     // After an error, the next poll repeats the queries.
     let Ok(replies) = replies else { return PollResult::default() };
-    let late_ms = replies.iter().flatten().map(|due| due.late_ms).max().unwrap_or(0);
+    let late_ms = replies.iter().flat_map(|(_, replies)| replies).flatten().map(|due| due.late_ms).max().unwrap_or(0);
     context.delays.record_poll(Duration::from_millis(late_ms));
     let overdue_after = millis(OVERDUE_AFTER);
     let mut result = PollResult { covers_store, ..PollResult::default() };

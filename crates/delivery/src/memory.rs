@@ -25,6 +25,7 @@ use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, 
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::append::MemoryUsage;
+use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
@@ -337,12 +338,13 @@ enum Failed<'a> {
 }
 
 /// The heartbeat reports a store that is unavailable.
-fn report_failure(_components: &Components, failed: Failed<'_>, error: &StoreError) {
-    match failed {
-        _ if matches!(error, StoreError::Unavailable(_)) => {}
-        Failed::Partition(partition) => tracing::warn!(partition = partition.0, %error, "cannot report on memory"),
+fn report_failure(components: &Components, failed: Failed<'_>, error: &StoreError) {
+    let part = match failed {
+        _ if matches!(error, StoreError::Unavailable(_)) => return,
+        Failed::Partition(partition) => StorePart::Partition(partition),
         Failed::Endpoint(EvictionCandidate { workspace, endpoint, .. }) => {
-            tracing::warn!(%workspace, %endpoint, %error, "cannot free the memory of an endpoint");
+            StorePart::Endpoint(workspace.clone(), endpoint.clone())
         }
-    }
+    };
+    components.telemetry.emit(&TelemetryEvent::PassedOver { work: "memory", part: &part, error });
 }
