@@ -8,12 +8,15 @@
 //! - [`memory`] follows the memory of the store.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
+//! - [`isolation`] and [`blame`] check who bears the trouble in histories with a small workspace. They do not use the model.
 
 mod at_end;
 mod attempts;
 mod batches;
+mod blame;
 mod handover;
 mod health;
+mod isolation;
 mod memory;
 mod model;
 mod outage;
@@ -21,7 +24,7 @@ mod quota;
 mod restoration;
 mod state;
 
-use crate::trace::Entry;
+use crate::trace::{Entry, TraceEvent};
 use model::Model;
 
 /// The delays before the second, third and fourth attempt (section 3, *Retries*).
@@ -47,6 +50,8 @@ pub struct Settings {
     pub backlog_bytes: u64,
     /// The memory limit of the store.
     pub memory_max: Option<u64>,
+    /// A workspace with one endpoint and few events, which its neighbours must not harm.
+    pub small_workspace: Option<String>,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -119,6 +124,19 @@ pub enum Invariant {
     /// without history: from inactive endpoints, or from those that are behind when the intake is about to stop for
     /// others. In the end, history leaves room for the intake.
     Memory,
+    /// Section 3, *Isolation*, and section 4, *Memory*: beside any neighbours, a small workspace gets all events that its
+    /// receiver accepts. They wait at most a minute, unless their own lane or endpoint, or a fault of the service, is the reason.
+    Isolation,
+    /// Section 3, *Batches* and *Failing endpoints*: an event that the receiver would accept alone is dropped or held only by
+    /// an outage of its endpoint, or by a limit that is reached. An outage costs many lanes about what it costs one.
+    Blame,
+}
+
+impl Invariant {
+    /// Whether the model needs the store's clock to be right for this.
+    fn needs_store_time(self) -> bool {
+        matches!(self, Self::Retries | Self::FailingEndpoints | Self::Pace | Self::Quota)
+    }
 }
 
 /// A place in a trace where an invariant does not hold.
@@ -137,5 +155,15 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
         model.apply(entry);
     }
     at_end::check(&mut model);
-    model.violations
+    let mut violations = model.violations;
+    if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
+        violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());
+    }
+    if let Some(workspace) = &model.settings.small_workspace {
+        // These come first, so that a deliberate bug shows whether they find it.
+        violations =
+            [isolation::check(&model.settings, workspace, trace), blame::check(&model.settings, trace), violations]
+                .concat();
+    }
+    violations
 }

@@ -15,6 +15,10 @@
 //!
 //! Endpoints have batches in the scenarios of [`BATCH_SEEDS`]. Their receivers can also refuse one event, or large bodies.
 //!
+//! The scenarios of [`NEIGHBOUR_SEEDS`] have a small workspace beside difficult neighbours. These have receivers with size
+//! limits, outages or one refused event, more events than the store has room for, or damaged data. The store's clock can step.
+//! Only these scenarios are checked for [`Isolation`](check::Invariant::Isolation) and [`Blame`](check::Invariant::Blame).
+//!
 //! # What is checked
 //!
 //! [`check::Invariant`] lists the invariants, each with its section of `docs/reference/contract.md`. Two other tests
@@ -58,7 +62,7 @@ mod workload;
 use std::ops::Range;
 
 use check::{QuotaSettings, Settings, Violation};
-use scenario::{BATCH_SEEDS, Scenario};
+use scenario::{BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario};
 use trace::Entry;
 
 /// Runs a scenario. Returns its trace and the violations in it.
@@ -79,6 +83,7 @@ fn run(scenario: &Scenario) -> (Vec<Entry>, Vec<Violation>) {
         backlog_bytes: scenario.backlog_bytes,
         backlog_age_ms: scenario.backlog_age_s * 1000,
         memory_max: scenario.memory_max,
+        small_workspace: scenario.small_workspace.map(|number| workload::workspace_id(number).to_string()),
     };
     let violations = check::check(settings, &trace);
     (trace, violations)
@@ -107,7 +112,7 @@ fn check_seeds(seeds: impl Iterator<Item = u64>) {
 
 #[test]
 fn the_same_seed_gives_the_same_trace() {
-    for seed in (0..20).chain(BATCH_SEEDS.take(5)) {
+    for seed in (0..20).chain(BATCH_SEEDS.take(5)).chain(NEIGHBOUR_SEEDS.take(3)) {
         let scenario = Scenario::from_seed(seed);
         let (first, second) = (simulation::run(&scenario), simulation::run(&scenario));
         assert_eq!(trace::format(&first), trace::format(&second), "seed {seed}");
@@ -136,6 +141,12 @@ mod seeds_with_batches_violate_no_invariant {
     use super::{BATCH_SEEDS, check_seeds};
 
     shards!(BATCH_SEEDS.take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_neighbours_violate_no_invariant {
+    use super::{NEIGHBOUR_SEEDS, check_seeds};
+
+    shards!(NEIGHBOUR_SEEDS.take(192); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 #[test]

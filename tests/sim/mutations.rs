@@ -3,19 +3,29 @@
 
 use recadero::testing::{self, Bug};
 
+use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
-use crate::scenario::{Action, BATCH_SEEDS, Scenario, has_batches};
+use crate::scenario::{Action, BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
 
 /// Runs seeds with a bug until one violates an invariant. It starts with `first_seed`, which is known to do so, only to
-/// save time: if scenarios change, the others are tried. They have batches if it has.
+/// save time: if scenarios change, the others are tried. They are of the same kind. With a small workspace, only the two
+/// invariants for it count.
 fn assert_found(bug: Bug, first_seed: u64) {
     bugs::assert_applied(bug);
-    let violation = |scenario: &Scenario| run(scenario).1.into_iter().next();
-    let start = if has_batches(first_seed) { BATCH_SEEDS.start } else { 0 };
+    let has_neighbours = NEIGHBOUR_SEEDS.contains(&first_seed);
+    let counts = |it: &Violation| !has_neighbours || matches!(it.invariant, Invariant::Isolation | Invariant::Blame);
+    let violation = |scenario: &Scenario| run(scenario).1.into_iter().find(counts);
+    let start = if has_neighbours {
+        NEIGHBOUR_SEEDS.start
+    } else if has_batches(first_seed) {
+        BATCH_SEEDS.start
+    } else {
+        0
+    };
     let others = std::iter::once(first_seed).chain(start..start + SEEDS).map(Scenario::from_seed);
     let known = written_scenario(bug).unwrap_or_else(|| Scenario::without_stories(first_seed));
     let mut scenarios = std::iter::once(known).chain(others);

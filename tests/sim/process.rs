@@ -9,6 +9,7 @@
 
 use std::collections::VecDeque;
 use std::future::Future;
+use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -349,15 +350,31 @@ impl TimeSource for ProcessClock {
     }
 }
 
-/// The correct time, which the store uses.
-pub struct CorrectClock(pub Trace);
+/// The store's clock, which is right until it steps. Clones share one time.
+#[derive(Clone)]
+pub struct StoreClock {
+    trace: Trace,
+    skew_ms: Arc<AtomicI64>,
+}
 
-impl TimeSource for CorrectClock {
+impl StoreClock {
+    pub fn new(trace: Trace) -> Self {
+        Self { trace, skew_ms: Arc::default() }
+    }
+
+    pub fn step(&self, by_ms: i64) {
+        self.skew_ms.fetch_add(by_ms, Ordering::Relaxed);
+        self.trace.record(TraceEvent::StoreClockStepped { by_ms });
+    }
+}
+
+impl TimeSource for StoreClock {
     fn monotonic(&self) -> Duration {
-        self.0.elapsed()
+        self.trace.elapsed()
     }
 
     fn unix(&self) -> Duration {
-        Duration::from_millis(START_UNIX_MS) + self.0.elapsed()
+        let start_ms = START_UNIX_MS.saturating_add_signed(self.skew_ms.load(Ordering::Relaxed));
+        Duration::from_millis(start_ms) + self.trace.elapsed()
     }
 }

@@ -17,7 +17,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use crate::process::Process;
-use crate::trace::{Batch, BatchLabel, Member, Trace, TraceEvent};
+use crate::trace::{Batch, BatchLabel, Cause, Member, Trace, TraceEvent};
 
 /// How a receiver responds to requests.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -46,6 +46,38 @@ pub enum Behaviour {
     RefusesAbove(usize),
     /// No status line for such bodies.
     HangsAbove(usize),
+    /// Reads the request and resets the connection.
+    Resets,
+    /// Fails bodies of more than this many bytes.
+    FailsAbove {
+        bytes: usize,
+        refusal: Refusal,
+    },
+    /// Fails requests with an event of this contact.
+    FailsContact {
+        contact: u64,
+        refusal: Refusal,
+    },
+    /// This status for half of the requests, at random.
+    FailsHalf(u16),
+}
+
+/// How a receiver fails a request.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Refusal {
+    Status(u16),
+    Reset,
+    Hang,
+}
+
+impl From<Refusal> for Behaviour {
+    fn from(refusal: Refusal) -> Self {
+        match refusal {
+            Refusal::Status(status) => Self::Status(status),
+            Refusal::Reset => Self::Resets,
+            Refusal::Hang => Self::Hangs,
+        }
+    }
 }
 
 /// All receivers. Each is identified by the endpoint id in the URL's path.
@@ -53,12 +85,14 @@ pub enum Behaviour {
 pub struct Receivers {
     trace: Trace,
     timeout: Duration,
+    /// Whether the clients postpone some attempts.
+    postpones: bool,
     behaviours: Arc<Mutex<BTreeMap<String, Behaviour>>>,
 }
 
 impl Receivers {
-    pub fn new(trace: Trace, timeout: Duration) -> Self {
-        Self { trace, timeout, behaviours: Arc::default() }
+    pub fn new(trace: Trace, timeout: Duration, postpones: bool) -> Self {
+        Self { trace, timeout, postpones, behaviours: Arc::default() }
     }
 
     pub fn set_behaviour(&self, endpoint: &str, behaviour: Behaviour) {
@@ -74,22 +108,35 @@ impl Receivers {
         Client { receivers: self.clone(), process }
     }
 
-    /// What a receiver does now with a body of this size and with these events.
-    fn behaviour(&self, url: &str, bytes: usize, events: &[String]) -> Behaviour {
-        let endpoint = url.rsplit('/').nth(1).unwrap_or_default();
+    /// What a receiver does now with a body of this size and with these events and their contacts, and the cause if it fails.
+    fn behaviour(&self, endpoint: &str, bytes: usize, events: &[Content], process: &Process) -> (Behaviour, Cause) {
         let behaviour = self.behaviours.lock().unwrap().get(endpoint).copied().unwrap_or(Behaviour::Healthy);
+        let too_large = if let [(only, _)] = events { Cause::Event(only.clone()) } else { Cause::Size };
+        let refuse = |refusal: Refusal, refused: Option<&Content>| match refused {
+            Some((event, _)) => (refusal.into(), Cause::Event(event.clone())),
+            None => (Behaviour::Healthy, Cause::Outage),
+        };
         match behaviour {
-            Behaviour::Flaps(span_ms) if (self.trace.now_ms() / span_ms).is_multiple_of(2) => Behaviour::Status(503),
-            Behaviour::Flaps(_) => Behaviour::Healthy,
-            Behaviour::RefusesEvent { event, status } if events.contains(&format!("e{event}")) => {
-                Behaviour::Status(status)
+            Behaviour::Flaps(span_ms) if (self.trace.now_ms() / span_ms).is_multiple_of(2) => {
+                (Behaviour::Status(503), Cause::Outage)
             }
-            Behaviour::RefusesAbove(max) if bytes > max => Behaviour::Status(413),
-            Behaviour::HangsAbove(max) if bytes > max => Behaviour::Hangs,
-            steady => steady,
+            Behaviour::FailsHalf(status) if process.random(2) == 0 => (Behaviour::Status(status), Cause::Outage),
+            Behaviour::RefusesEvent { event, status } => {
+                refuse(Refusal::Status(status), events.iter().find(|(id, _)| *id == format!("e{event}")))
+            }
+            Behaviour::FailsContact { contact, refusal } => {
+                refuse(refusal, events.iter().find(|(_, of)| *of == Some(contact)))
+            }
+            Behaviour::RefusesAbove(max) if bytes > max => (Behaviour::Status(413), too_large),
+            Behaviour::HangsAbove(max) if bytes > max => (Behaviour::Hangs, too_large),
+            Behaviour::FailsAbove { bytes: max, refusal } if bytes > max => (refusal.into(), too_large),
+            steady => (steady, Cause::Outage),
         }
     }
 }
+
+/// The id of an event in a request, and its contact.
+type Content = (String, Option<u64>);
 
 /// For one in this many events, each answered attempt reports that it needed a second connection.
 const RECONNECTS_EVERY: usize = 5;
@@ -116,16 +163,17 @@ impl Sender for Client {
         let label = header("x-webhook-batch").parse().ok().map(|events| BatchLabel { id: id.clone(), events });
         let batch = label.clone().map(|label| read_batch(label, &request.body));
         let events = match &batch {
-            Some(batch) => batch.members.iter().map(|member| member.event.clone()).collect(),
-            None => vec![id],
+            Some(batch) => batch.members.iter().map(|member| (member.event.clone(), member.contact)).collect(),
+            None => vec![(id, read_contact(&serde_json::from_slice(&request.body).expect("an event is JSON")))],
         };
-        let (url, event) = (request.url.to_string(), events[0].clone());
-        if self.postpones(&event) {
+        let (url, event) = (request.url.to_string(), events[0].0.clone());
+        let endpoint = url.rsplit('/').nth(1).unwrap_or_default().to_owned();
+        if self.receivers.postpones && self.postpones(&event) {
             tokio::time::sleep(POSTPONED_AFTER).await;
             return Err(Postponed(Shortage::Descriptors));
         }
         process.step().await;
-        let behaviour = self.receivers.behaviour(&url, request.body.len(), &events);
+        let (behaviour, cause) = self.receivers.behaviour(&endpoint, request.body.len(), &events, process);
         let received = start.elapsed() < timeout && behaviour != Behaviour::RefusesConnections;
         let status = if received {
             trace.record(TraceEvent::RequestReceived {
@@ -139,8 +187,14 @@ impl Sender for Client {
             });
             let (status, delay) = response(behaviour, process);
             let remaining = timeout.saturating_sub(start.elapsed());
+            let status = status.filter(|_| delay < remaining);
+            trace.record(if status == Some(200) {
+                TraceEvent::RequestAccepted { endpoint, events: events.into_iter().map(|(id, _)| id).collect() }
+            } else {
+                TraceEvent::RequestFailed { endpoint, head: event.clone(), cause }
+            });
             tokio::time::sleep(delay.min(remaining)).await;
-            status.filter(|_| delay < remaining)
+            status
         } else {
             None
         };
@@ -166,6 +220,9 @@ impl Sender for Client {
             Some(status) => AttemptResult::Response { status, excerpt: String::new() },
             None if behaviour == Behaviour::RefusesConnections => {
                 AttemptResult::Failed { reason: FailureReason::Connect, detail: "refused".to_owned() }
+            }
+            None if behaviour == Behaviour::Resets => {
+                AttemptResult::Failed { reason: FailureReason::Protocol, detail: "reset".to_owned() }
             }
             None => AttemptResult::Failed { reason: FailureReason::Timeout, detail: "no status line".to_owned() },
         };
@@ -194,9 +251,13 @@ fn read_batch(label: BatchLabel, body: &[u8]) -> Batch {
         event: member["id"].as_str().unwrap().to_owned(),
         event_type: member["type"].as_str().unwrap().to_owned(),
         sequence: member["sequence"].as_u64().unwrap(),
-        contact: member["payload"]["contact"]["id"].as_u64(),
+        contact: read_contact(&member["payload"]),
     };
     Batch { label, bytes: body.len(), members: json["events"].as_array().unwrap().iter().map(member).collect() }
+}
+
+fn read_contact(payload: &Value) -> Option<u64> {
+    payload["contact"]["id"].as_u64()
 }
 
 /// Selects events without drawing a random number.
@@ -212,12 +273,16 @@ fn response(behaviour: Behaviour, process: &Process) -> (Option<u16>, Duration) 
         Behaviour::Status(status) => (Some(status), quick),
         Behaviour::Unavailable(_) => (Some(503), quick),
         Behaviour::Hangs => (None, Duration::MAX),
+        Behaviour::Resets => (None, quick),
         Behaviour::TooLate => (Some(200), Duration::from_millis(5_000 + process.random(3_000))),
         Behaviour::Healthy
         | Behaviour::Flaps(_)
         | Behaviour::RefusesConnections
         | Behaviour::RefusesEvent { .. }
         | Behaviour::RefusesAbove(_)
-        | Behaviour::HangsAbove(_) => (Some(200), quick),
+        | Behaviour::HangsAbove(_)
+        | Behaviour::FailsAbove { .. }
+        | Behaviour::FailsContact { .. }
+        | Behaviour::FailsHalf(_) => (Some(200), quick),
     }
 }

@@ -30,6 +30,7 @@ pub fn empty_scenario() -> Scenario {
         actions: Vec::new(),
         leave_disabled: false,
         leave_without_plan: false,
+        small_workspace: None,
     }
 }
 

@@ -3,6 +3,7 @@
 //! A scenario is plain data, so [`shrink`](crate::shrink) can reduce a failing one by removing parts.
 
 mod batches;
+mod neighbours;
 
 use std::time::Duration;
 
@@ -11,8 +12,10 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
 
 pub use self::batches::{BATCH_SEEDS, has_batches};
+pub use self::neighbours::NEIGHBOUR_SEEDS;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
+use crate::store::Damage;
 use crate::trace::{BatchLimits, Rate};
 
 /// A slot runs one process at a time. When that process has ended, the slot starts a new one.
@@ -57,6 +60,8 @@ pub struct Scenario {
     pub leave_disabled: bool,
     /// Whether the plan of workspace 1 does not include webhooks at the end.
     pub leave_without_plan: bool,
+    /// A workspace with one endpoint and few events, which its neighbours must not harm.
+    pub small_workspace: Option<usize>,
 }
 
 /// Which parts of the service a process runs.
@@ -86,6 +91,13 @@ pub enum Action {
     Publish {
         workspace: usize,
         contacts: Vec<Option<u64>>,
+    },
+    /// Publishes events with this many bytes of text, for this many contacts in turn.
+    PublishMany {
+        workspace: usize,
+        events: usize,
+        contacts: usize,
+        bytes: usize,
     },
     PublishPoison {
         workspace: usize,
@@ -172,6 +184,10 @@ pub enum Action {
     Recover {
         endpoint: usize,
     },
+    /// Starts a replay of all dropped events, which a deliverer carries out.
+    Replay {
+        endpoint: usize,
+    },
     /// Resends a delivered or skipped event: 0 is the newest.
     Resend {
         endpoint: usize,
@@ -231,6 +247,13 @@ pub enum Action {
         slot: usize,
         by_ms: i64,
     },
+    /// Moves the store's clock, for a time or for good.
+    StepStoreClock {
+        by_ms: i64,
+        for_ms: Option<u64>,
+    },
+    /// Lasts until the faults end.
+    Damage(Damage),
 }
 
 impl Scenario {
@@ -245,6 +268,9 @@ impl Scenario {
     }
 
     fn generate(seed: u64, has_stories: bool) -> Self {
+        if NEIGHBOUR_SEEDS.contains(&seed) {
+            return neighbours::generate(seed);
+        }
         let mut random = Generator(StdRng::seed_from_u64(seed));
         let workspaces = 1 + random.below(2);
         let endpoints: Vec<_> = (0..random.range(1, 4)).map(|_| (random.below(workspaces), random.lanes())).collect();
@@ -313,6 +339,7 @@ impl Scenario {
             actions,
             leave_disabled: random.chance(6),
             leave_without_plan: random.chance(10),
+            small_workspace: None,
         };
         let mut bytes = Generator(StdRng::seed_from_u64(seed | 1 << 59));
         if bytes.chance(6) {
@@ -339,10 +366,16 @@ impl Scenario {
         Duration::from_millis(ends.max().unwrap_or(0))
     }
 
+    /// The number of workspaces. There are at least two, even if one has no endpoint.
+    pub fn workspaces(&self) -> usize {
+        self.endpoints.iter().map(|(workspace, _)| workspace + 1).fold(2, usize::max)
+    }
+
     /// Whether the backlog limits are low enough to be reached.
     pub fn has_backlog_limits(&self) -> bool {
         let has_low_limit = self.backlog_events < 1_000 || self.backlog_bytes < 1_000 || self.backlog_age_s < 3_600;
-        has_low_limit || self.memory_max.is_some()
+        let steps_clock = self.actions.iter().any(|(_, action)| matches!(action, Action::StepStoreClock { .. }));
+        has_low_limit || self.memory_max.is_some() || steps_clock
     }
 
     /// The trace does not show which erased events are discarded or dropped by limits, so scenarios with these have none.
@@ -365,6 +398,7 @@ impl Action {
     fn duration_ms(&self) -> u64 {
         match self {
             Self::Pause { for_ms, .. } | Self::StoreOutage { for_ms } => *for_ms,
+            Self::StepStoreClock { for_ms, .. } => for_ms.unwrap_or(0),
             _ => 0,
         }
     }

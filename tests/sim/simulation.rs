@@ -18,7 +18,7 @@ use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::broker::SimBroker;
 use crate::op_log::{ALL, LoggedOp, OpLog};
-use crate::process::{CorrectClock, Environment, Process, SHUTDOWN_GRACE};
+use crate::process::{Environment, Process, SHUTDOWN_GRACE, StoreClock};
 use crate::receivers::Receivers;
 use crate::scenario::{Action, Role, Scenario};
 use crate::store::SimStore;
@@ -88,6 +88,7 @@ pub struct Simulation {
     partitions: u16,
     roles: Vec<Role>,
     environment: Arc<Environment>,
+    store_clock: StoreClock,
     pub policy: Arc<Policy>,
     /// The current process of each slot.
     slots: Vec<Mutex<Arc<Process>>>,
@@ -96,7 +97,8 @@ pub struct Simulation {
 impl Simulation {
     fn new(scenario: &Scenario, log_ops: bool) -> Arc<Self> {
         let (trace, environment, policy) = (Trace::new(), Environment::new(scenario.jitter), policy(scenario));
-        let memory = MemoryStore::new(policy.clone(), scenario.partitions, Clock::new(CorrectClock(trace.clone())));
+        let store_clock = StoreClock::new(trace.clone());
+        let memory = MemoryStore::new(policy.clone(), scenario.partitions, Clock::new(store_clock.clone()));
         let first_process = |slot| Mutex::new(new_process(scenario.seed, slot, 0, &trace, &environment));
         Arc::new(Self {
             slots: (0..scenario.slots.len()).map(first_process).collect(),
@@ -104,17 +106,19 @@ impl Simulation {
             roles: scenario.slots.clone(),
             store: SimStore::new(memory, trace.clone(), OpLog::new(trace.clone(), log_ops), scenario),
             broker: SimBroker::new(trace.clone()),
-            receivers: Receivers::new(trace.clone(), policy.timeout),
+            // Postponed attempts are a fault of the service, and would excuse a small workspace's waits all the time.
+            receivers: Receivers::new(trace.clone(), policy.timeout, scenario.small_workspace.is_none()),
             workload: Mutex::default(),
             seed: scenario.seed,
             environment,
+            store_clock,
             policy: Arc::new(policy),
             trace,
         })
     }
 
     async fn run(self: &Arc<Self>, scenario: &Scenario) {
-        for workspace in 0..2 {
+        for workspace in 0..scenario.workspaces() {
             self.set_plan(workspace, true).await;
         }
         for (workspace, lanes) in &scenario.endpoints {
@@ -132,7 +136,7 @@ impl Simulation {
         sleep_until(start + scenario.length() + Duration::from_secs(2)).await;
         self.settle(scenario).await;
         self.store.trace_memory().await;
-        self.trace_final_state().await;
+        self.trace_final_state(scenario).await;
     }
 
     /// Runs the processes of a slot, one after another. When one has crashed or stopped, its connections end and the
@@ -189,7 +193,10 @@ impl Simulation {
 
     async fn perform(self: &Arc<Self>, action: &Action) {
         match action {
-            Action::Publish { workspace, contacts } => contacts.iter().for_each(|it| self.publish(*workspace, *it)),
+            Action::Publish { workspace, contacts } => contacts.iter().for_each(|it| self.publish(*workspace, *it, 0)),
+            Action::PublishMany { workspace, events, contacts, bytes } => {
+                (0..*events).for_each(|number| self.publish(*workspace, Some((number % contacts) as u64), *bytes));
+            }
             Action::PublishPoison { workspace, poison } => self.publish_poison(*workspace, *poison),
             Action::PublishDuplicate { back } => self.publish_duplicate(*back),
             Action::SetBehaviour { endpoint, behaviour } => self.set_behaviour(*endpoint, *behaviour),
@@ -224,6 +231,7 @@ impl Simulation {
             }
             Action::DeleteEndpoint { endpoint } => self.delete_endpoint(*endpoint).await,
             Action::Recover { endpoint } => self.recover(*endpoint).await,
+            Action::Replay { endpoint } => self.start_replay(*endpoint).await,
             Action::Resend { endpoint, back } => self.resend(*endpoint, *back).await,
             Action::Retry { endpoint } => self.retry(*endpoint).await,
             Action::Skip { endpoint } => self.skip(*endpoint).await,
@@ -244,6 +252,18 @@ impl Simulation {
             }
             Action::Disconnect { slot } => self.broker.disconnect(&self.process(*slot).name),
             Action::SkewClock { slot, by_ms } => self.process(*slot).skew_clock(*by_ms),
+            Action::StepStoreClock { by_ms, for_ms } => {
+                tokio::spawn(self.clone().step_store_clock(*by_ms, for_ms.map(Duration::from_millis)));
+            }
+            Action::Damage(damage) => self.store.damage(*damage),
+        }
+    }
+
+    async fn step_store_clock(self: Arc<Self>, by_ms: i64, duration: Option<Duration>) {
+        self.store_clock.step(by_ms);
+        if let Some(duration) = duration {
+            sleep(duration).await;
+            self.store_clock.step(-by_ms);
         }
     }
 
@@ -273,6 +293,7 @@ impl Simulation {
     async fn settle(&self, scenario: &Scenario) {
         self.trace.record(TraceEvent::FaultsEnded);
         self.receivers.make_all_healthy();
+        self.store.repair();
         self.end_store_outage();
         for slot in 0..self.slots.len() {
             self.process(slot).end_faults();

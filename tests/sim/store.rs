@@ -44,7 +44,7 @@ use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
 use recadero::store::{
     AdminStore, AppendStore, AuditStore, EphemeralStore, ErasureStore, LeaseStore, MaintenanceStore, MembershipStore,
-    OutboxStore, QueryStore, ReplayStore, Result,
+    OutboxStore, QueryStore, ReplayStore, Result, StoreError,
 };
 use tokio::sync::mpsc;
 
@@ -52,6 +52,16 @@ use crate::op_log::{self, ALL, Op, OpLog, format_reply};
 use crate::process::Process;
 use crate::scenario::Scenario;
 use crate::trace::{BatchLabel, BatchRow, Trace, TraceEvent};
+use crate::workload::endpoint_id;
+
+/// Data that the store cannot read, so that it refuses some operations again and again.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Damage {
+    /// The partition with this number cannot be maintained.
+    Partition(u16),
+    /// The events of an endpoint's replay cannot be listed.
+    Replay { endpoint: usize },
+}
 
 /// The store. Clones share one state.
 #[derive(Clone)]
@@ -67,6 +77,7 @@ pub struct SimStore {
     leases: Arc<Mutex<BTreeMap<LeaseKey, u64>>>,
     /// The last measurement of the memory in the trace, if the store has a limit.
     measured: Option<Arc<Mutex<(u64, u64, u64)>>>,
+    damage: Arc<Mutex<Vec<Damage>>>,
 }
 
 /// A dropped event: endpoint, sequence number, event, reason.
@@ -91,7 +102,23 @@ impl SimStore {
             has_backlog_limits: scenario.has_backlog_limits(),
             leases: Arc::default(),
             measured: scenario.memory_max.map(|_| Arc::default()),
+            damage: Arc::default(),
         }
+    }
+
+    pub fn damage(&self, damage: Damage) {
+        self.damage.lock().unwrap().push(damage);
+    }
+
+    pub fn repair(&self) {
+        self.damage.lock().unwrap().clear();
+    }
+
+    fn refuse_if(&self, is_hit: impl Fn(Damage) -> bool) -> Result<()> {
+        if self.damage.lock().unwrap().iter().copied().any(is_hit) {
+            return Err(StoreError::Refused("a key has the wrong type".to_owned()));
+        }
+        Ok(())
     }
 
     /// A connection for a process.
@@ -161,6 +188,12 @@ impl SimStore {
         }
         // A full store has done nothing.
         if reply.is_ok() {
+            for Append { id, lanes, .. } in &events {
+                for LaneId { endpoint, index, .. } in lanes {
+                    let (endpoint, event) = (endpoint.to_string(), id.to_string());
+                    self.trace.record(TraceEvent::EventRouted { endpoint, event, lane: *index });
+                }
+            }
             self.op_log.record(|| (Op::Append(events, permits), op_log::format_appended(&reply)));
         }
         reply
@@ -223,6 +256,7 @@ impl SimStore {
     }
 
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
+        self.refuse_if(|damage| damage == Damage::Partition(partition.0))?;
         let dropped_before = self.dropped().await;
         let reply = self.memory.maintain(partition, from).await;
         let has_dropped = reply.as_ref().is_ok_and(|step| !step.dropped.is_empty());
@@ -241,6 +275,9 @@ impl SimStore {
         let Some(measured) = &self.measured else { return };
         let used = self.memory.memory_usage().await.unwrap().used;
         let Footprint { spare_deliveries, spare_failures, .. } = self.memory.footprint();
+        // The history of a damaged partition cannot be cut, and the footprint does not tell it from the rest.
+        let is_damaged = self.damage.lock().unwrap().iter().any(|damage| matches!(damage, Damage::Partition(_)));
+        let (spare_deliveries, spare_failures) = if is_damaged { (0, 0) } else { (spare_deliveries, spare_failures) };
         let now = (used, spare_deliveries, spare_failures);
         if std::mem::replace(&mut *measured.lock().unwrap(), now) != now {
             self.trace.record(TraceEvent::MemoryMeasured { used, spare_deliveries, spare_failures });
@@ -510,8 +547,8 @@ impl OutboxStore for Connection {
     }
 }
 
-// Only the API uses the operations below, and it does not run in a simulation. The workload changes the memory store
-// directly.
+// Only replays and the API use the operations below. The API does not run in a simulation: the workload changes the memory
+// store directly.
 
 #[async_trait]
 impl AdminStore for Connection {
@@ -551,7 +588,15 @@ impl AdminStore for Connection {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult> {
-        self.memory().resend(workspace, endpoint, from, events).await
+        let effect = async {
+            let resent = self.memory().resend(workspace, endpoint, from, events).await?;
+            for (event, _) in events.iter().zip(&resent.done).filter(|(_, done)| **done) {
+                let (endpoint, event) = (endpoint.to_string(), event.to_string());
+                self.store.trace.record(TraceEvent::EventResent { endpoint, event });
+            }
+            Ok(resent)
+        };
+        self.process.call(effect).await
     }
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {
         self.memory().unblock(lane, event, how).await
@@ -672,6 +717,8 @@ impl ReplayStore for Connection {
         after: u64,
         limit: usize,
     ) -> Result<Vec<ResendableEvent>> {
+        self.store
+            .refuse_if(|it| matches!(it, Damage::Replay { endpoint: number } if endpoint_id(number) == *endpoint))?;
         self.memory().resendable(workspace, endpoint, after, limit).await
     }
 }

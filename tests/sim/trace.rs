@@ -59,6 +59,17 @@ pub struct BatchRow {
     pub batch: Option<BatchLabel>,
 }
 
+/// Why a receiver fails a request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum Cause {
+    /// Any request could have failed.
+    Outage,
+    /// It has several events, and is too large.
+    Size,
+    /// It has this event, which would also fail alone.
+    Event(String),
+}
+
 /// Something that happened. `event` is always the id of a webhook event.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum TraceEvent {
@@ -86,6 +97,12 @@ pub enum TraceEvent {
     MessageConsumed {
         event: String,
         process: String,
+    },
+    /// The store got an event for this lane of an endpoint.
+    EventRouted {
+        endpoint: String,
+        event: String,
+        lane: u16,
     },
     /// A consumer acknowledged a message.
     MessageAcked {
@@ -220,6 +237,10 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// The owner asked for all dropped events again.
+    ReplayStarted {
+        endpoint: String,
+    },
 
     // Attempts.
     /// The store leased a lane's head to a process, for one attempt.
@@ -250,6 +271,17 @@ pub enum TraceEvent {
         resend: bool,
         timestamp: u64,
         batch: Option<Batch>,
+    },
+    /// A receiver answers a request with these events with status 200, in time.
+    RequestAccepted {
+        endpoint: String,
+        events: Vec<String>,
+    },
+    /// A receiver does not. `head` is the first event of the request.
+    RequestFailed {
+        endpoint: String,
+        head: String,
+        cause: Cause,
     },
     /// An attempt ended for the process that made it. `received` says whether the receiver got its request. There is no
     /// status if no status line arrived in time. `retry_after_s` is the response's `Retry-After` header.
@@ -326,6 +358,10 @@ pub enum TraceEvent {
     /// A process's clock was moved, in addition to earlier moves.
     ClockSkewed {
         process: String,
+        by_ms: i64,
+    },
+    /// The same for the store's clock.
+    StoreClockStepped {
         by_ms: i64,
     },
 

@@ -16,16 +16,17 @@ use recadero::publisher::OutgoingMessage;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::EventState;
 use recadero::store::records::{Config, DroppedEvent, Endpoint, ResendFrom, Unblock, Workspace};
+use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero::store::restore::{RestoreProgress, RestoreRequest};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
-use recadero::store::{AdminStore, QueryStore};
+use recadero::store::{AdminStore, QueryStore, ReplayStore};
 
 use crate::op_log::{ALL, Op, format_reply};
 use crate::receivers::Behaviour;
 use crate::scenario::{Poison, Scenario};
 use crate::simulation::Simulation;
-use crate::trace::{BatchLimits, Rate, TraceEvent};
+use crate::trace::{BatchLimits, Rate, START_UNIX_MS, TraceEvent};
 
 const SECRET: &str = "whsec_C2FVsBQIhrscChlQIMV+b5sSYspob7oD";
 
@@ -76,11 +77,11 @@ impl KnownEndpoint {
     }
 }
 
-fn workspace_id(number: usize) -> WorkspaceId {
+pub fn workspace_id(number: usize) -> WorkspaceId {
     WorkspaceId::trusted(format!("w{number}"))
 }
 
-fn endpoint_id(number: usize) -> EndpointId {
+pub fn endpoint_id(number: usize) -> EndpointId {
     EndpointId::trusted(format!("ep_{number}"))
 }
 
@@ -118,10 +119,14 @@ impl From<BatchLimits> for batch::BatchLimits {
 }
 
 impl Simulation {
-    pub fn publish(&self, workspace: usize, contact: Option<u64>) {
+    /// Publishes an event. One with a contact has `bytes` of text as well.
+    pub fn publish(&self, workspace: usize, contact: Option<u64>, bytes: usize) {
         let mut workload = self.workload.lock().unwrap();
         let (workspace, event) = (workspace_id(workspace), format!("e{}", workload.published.len()));
         let body = match contact {
+            Some(contact) if bytes > 0 => {
+                format!("{{\"contact\":{{\"id\":{contact}}},\"text\":\"{}\"}}", "x".repeat(bytes))
+            }
             Some(contact) => format!("{{\"contact\":{{\"id\":{contact}}}}}"),
             None => "{}".to_owned(),
         };
@@ -387,6 +392,26 @@ impl Simulation {
         }
     }
 
+    /// Starts the first replay of an endpoint, for all events that were dropped so far.
+    pub async fn start_replay(&self, number: usize) {
+        let Some(endpoint) = self.known_endpoint(number) else { return };
+        let dropped = self.dropped(&endpoint).await;
+        let replay = Replay {
+            version: 1,
+            id: "replay".to_owned(),
+            filter: ReplayFilter { dropped: Some(true), ..ReplayFilter::default() },
+            state: ReplayState::Running,
+            created_ms: START_UNIX_MS + self.trace.now_ms(),
+            matched: dropped.len() as u64,
+            resent: 0,
+            after: 0,
+            until: dropped.iter().map(|dropped| dropped.seq).max().unwrap_or(0),
+        };
+        if self.store.memory.put_replay(&endpoint.workspace_id(), &endpoint.id, &replay).await.unwrap() {
+            self.trace.record(TraceEvent::ReplayStarted { endpoint: endpoint.id.to_string() });
+        }
+    }
+
     /// Resends a delivered or skipped event, but only if no copy of it is waiting. With two copies in a lane, the trace
     /// would not show which of them is sent.
     pub async fn resend(&self, number: usize, back: usize) {
@@ -480,6 +505,10 @@ impl Simulation {
         self.set_plan(1, !scenario.leave_without_plan).await;
         let count = self.workload.lock().unwrap().endpoints.len();
         for number in 0..count {
+            // The backlog of a neighbour would take longer at its rate than a simulation waits.
+            if scenario.small_workspace.is_some() {
+                self.change_endpoint(number, EndpointChange::Rate(None)).await;
+            }
             if !(scenario.leave_disabled && number == 0) {
                 self.enable(number, false).await;
             }
@@ -499,7 +528,7 @@ impl Simulation {
     }
 
     /// Records the final state as the API shows it.
-    pub async fn trace_final_state(&self) {
+    pub async fn trace_final_state(&self, scenario: &Scenario) {
         for endpoint in self.known_endpoints().into_iter().filter(|endpoint| !endpoint.deleted) {
             let (workspace, id) = (endpoint.workspace_id(), endpoint.id.clone());
             self.apply(Op::GetEndpoint(workspace.clone(), id.clone())).await;
@@ -526,7 +555,7 @@ impl Simulation {
                 });
             }
         }
-        for workspace in [0, 1].map(workspace_id) {
+        for workspace in (0..scenario.workspaces()).map(workspace_id) {
             self.apply(Op::GetQuota(workspace.clone())).await;
             let quota = self.store.memory.quota(&workspace).await.unwrap();
             let by_endpoint = quota.by_endpoint.iter().map(|(id, count)| (id.to_string(), *count)).collect();

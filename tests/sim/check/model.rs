@@ -302,7 +302,12 @@ impl Model {
                     self.violation(Invariant::Intake, format!("{messages} messages are left in the queue"));
                 }
             }
-            TraceEvent::FaultsEnded => {}
+            TraceEvent::StoreClockStepped { .. } => (self.on_schedule, self.may_repeat) = (false, true),
+            TraceEvent::FaultsEnded
+            | TraceEvent::EventRouted { .. }
+            | TraceEvent::ReplayStarted { .. }
+            | TraceEvent::RequestAccepted { .. }
+            | TraceEvent::RequestFailed { .. } => {}
         }
     }
 
