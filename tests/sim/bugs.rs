@@ -538,6 +538,60 @@ const PATCHES: &[Patch] = &[
         correct: "nth(«self.followers()»)",
         wrong: "0",
     },
+    Patch {
+        bug: Bug::RefusedBatchCharged,
+        file: "crates/core/src/decide/batch.rs",
+        correct: "(FailureReason::Status, _) => «Self::BadContent»",
+        wrong: "if status == Some(403) { Self::Unrelated } else { Self::BadContent }",
+    },
+    Patch {
+        bug: Bug::OutageChargesAllLanes,
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "is_excused(endpoint, commit, operation)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::OneFailureStopsLanes,
+        file: "crates/memory/src/store/lease/classes.rs",
+        correct: "commit.evidence() == Evidence::Conclusive",
+        wrong: "commit.evidence() != Evidence::None",
+    },
+    Patch {
+        bug: Bug::BehindStopsIntake,
+        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        correct: "rule == BehindRule::Evicted",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::EvictsSmallInstead,
+        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        correct: "rule != BehindRule::Kept",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::DamageStopsMaintenance,
+        file: "crates/delivery/src/maintenance.rs",
+        correct: "Partition(partition.0.wrapping_add(1))",
+        wrong: "Partition(partition.0 + u16::from(failures.is_empty()))",
+    },
+    Patch {
+        bug: Bug::DamageStopsReplays,
+        file: "crates/delivery/src/replays.rs",
+        correct: "unavailable_groups.contains(&group)",
+        wrong: "omissions.is_incomplete()",
+    },
+    Patch {
+        bug: Bug::JumpExpiresEvents,
+        file: "crates/memory/src/store/state/clock_steps.rs",
+        correct: "step_ms.is_some_and(i64::is_positive)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::RetryOutlastsStep,
+        file: "crates/memory/src/store/state/clock_steps.rs",
+        correct: "!lane.has_token && due_ms > limit_ms",
+        wrong: "false",
+    },
 ];
 
 impl Patch {

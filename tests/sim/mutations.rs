@@ -175,4 +175,13 @@ bugs! {
     split_uses_attempt SplitUsesAttempt 16_000,
     never_alone NeverAlone 16_040,
     limit_drops_followers LimitDropsFollowers 16_014,
+    refused_batch_charged RefusedBatchCharged 1_000_000_045,
+    outage_charges_all_lanes OutageChargesAllLanes 1_000_000_003,
+    one_failure_stops_lanes OneFailureStopsLanes 1_000_000_045,
+    behind_stops_intake BehindStopsIntake 1_000_000_000,
+    evicts_small_instead EvictsSmallInstead 1_000_000_000,
+    damage_stops_maintenance DamageStopsMaintenance 1_000_000_134,
+    damage_stops_replays DamageStopsReplays 1_000_000_170,
+    jump_expires_events JumpExpiresEvents 1_000_000_031,
+    retry_outlasts_step RetryOutlastsStep 1_000_000_035,
 }

@@ -167,6 +167,24 @@ pub enum Bug {
     NeverAlone,
     /// A backlog limit drops events of a batch that is in flight.
     LimitDropsFollowers,
+    /// A batch that gets status 403 is not split, and its first event uses an attempt.
+    RefusedBatchCharged,
+    /// During an outage, every lane uses attempts.
+    OutageChargesAllLanes,
+    /// One event that fails with a timeout or a 5xx stops all lanes of its endpoint.
+    OneFailureStopsLanes,
+    /// An endpoint that is behind keeps its events, and the intake stops for all.
+    BehindStopsIntake,
+    /// Small workspaces lose events in the place of one that is behind.
+    EvictsSmallInstead,
+    /// Maintenance does not get past a damaged partition.
+    DamageStopsMaintenance,
+    /// A damaged replay stops those behind it.
+    DamageStopsReplays,
+    /// Events expire when the store's clock jumps ahead.
+    JumpExpiresEvents,
+    /// A retry keeps its time when the store's clock steps back.
+    RetryOutlastsStep,
 }
 
 #[cfg(feature = "testing")]

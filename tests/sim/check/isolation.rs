@@ -105,7 +105,7 @@ impl SmallWorkspace {
                 self.owed.remove(event);
                 self.problems.push(format!("{event} of the small workspace is dropped by {reason}"));
             }
-            TraceEvent::EventsEvicted { endpoint } if *endpoint == self.endpoint => {
+            TraceEvent::EventsEvicted { endpoint, .. } if *endpoint == self.endpoint => {
                 self.problems.push("events of the small workspace are evicted".to_owned());
             }
 
