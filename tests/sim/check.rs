@@ -135,7 +135,7 @@ pub enum Invariant {
 impl Invariant {
     /// Whether the model needs the store's clock to be right for this.
     fn needs_store_time(self) -> bool {
-        matches!(self, Self::Retries | Self::FailingEndpoints | Self::Pace | Self::Quota)
+        matches!(self, Self::Retries | Self::FailingEndpoints | Self::Pace | Self::Quota | Self::Repeats)
     }
 }
 
@@ -159,6 +159,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());
     }
+    violations.retain(|violation| violation.invariant != Invariant::Order || !follows_jump(trace, violation.at));
     if let Some(workspace) = &model.settings.small_workspace {
         // These come first, so that a deliberate bug shows whether they find it.
         violations =
@@ -166,4 +167,11 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
                 .concat();
     }
     violations
+}
+
+/// Whether an attempt from before a jump of the store's clock can be in progress at this entry. The jump has ended its
+/// lease, so another process may repeat it.
+fn follows_jump(trace: &[Entry], at: usize) -> bool {
+    let mut recent = trace[..at].iter().rev().take_while(|entry| entry.at_ms + TIMEOUT_MS >= trace[at].at_ms);
+    recent.any(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { by_ms } if by_ms > 0))
 }
