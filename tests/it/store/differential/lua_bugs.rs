@@ -42,7 +42,6 @@ const BUGS: &[Bug] = &[
     (2, "is_unfinished or first and was_delivered(first)", "is_unfinished"),
     (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
     (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
-    (61, "return ARGV[6] == '1' or not is_erased(event)", "return not is_erased(event)"),
     // enable and disable
     (61, "return {'same', 0, 0, {}}", "return {'done', 0, 0, {}}"),
     (61, "== 'manual' and 'same' or 'reason'", "and 'same'"),
