@@ -55,14 +55,17 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     }
     let Components { store, telemetry, .. } = &context.components;
     let omissions = Omissions::new(telemetry, "poll");
-    let replies =
-        partition_reads::read(&**store, &omissions, &queries, |query| query.partition, |queries| store.due(queries))
-            .await;
+    let due = |queries| async move {
+        let reply = store.due(queries).await;
+        if let Err(error @ StoreError::Refused(_)) = &reply {
+            context.members.set_poll_refusal(Some(error));
+        }
+        reply
+    };
+    let replies = partition_reads::read(&**store, &omissions, &queries, |query| query.partition, due).await;
     let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
-    match &replies {
-        Err(error @ StoreError::Refused(_)) => context.members.set_poll_refusal(Some(error)),
-        Ok(_) if covers_store => context.members.set_poll_refusal(None),
-        _ => {}
+    if replies.is_ok() && covers_store && !omissions.is_incomplete() {
+        context.members.set_poll_refusal(None);
     }
     // After an error, the next poll repeats the queries.
     let Ok(replies) = replies else { return PollResult::default() };
