@@ -87,6 +87,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("max-slow", &["-1"]),
     ("backlog-max-events", &["0"]),
     ("backlog-max-bytes", &["0", "64XB"]),
+    ("evict-behind", &["yes"]),
     ("backlog-max-age", &["0s", "72"]),
     ("dropped-max-events", &["-1"]),
     ("dropped-retention", &["0s"]),

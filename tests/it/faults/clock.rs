@@ -17,7 +17,9 @@ async fn two_workers_whose_clocks_are_two_hours_apart_keep_order_retries_and_quo
     let fails = |id: &str| id.bytes().map(u32::from).sum::<u32>() % 5 == 0;
     let receiver = Receiver::start(move |request| {
         let first = request.header("x-webhook-attempt") == Some("1");
-        let status = if first && fails(request.header("webhook-id").unwrap()) { 500 } else { 200 };
+        // A 500 in several lanes would be an outage, during which a request uses no attempt and is repeated.
+        let refusal = if request.path == "/w7" { 422 } else { 500 };
+        let status = if first && fails(request.header("webhook-id").unwrap()) { refusal } else { 200 };
         Response::status(status).after(ms(20))
     })
     .await;

@@ -170,7 +170,10 @@ async fn replies_of_redis_that_are_lost_lose_nothing_and_count_nothing_twice() {
     let fails = |id: &str| id.bytes().map(u32::from).sum::<u32>() % 3 == 0;
     let receiver = Receiver::start(move |request| {
         let first = request.header("x-webhook-attempt") == Some("1");
-        let status = if first && fails(request.header("webhook-id").unwrap()) { 500 } else { 200 };
+        // A 500 in several lanes would be an outage, during which a request uses no attempt and is repeated.
+        let lanes = LANES[request.path.trim_start_matches("/w").parse::<usize>().unwrap()];
+        let refusal = if lanes > 1 { 422 } else { 500 };
+        let status = if first && fails(request.header("webhook-id").unwrap()) { refusal } else { 200 };
         Response::status(status).after(ms(10))
     })
     .await;
