@@ -179,7 +179,7 @@ const EXPECTED_RESULTS: &[&str] = &[
     "Evicted { freed_bytes: 1",
     "behind: 1",
     "is_warned: Ok(true)",
-    "HistoryCut { rows: 4",
+    "HistoryCut { rows: 2",
     "payloads: 2, freed_bytes",
     "spare_failures: 1",
     "cut_ms: Some",
@@ -201,7 +201,8 @@ const EXPECTED_RESULTS: &[&str] = &[
 const HANDOVER_RESULTS: &[&str] = &["handover Ok(More(", "handover Ok(Done(2", "handover Ok(Leased"];
 
 /// The same for a run with batches.
-const BATCH_RESULTS: &[&str] = &["}, Follower {", "), events: 4 })", "config_version: 0, batch: Some("];
+const BATCH_RESULTS: &[&str] =
+    &["}, Follower {", "), events: 4 })", "config_version: 0, batch: Some(", "HistoryCut { rows: 3"];
 
 /// The same for a run in which the clock steps.
 const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3", "has_shortened_waits: true"];
