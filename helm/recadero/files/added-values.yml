@@ -8,7 +8,7 @@ config: {amqp-url: '', amqp-ca-file: '', amqp-client-cert-file: '', amqp-client-
   sources-file: '',
   gone: disable, recovery: '', gentle-enable: true, verify-urls: false, event-types-file: '', trusted-proxies: '', console-embed-origins: '',
   console-name: Recadero, console-logo-url: '', console-accent: '', console-theme: auto, console-spanish: es-ES, console-back-url: '',
-  log-events: 5000, name-servers: '', egress-proxy: '', smtp-url: '', redis-max-memory: ''}
+  log-events: 5000, name-servers: '', egress-proxy: '', smtp-url: '', redis-max-memory: '', evict-behind: true}
 eventTypes: []
 sources: []
 existingSecrets:

@@ -3,9 +3,12 @@
      value was removed with null. Templates treat the values that were added after the second release as optional. */}}
 {{- define "recadero.completeValues" -}}
 {{- $isFirstRelease := not (hasKey .Values "automountServiceAccountToken") -}}
+{{- $added := .Files.Get "files/added-values.yml" | fromYaml -}}
 {{- if $isFirstRelease -}}
-{{- include "recadero.addMissing" (dict "values" .Values "defaults" (.Files.Get "files/added-values.yml" | fromYaml)) -}}
+{{- include "recadero.addMissing" (dict "values" .Values "defaults" $added) -}}
 {{- end -}}
+{{- /* Later releases lack these options too. */ -}}
+{{- include "recadero.addMissing" (dict "values" .Values.config "defaults" (pick $added.config "evict-behind")) -}}
 {{- end -}}
 
 {{/* Adds the keys of `defaults` that `values` lacks. `merge` would also replace false, 0 and "". */}}
