@@ -7,6 +7,7 @@
 const { after, before, describe } = require("node:test");
 
 const { launch } = require("./rig/browser");
+const { stopAll } = require("./rig/process");
 
 const FILES = process.env.RECADERO_TEST_CONSOLE_FILES?.split(",") ?? [
     "story", "demo", "platform", "serve", "workspace", "pages", "without_javascript", "embedded", "events", "setup", "overview",
@@ -18,5 +19,6 @@ const shared = {};
 describe("console", { concurrency: 6 }, () => {
     before(async () => { shared.browser = await launch(); });
     after(() => shared.browser?.close());
+    after(stopAll);
     for (const file of FILES) require(`./${file}`)(shared);
 });

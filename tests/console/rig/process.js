@@ -29,10 +29,14 @@ async function until(what, condition, timeoutMs = TIMEOUT_MS) {
     throw new Error(`waited ${timeoutMs} ms for ${what}`, { cause: lastError });
 }
 
-/** Finds unused ports. They are below the kernel's ephemeral ports, and outside the range of the other tests. */
+/** The ports are below the kernel's ephemeral ports, and outside the range of the other tests. */
+let nextPort = 9000 + Math.floor(Math.random() * 2500);
+
+/** Finds unused ports. None is returned twice, because RabbitMQ takes many seconds to occupy the one that it was given. */
 async function freePorts(count) {
     const ports = [];
-    for (let port = 9000 + Math.floor(Math.random() * 2500); ports.length < count; port += 1) {
+    while (ports.length < count) {
+        const port = nextPort++;
         const isFree = await new Promise((resolve) => {
             const server = net.createServer().once("error", () => resolve(false));
             server.listen(port, "127.0.0.1", () => server.close(() => resolve(true)));
@@ -48,6 +52,14 @@ function environment(variables) {
     return { ...Object.fromEntries(inherited), ...variables };
 }
 
+/** The processes that have not been stopped. */
+const running = new Set();
+
+/** Stops the processes that a failed test has left behind. They would keep the test process from ending. */
+function stopAll() {
+    return Promise.all([...running].map((process) => process.stop()));
+}
+
 /** A guarded process. The guard writes the output of the process to its own standard error. */
 class Process {
     /** Starts `command`, in which `DIR` stands for the process's own directory. */
@@ -61,6 +73,7 @@ class Process {
         this.guard.stderr.on("data", (text) => { this.output += text; });
         this.guard.stdout.resume();
         this.exited = new Promise((resolve) => this.guard.once("exit", resolve));
+        running.add(this);
     }
 
     /** Waits until the output matches `pattern`, and returns the match. */
@@ -77,9 +90,10 @@ class Process {
     }
 
     async stop() {
+        running.delete(this);
         this.guard.stdin.end();
         await this.exited;
     }
 }
 
-module.exports = { BINARY, Process, TOP, freePorts, until };
+module.exports = { BINARY, Process, TOP, freePorts, stopAll, until };
