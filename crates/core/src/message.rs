@@ -13,7 +13,6 @@ use crate::decide::event_types::EventTypes;
 use crate::decide::ids::EventId;
 use crate::decide::sources::Sources;
 use crate::decide::text::one_line;
-use crate::rejects::USER_HEADER;
 
 /// The header that contains the workspace's id.
 pub const WORKSPACE_HEADER: &str = "workspace_id";
@@ -23,6 +22,8 @@ pub const CONTACT_HEADER: &str = "contact_id";
 pub const TRACEPARENT_HEADER: &str = "traceparent";
 /// The header with the exchange that a message was published to, unless that is Recadero's own.
 pub const SOURCE_HEADER: &str = "recadero-source";
+/// The header that holds a rejected message's `user_id` property.
+pub const USER_HEADER: &str = "recadero-user-id";
 
 /// The header that says why the properties could not be read.
 pub const UNREADABLE_HEADER: &str = "recadero-unreadable";

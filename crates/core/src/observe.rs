@@ -2,5 +2,6 @@
 
 pub mod finding;
 pub mod operation;
+pub(crate) mod store_status;
 pub mod telemetry;
 pub mod trace;

@@ -13,6 +13,7 @@ use async_trait::async_trait;
 use crate::decide::event::{Header, RejectReason, Rejection};
 use crate::decide::event_types::EventTypes;
 use crate::decide::sources::Sources;
+pub use crate::message::USER_HEADER;
 use crate::message::{FieldValue, ID_HEADER, Message, READER_HEADERS, SOURCE_HEADER, WORKSPACE_HEADER};
 use crate::publisher::{BrokerError, OutgoingMessage};
 use crate::sha256;
@@ -23,8 +24,6 @@ pub const REJECTED: &str = "recadero.rejected";
 pub const REASON_HEADER: &str = "recadero-reason";
 /// The header with a one-line explanation of a rejection.
 pub const DETAIL_HEADER: &str = "recadero-detail";
-/// The header that holds a rejected message's `user_id` property.
-pub const USER_HEADER: &str = "recadero-user-id";
 /// The header that holds a rejected message's `expiration` property.
 pub const EXPIRATION_HEADER: &str = "recadero-expiration";
 /// The header that lists the headers that a rejected message lacks, because they were too large or unreadable.

@@ -114,7 +114,7 @@ pub use outbox::OutboxStore;
 pub use queries::QueryStore;
 pub use replays::ReplayStore;
 
-use crate::observe::telemetry::IntakeStop;
+pub use crate::observe::store_status::StoreError;
 
 /// The maximum number of rows in a page: 500, and one more that shows whether another page follows.
 pub const PAGE_ROWS_MAX: usize = 501;
@@ -148,49 +148,6 @@ impl<S> Store for S where
         + AuditStore
         + EphemeralStore
 {
-}
-
-/// Why an operation failed. The operation may still have taken effect, so repeat it.
-#[derive(Debug, Clone, thiserror::Error)]
-pub enum StoreError {
-    /// The store cannot process requests now: no connection, no reply, or it is loading, read-only or failing over.
-    #[error("cannot reach the store: {0}")]
-    Unavailable(String),
-    /// The store has no memory left for new data. Operations that free memory still work.
-    #[error("the store is full: {0}")]
-    Full(String),
-    /// The store accepts new data, but does not make it as durable as `RECADERO_DURABILITY` demands (contract, section
-    /// 1).
-    #[error("the store does not reach the required durability: {0}")]
-    NotDurable(String),
-    /// The store refuses this operation, and would refuse it again. Examples are a key of the wrong type and an error
-    /// in a script.
-    #[error("the store refused the operation: {0}")]
-    Refused(String),
-}
-
-impl StoreError {
-    /// Adds the server's address to the message, unless it is there already.
-    #[must_use]
-    pub fn with_address(self, server: &str) -> Self {
-        let with_server = |text: String| if text.starts_with(server) { text } else { format!("{server}: {text}") };
-        match self {
-            Self::Unavailable(text) => Self::Unavailable(with_server(text)),
-            Self::Full(text) => Self::Full(with_server(text)),
-            Self::NotDurable(text) => Self::NotDurable(with_server(text)),
-            Self::Refused(text) => Self::Refused(text),
-        }
-    }
-
-    /// Why this error stops the intake.
-    pub fn intake_stop(&self) -> IntakeStop {
-        match self {
-            Self::Full(_) => IntakeStop::StoreFull,
-            Self::Unavailable(_) => IntakeStop::StoreUnavailable,
-            Self::Refused(_) => IntakeStop::StoreRefuses,
-            Self::NotDurable(_) => IntakeStop::Durability,
-        }
-    }
 }
 
 /// The result of an operation.

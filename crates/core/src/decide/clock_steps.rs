@@ -14,8 +14,8 @@ use std::time::Duration;
 use super::health::outage::TRIAL_WAIT_MS_MAX;
 use super::ids::Partition;
 use super::policy::Policy;
+use super::takeover::LEASE_MARGIN;
 use crate::clock::{HOUR_MS, millis};
-use crate::store::lease::LEASE_MARGIN;
 
 /// The store's clock may differ from the expected time by this much. A stored wait may exceed its limit by as much.
 pub const CLOCK_TOLERANCE_MS: u64 = 60_000;

@@ -9,7 +9,6 @@
 //! their cost is limited by their size.
 
 mod content;
-mod decimal;
 mod matching;
 mod paths;
 mod pattern;
@@ -24,7 +23,6 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 pub use self::content::Content;
-pub(crate) use self::decimal::Decimal;
 pub use self::paths::UnknownPath;
 pub use self::pattern::Pattern;
 pub use self::pattern_json::PatternJson;

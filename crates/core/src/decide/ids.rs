@@ -9,8 +9,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::conditions::Decimal;
 use super::input::typed;
+use super::json::Decimal;
 use crate::sha256;
 
 /// Maximum length of a workspace id or event id, in bytes (contract, section 2).

@@ -14,6 +14,7 @@
 use std::borrow::Cow;
 use std::ops::Range;
 
+pub(crate) use decimal::Decimal;
 pub use error::{ErrorKind, JsonError};
 pub use lint::{Change, ChangeKind, find_changes};
 use parser::Parser;
@@ -21,6 +22,7 @@ pub(crate) use pointers::{Lookup, PointerId, Pointers};
 pub use pointers::{POINTER_BYTES_MAX, Pointer};
 pub use rewrite::{JsonWriter, is_same_json};
 
+mod decimal;
 mod error;
 mod lint;
 mod number;

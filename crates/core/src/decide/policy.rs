@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::attempt::SuccessRule;
 use super::custom_signature::CustomSignature;
 use super::input::typed;
+use super::success::SuccessRule;
 use super::text::check_name;
 
 /// All configurable rules.

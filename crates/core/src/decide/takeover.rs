@@ -15,6 +15,9 @@ use std::time::Duration;
 
 use super::ids::Partition;
 
+/// A lease lasts this much longer than the time limit of an attempt.
+pub const LEASE_MARGIN: Duration = Duration::from_secs(10);
+
 /// If the store has not answered for longer than this, leases of live deliverers may have ended.
 const SILENCE_MAX: Duration = Duration::from_secs(5);
 

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::operation::StoreOperation;
+use super::store_status::{MigrationStep, StoreError, StorePart};
 use super::trace::{NoTraces, Traces};
 use crate::decide::attempt::{FailureReason, Outcome, Shortage};
 use crate::decide::batch::BatchLabel;
@@ -16,9 +17,6 @@ use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, Work
 use crate::decide::memory_pressure::report::Footprint;
 use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
 use crate::decide::subscription::SkipReason;
-use crate::store::StoreError;
-use crate::store::damage::StorePart;
-use crate::store::format::MigrationStep;
 
 /// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

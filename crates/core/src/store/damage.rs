@@ -6,17 +6,8 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use super::{Result, StoreError};
-use crate::decide::ids::{EndpointId, Partition, WorkspaceId};
+pub use crate::observe::store_status::StorePart;
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
-
-/// A part of the store that can fail by itself.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[allow(missing_docs, reason = "the names say it")]
-pub enum StorePart {
-    Partition(Partition),
-    Workspace(WorkspaceId),
-    Endpoint(WorkspaceId, EndpointId),
-}
 
 /// What was found in the parts of the store that can be read.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]

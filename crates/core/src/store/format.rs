@@ -3,6 +3,8 @@
 //! A release serves the newest format and some earlier ones. It writes only what the store's format allows, so the
 //! previous release can run beside it. `recadero migrate` raises the format when no process needs the earlier one.
 
+pub use crate::observe::store_status::MigrationStep;
+
 /// The format that an empty store starts in.
 pub const FORMAT_NEWEST: u64 = 4;
 
@@ -28,33 +30,3 @@ pub const FORMAT_IMPORTS: u64 = 4;
 
 /// The first format with batches. A release of format 3 would send their events one by one, in another body.
 pub const FORMAT_BATCHES: u64 = 4;
-
-/// What an operator still has to do to finish an upgrade. Labels `recadero_store_migration_pending`.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum MigrationStep {
-    /// The format is not the newest.
-    Migrate,
-    /// The keys of the previous format still take memory.
-    Clean,
-}
-
-impl MigrationStep {
-    /// All values.
-    pub const ALL: [Self; 2] = [Self::Migrate, Self::Clean];
-
-    /// The label.
-    pub fn as_str(self) -> &'static str {
-        match self {
-            Self::Migrate => "migrate",
-            Self::Clean => "clean",
-        }
-    }
-
-    /// What to do.
-    pub fn advice(self) -> &'static str {
-        match self {
-            Self::Migrate => "when all processes run this release, run `recadero migrate`",
-            Self::Clean => "the keys of format 1 still take memory; remove them with `recadero migrate --clean`",
-        }
-    }
-}

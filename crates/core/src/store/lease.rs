@@ -18,9 +18,7 @@ use super::queued_event::QueuedEvent;
 use super::records::Config;
 use crate::decide::batch::BatchLimits;
 use crate::decide::ids::{LaneId, Partition};
-
-/// A lease lasts this much longer than the time limit of an attempt.
-pub const LEASE_MARGIN: Duration = Duration::from_secs(10);
+pub use crate::decide::takeover::LEASE_MARGIN;
 
 /// How often a request that waits for attempts in progress asks whether they have ended.
 pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);

@@ -6,8 +6,8 @@ use ipnet::IpNet;
 use unicase::UniCase;
 
 use super::content::{Content, Members, Value};
-use super::decimal::Decimal;
 use super::wildcard::Wildcard;
+use crate::decide::json::Decimal;
 
 /// The pattern for an object. All fields must match, and one object of each `$or`.
 #[derive(Default, Debug)]

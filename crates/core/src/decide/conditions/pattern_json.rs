@@ -10,7 +10,7 @@ use serde_json::value::RawValue;
 use serde_json::{Error, Number, Value};
 
 use super::PATTERN_LEVELS_MAX;
-use super::decimal::Decimal;
+use crate::decide::json::Decimal;
 
 /// The depth of the deepest valid pattern: a list for each `$or`, and the lists and objects of `anything-but`.
 const DEPTH_MAX: usize = 2 * PATTERN_LEVELS_MAX + 4;

@@ -6,11 +6,11 @@
 use std::fmt::Display;
 
 use super::content::{Content, Text, Value};
-use super::decimal::Decimal;
 use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest, fold_case};
 use super::wildcard::Wildcard;
 use super::{PATTERN_BYTES_MAX, PATTERN_LEVELS_MAX};
 use crate::decide::json;
+use crate::decide::json::Decimal;
 
 const OPERATORS: &str = "exists, prefix, suffix, equals-ignore-case, anything-but, numeric, wildcard, cidr";
 
