@@ -60,7 +60,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::StoresForPaused,
-        file: "crates/core/src/decide/route.rs",
+        file: "crates/core/src/routing/route.rs",
         correct: "match «plans.includes_webhooks(self.routing.plan.as_deref())»",
         wrong: "true",
     },
@@ -102,13 +102,13 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::TakeoverAfterOutage,
-        file: "crates/core/src/decide/takeover.rs",
+        file: "crates/core/src/leases/takeover.rs",
         correct: "!self.is_silent(now) && available_for >= COMMIT_WITHIN",
         wrong: "true",
     },
     Patch {
         bug: Bug::TakeoverByOldClaim,
-        file: "crates/core/src/decide/takeover.rs",
+        file: "crates/core/src/leases/takeover.rs",
         correct: "self.polled_at_ms.get(&partition).copied().unwrap_or(0)",
         wrong: "u64::MAX",
     },
@@ -126,19 +126,19 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::FifthAttempt,
-        file: "crates/core/src/decide/retry.rs",
+        file: "crates/core/src/attempts/retry.rs",
         correct: "attempt.saturating_sub(1)",
         wrong: "attempt.saturating_sub(2)",
     },
     Patch {
         bug: Bug::AnySuccess,
-        file: "crates/core/src/decide/success.rs",
+        file: "crates/core/src/settings/success.rs",
         correct: "status == 200",
         wrong: "Self::Any2xx.accepts(status)",
     },
     Patch {
         bug: Bug::WindowOffByOne,
-        file: "crates/core/src/decide/quota.rs",
+        file: "crates/core/src/attempts/quota.rs",
         correct: "count > limit",
         wrong: "count >= limit",
     },
@@ -268,7 +268,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::SendsUnsubscribed,
-        file: "crates/core/src/decide/subscription.rs",
+        file: "crates/core/src/settings/subscription.rs",
         correct: "!is_subscribed(subscriptions, event_type)",
         wrong: "false",
     },
@@ -306,13 +306,13 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::OverlapsCount,
-        file: "crates/core/src/decide/health.rs",
+        file: "crates/core/src/attempts/health.rs",
         correct: "failures_at_lease == self.counted_failures",
         wrong: "true",
     },
     Patch {
         bug: Bug::SeveralProbers,
-        file: "crates/core/src/decide/health.rs",
+        file: "crates/core/src/attempts/health.rs",
         correct: "*probe.lane.get_or_insert(lane) != lane",
         wrong: "probe.lane.get_or_insert(lane); false",
     },
@@ -330,7 +330,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::RetryAfterIgnored,
-        file: "crates/core/src/decide/health.rs",
+        file: "crates/core/src/attempts/health.rs",
         correct: "probe.not_before_ms.max(not_before_ms)",
         wrong: "probe.not_before_ms",
     },
@@ -342,19 +342,19 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::GoneIgnored,
-        file: "crates/core/src/decide/health.rs",
+        file: "crates/core/src/attempts/health.rs",
         correct: "gone == GoneRule::Disable",
         wrong: "false",
     },
     Patch {
         bug: Bug::RateIgnored,
-        file: "crates/core/src/decide/pace.rs",
+        file: "crates/core/src/settings/pace.rs",
         correct: "self.taken_until_us = taken_until_us + interval_us",
         wrong: "",
     },
     Patch {
         bug: Bug::AbruptStart,
-        file: "crates/core/src/decide/pace.rs",
+        file: "crates/core/src/settings/pace.rs",
         correct: "self.start.map(|start| start.pace)",
         wrong: "None",
     },
@@ -456,7 +456,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::HeldNeverRecovers,
-        file: "crates/core/src/decide/notice.rs",
+        file: "crates/core/src/reporting/notice.rs",
         correct: "matches!(self, Self::Quota | Self::Exhausted)",
         wrong: "self == Self::Quota",
     },
@@ -468,7 +468,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::ConditionsIgnored,
-        file: "crates/core/src/decide/conditions.rs",
+        file: "crates/core/src/routing/conditions.rs",
         correct: "pattern.matches(content)",
         wrong: "true",
     },
@@ -480,7 +480,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::EvictsBeforeHistory,
-        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        file: "crates/core/src/memory_pressure/relief.rs",
         correct: "Self { deliveries: history_to_free(node.usage), failures, events }",
         wrong: "let events = if excess > 0 && footprint.evictable > 0 { excess } else { 0 };
                 let deliveries = if footprint.evictable > 0 { 0 } else { history_to_free(node.usage) };
@@ -528,7 +528,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::NeverAlone,
-        file: "crates/core/src/decide/batch.rs",
+        file: "crates/core/src/attempts/batch.rs",
         correct: "self.splits < SPLITS_MAX",
         wrong: "true",
     },
@@ -540,7 +540,7 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::RefusedBatchCharged,
-        file: "crates/core/src/decide/batch.rs",
+        file: "crates/core/src/attempts/batch.rs",
         correct: "(FailureReason::Status, _) => «Self::BadContent»",
         wrong: "if status == Some(403) { Self::Unrelated } else { Self::BadContent }",
     },
@@ -558,13 +558,13 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::BehindStopsIntake,
-        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        file: "crates/core/src/memory_pressure/relief.rs",
         correct: "rule == BehindRule::Evicted",
         wrong: "false",
     },
     Patch {
         bug: Bug::EvictsSmallInstead,
-        file: "crates/core/src/decide/memory_pressure/relief.rs",
+        file: "crates/core/src/memory_pressure/relief.rs",
         correct: "rule != BehindRule::Kept",
         wrong: "false",
     },

@@ -1,28 +1,36 @@
 //! The rules and the interfaces of Recadero. This crate talks to no server: the store, the broker and the HTTP client
 //! are traits.
 //!
-//! `ARCHITECTURE.md` has the map of all crates.
+//! Each module is one subject, and no two import each other. `ARCHITECTURE.md` has their map, and that of all crates.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
-pub mod backoff;
-pub mod batching;
-pub mod broker;
-pub mod clock;
+pub mod attempts;
+pub mod credentials;
 pub mod decide;
 mod event_texts;
+pub mod events;
 pub mod failures;
-pub mod keyed_permits;
-pub mod message;
+pub mod flow;
+pub mod ids;
+pub mod json;
+pub mod leases;
+pub mod memory_pressure;
+pub mod messaging;
 pub mod observe;
-pub mod publisher;
-pub mod rate_limiter;
-pub mod rejects;
-pub mod roles;
-pub mod sensitive;
-pub mod sha256;
+pub mod parsing;
+pub mod process;
+pub mod reporting;
+pub mod routing;
+pub mod security;
+pub mod settings;
 pub mod store;
 pub mod testing;
-pub mod tls;
 pub mod webhook;
 pub mod wording;
+
+pub use crate::events::message;
+pub use crate::flow::{backoff, batching, keyed_permits, rate_limiter};
+pub use crate::messaging::{broker, publisher, rejects};
+pub use crate::process::{clock, roles};
+pub use crate::security::{sensitive, sha256, tls};

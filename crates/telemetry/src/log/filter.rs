@@ -43,7 +43,7 @@ const OTHER_NAMES: [(&str, &str); 39] = [
     ("recadero_clients::observe::health", "recadero_telemetry::health"),
     ("recadero_clients::observe::metrics", "recadero_telemetry::metrics"),
     ("recadero_clients::store::redis", "recadero_redis"),
-    ("recadero_clients::tls", "recadero_core::tls"),
+    ("recadero_clients::tls", "recadero_core::security::tls"),
     ("recadero_core::observe::log", "recadero_telemetry::log"),
     ("recadero_delivery::consume", "recadero_intake"),
     ("recadero_delivery::deliver", "recadero_delivery"),

@@ -1,0 +1,293 @@
+//! Attempts and their outcomes: what a request led to, and whether it counts as delivered (contract, section 3).
+
+use std::fmt;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::settings::subscription::SkipReason;
+pub use crate::settings::success::SuccessRule;
+
+/// Why an attempt failed. Labels `recadero_delivery_attempts_total` (contract, sections 3 and 6).
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum FailureReason {
+    /// No status line arrived within the time limit.
+    Timeout,
+    /// The host name could not be resolved.
+    Dns,
+    /// No connection could be opened.
+    Connect,
+    /// The TLS handshake failed, or the certificate is invalid for the host.
+    Tls,
+    /// The response was not HTTP, or the connection was closed before the status line.
+    Protocol,
+    /// The HTTP status does not count as delivered.
+    Status,
+    /// The address is not allowed.
+    Blocked,
+    /// There was no access token for the receiver.
+    Auth,
+}
+
+impl FailureReason {
+    /// All values.
+    pub const ALL: [Self; 8] =
+        [Self::Timeout, Self::Dns, Self::Connect, Self::Tls, Self::Protocol, Self::Status, Self::Blocked, Self::Auth];
+
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Timeout => "timeout",
+            Self::Dns => "dns",
+            Self::Connect => "connect",
+            Self::Tls => "tls",
+            Self::Protocol => "protocol",
+            Self::Status => "status",
+            Self::Blocked => "blocked",
+            Self::Auth => "auth",
+        }
+    }
+}
+
+impl fmt::Display for FailureReason {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.as_str())
+    }
+}
+
+/// The result of one POST request.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub enum AttemptResult {
+    /// A status line arrived within the time limit.
+    Response {
+        status: u16,
+        /// The beginning of the response body, as text for the attempts log.
+        excerpt: String,
+    },
+    /// No status line arrived.
+    Failed {
+        reason: FailureReason,
+        /// A one-line explanation. Never contains a secret.
+        detail: String,
+    },
+}
+
+/// How long the phases of opening a connection took, in milliseconds. A phase is `None` if it did not take place or did
+/// not finish. All are `None` if the request used an existing connection.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ConnectTimes {
+    /// The DNS lookup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dns_ms: Option<u64>,
+    /// Opening the TCP connection, with the tunnel through an egress proxy if there is one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tcp_ms: Option<u64>,
+    /// The TLS handshake.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub tls_ms: Option<u64>,
+}
+
+impl ConnectTimes {
+    /// Whether there is nothing to show.
+    pub fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+
+    /// The sum of all phases.
+    pub fn total_ms(&self) -> u64 {
+        [self.dns_ms, self.tcp_ms, self.tls_ms].into_iter().flatten().sum()
+    }
+}
+
+/// What happened to the connection during an attempt.
+#[derive(Clone, Default, PartialEq, Eq, Debug)]
+pub struct Transport {
+    /// Whether a reused connection was closed before the response, and the request was repeated on a new connection.
+    pub reconnected: bool,
+    /// Remarks for the attempt's detail, in chronological order. Never contain a secret.
+    pub notes: Vec<String>,
+    /// How long it took to open a new connection.
+    pub connect_times: ConnectTimes,
+}
+
+/// A finished attempt.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct FinishedAttempt {
+    pub result: AttemptResult,
+    /// What happened to the connection.
+    pub transport: Transport,
+    /// The time from the start of the attempt to the status line or the failure.
+    pub duration: Duration,
+    /// The headers of a response with a status other than 200, one per line. They can be empty.
+    pub response_headers: String,
+    /// How long the receiver asks to wait before the next attempt. See [`retry_after`](crate::attempts::retry_after).
+    pub retry_after: Option<Duration>,
+    /// The response's header `webhook-challenge`, which can confirm a new URL.
+    pub challenge: Option<String>,
+    /// The response's header `webhook-challenge-response`, which can do the same.
+    pub challenge_response: Option<String>,
+}
+
+impl FinishedAttempt {
+    /// An attempt without anything to report about its connection.
+    pub fn new(result: AttemptResult, duration: Duration) -> Self {
+        Self {
+            result,
+            transport: Transport::default(),
+            duration,
+            response_headers: String::new(),
+            retry_after: None,
+            challenge: None,
+            challenge_response: None,
+        }
+    }
+
+    /// The HTTP status, if a status line arrived.
+    pub fn status(&self) -> Option<u16> {
+        match self.result {
+            AttemptResult::Response { status, .. } => Some(status),
+            AttemptResult::Failed { .. } => None,
+        }
+    }
+
+    /// The beginning of the response body; empty if there was no response.
+    pub fn excerpt(&self) -> &str {
+        match &self.result {
+            AttemptResult::Response { excerpt, .. } => excerpt,
+            AttemptResult::Failed { .. } => "",
+        }
+    }
+
+    /// One line with the failure, if any, followed by remarks about the connection. It can be empty.
+    pub fn detail(&self) -> String {
+        let failure = match &self.result {
+            AttemptResult::Response { .. } => None,
+            AttemptResult::Failed { detail, .. } => Some(detail.as_str()),
+        };
+        failure.into_iter().chain(self.transport.notes.iter().map(String::as_str)).collect::<Vec<_>>().join("; ")
+    }
+}
+
+/// A resource of this process or machine that can run out, or a server of the operator that can be down. An attempt that
+/// lacks it does not count as failed, because the receiver is not at fault.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
+pub enum Shortage {
+    /// Permits for DNS lookups.
+    Lookups,
+    /// File descriptors of the process or the machine.
+    Descriptors,
+    /// Local ports for connections to the same address.
+    Ports,
+    /// Kernel memory for sockets.
+    Memory,
+    /// The egress proxy cannot be reached, or refuses the credentials.
+    Proxy,
+    /// The name servers answer no query.
+    NameServers,
+}
+
+impl Shortage {
+    /// All values.
+    pub const ALL: [Self; 6] =
+        [Self::Lookups, Self::Descriptors, Self::Ports, Self::Memory, Self::Proxy, Self::NameServers];
+
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Lookups => "lookups",
+            Self::Descriptors => "descriptors",
+            Self::Ports => "ports",
+            Self::Memory => "memory",
+            Self::Proxy => "proxy",
+            Self::NameServers => "name_servers",
+        }
+    }
+
+    /// Whether a server is down. Unlike a resource, it is not worth waiting for within an attempt.
+    pub fn is_outage(self) -> bool {
+        matches!(self, Self::Proxy | Self::NameServers)
+    }
+}
+
+/// No attempt was made because of a [`Shortage`]. The event returns to its lane, and nothing is recorded.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Postponed(pub Shortage);
+
+/// How the head of a lane was handled.
+#[derive(Clone, Copy, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Outcome {
+    /// The endpoint received the event.
+    Delivered,
+    /// The attempt failed. The endpoint may still have received the event.
+    Failed(FailureReason),
+    /// No attempt was made, because the endpoint is no longer subscribed to the event.
+    Skipped(SkipReason),
+}
+
+impl Outcome {
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Delivered => "delivered",
+            Self::Failed(_) => "failed",
+            Self::Skipped(_) => "skipped",
+        }
+    }
+
+    /// The reason for a failure or a skip, by its name on the wire.
+    pub fn reason(self) -> Option<&'static str> {
+        match self {
+            Self::Delivered => None,
+            Self::Failed(reason) => Some(reason.as_str()),
+            Self::Skipped(reason) => Some(reason.as_str()),
+        }
+    }
+
+    /// The outcome with this name and reason.
+    pub fn parse(name: &str, reason: Option<&str>) -> Option<Self> {
+        let failures = FailureReason::ALL.into_iter().map(Self::Failed);
+        let all = [Self::Delivered].into_iter().chain(failures).chain(SkipReason::ALL.into_iter().map(Self::Skipped));
+        all.into_iter().find(|outcome| outcome.as_str() == name && outcome.reason() == reason)
+    }
+
+    /// Whether the event was skipped without an attempt.
+    pub fn is_skip(self) -> bool {
+        matches!(self, Self::Skipped(_))
+    }
+}
+
+impl AttemptResult {
+    /// Whether the result counts as delivered.
+    pub fn outcome(&self, success: SuccessRule) -> Outcome {
+        match self {
+            Self::Response { status, .. } if success.accepts(*status) => Outcome::Delivered,
+            Self::Response { .. } => Outcome::Failed(FailureReason::Status),
+            Self::Failed { reason, .. } => Outcome::Failed(*reason),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_detail_begins_with_the_failure() {
+        let failed =
+            AttemptResult::Failed { reason: FailureReason::Protocol, detail: "the connection was closed".to_owned() };
+        let success = AttemptResult::Response { status: 200, excerpt: "thanks".to_owned() };
+        let detail = |answer: &AttemptResult, notes: &[&str]| {
+            let mut attempted = FinishedAttempt::new(answer.clone(), Duration::ZERO);
+            attempted.transport.notes.extend(notes.iter().map(|note| (*note).to_owned()));
+            attempted.detail()
+        };
+        assert_eq!(detail(&success, &[]), "");
+        assert_eq!(detail(&failed, &[]), "the connection was closed");
+        assert_eq!(detail(&success, &["sent again"]), "sent again");
+        assert_eq!(detail(&failed, &["a", "b"]), "the connection was closed; a; b");
+    }
+}

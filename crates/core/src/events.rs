@@ -1,0 +1,7 @@
+//! Events: the messages that contain them, their sources and types, and the checks that they must pass.
+
+pub mod event;
+pub mod event_types;
+pub mod message;
+pub mod sources;
+pub mod trace;

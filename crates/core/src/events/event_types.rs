@@ -1,0 +1,285 @@
+//! The event catalogue: the event types that an installation accepts, and what is known about them.
+//!
+//! The types are data, not an enum, because all types are handled alike. They come from three places:
+//!
+//! - the platform's types, which are built in
+//! - `RECADERO_EVENT_TYPES_FILE`, which adds types with descriptions, and can change or replace the built-in ones
+//! - `RECADERO_EXTRA_EVENT_TYPES`, which adds types without a description
+//!
+//! These are the known types. [`UnknownEventTypes`] says what becomes of the events of all others.
+//!
+//! The catalogue is built once at the start, and passed to whatever needs it.
+
+mod known;
+mod plans;
+mod schema;
+
+use std::sync::Arc;
+
+use serde_json::Value;
+
+pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
+pub use self::plans::PlansByType;
+pub use self::schema::relocate_references;
+use super::event::{RejectReason, Rejection};
+use crate::event_texts::{self, ENGLISH, SPANISH};
+use crate::ids::{EventId, EventType};
+
+/// What is known about an event type.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Description {
+    pub event_type: EventType,
+    /// The names for people.
+    pub names: Translations,
+    /// What customers use it for. Can be empty.
+    pub uses: Translations,
+    /// A sample event, as it is delivered: compact JSON with `event_type` and `event_id`.
+    pub sample: String,
+    /// The JSON Schema of delivered events, an object.
+    pub schema: Option<Value>,
+    /// Whether new subscriptions should use another type. It has no effect on deliveries.
+    pub deprecated: bool,
+    /// The plans that include the type. If it is empty, all plans with webhooks do.
+    pub plans: Vec<String>,
+}
+
+/// A text in the languages of the console.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Translations {
+    pub en: String,
+    pub es: String,
+}
+
+impl Translations {
+    /// The text in a language, `en` or `es`.
+    pub fn get(&self, language: &str) -> &str {
+        if language == "es" { &self.es } else { &self.en }
+    }
+}
+
+impl Description {
+    /// Whether a plan that includes webhooks includes this type, too.
+    pub fn is_in_plan(&self, plan: &str) -> bool {
+        self.plans.is_empty() || self.plans.iter().any(|included| included.eq_ignore_ascii_case(plan))
+    }
+
+    /// The sample with another event id.
+    pub fn sample_with_id(&self, id: &EventId) -> String {
+        known::sample_with_id(&self.sample, id)
+    }
+
+    /// The JSON Schema of events of this type. If the catalogue has none, it is derived from the sample. It then requires
+    /// no field and allows unknown ones, because a sample does not show which fields are optional.
+    pub fn schema_or_shape(&self) -> Value {
+        let sample = || serde_json::from_str(&self.sample).expect("a sample is JSON");
+        self.schema.clone().unwrap_or_else(|| schema::shape(&sample()))
+    }
+}
+
+impl From<&KnownEventType> for Description {
+    fn from(known: &KnownEventType) -> Self {
+        let [en, es] = [ENGLISH, SPANISH].map(|catalogue| event_texts::find(catalogue, known.event_type));
+        let translations = |en: &str, es: &str| Translations { en: en.to_owned(), es: es.to_owned() };
+        Self {
+            event_type: EventType::trusted(known.event_type),
+            names: translations(en.name, es.name),
+            uses: translations(en.uses, es.uses),
+            sample: known.sample.to_owned(),
+            schema: None,
+            deprecated: false,
+            plans: Vec::new(),
+        }
+    }
+}
+
+/// What becomes of an event whose type is not in the catalogue (`RECADERO_UNKNOWN_EVENT_TYPES`).
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub enum UnknownEventTypes {
+    /// It is moved to `recadero.rejected`.
+    #[default]
+    Reject,
+    /// It goes to the endpoints that name its type or have a wildcard for it. `*` does not include it.
+    Accept,
+    /// It is counted and discarded.
+    Ignore,
+}
+
+impl UnknownEventTypes {
+    /// Whether a message with this rejection is discarded instead of rejected.
+    pub fn discards(self, rejection: &Rejection) -> bool {
+        self == Self::Ignore && rejection.reason == RejectReason::UnknownEventType
+    }
+}
+
+/// The event types that this installation knows, with their descriptions.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct EventTypes {
+    /// Sorted by name, without duplicates.
+    known: Arc<[EventType]>,
+    /// The platform's types in their order, then the others by name.
+    descriptions: Vec<Description>,
+    unknown: UnknownEventTypes,
+}
+
+impl EventTypes {
+    /// The types of the platform and `extra`, which may repeat some of them.
+    pub fn new(extra: impl IntoIterator<Item = EventType>) -> Self {
+        Self::with_descriptions(extra, [])
+    }
+
+    /// Adds types with descriptions as well. They replace the descriptions of built-in types.
+    pub fn with_descriptions(
+        extra: impl IntoIterator<Item = EventType>,
+        described: impl IntoIterator<Item = Description>,
+    ) -> Self {
+        Self::on_top_of(KNOWN_EVENT_TYPES, extra, described)
+    }
+
+    /// Only these types, in place of the built-in ones.
+    pub fn without_built_in(
+        extra: impl IntoIterator<Item = EventType>,
+        described: impl IntoIterator<Item = Description>,
+    ) -> Self {
+        Self::on_top_of(&[], extra, described)
+    }
+
+    fn on_top_of(
+        built_in: &[KnownEventType],
+        extra: impl IntoIterator<Item = EventType>,
+        described: impl IntoIterator<Item = Description>,
+    ) -> Self {
+        let mut descriptions: Vec<_> = built_in.iter().map(Description::from).collect();
+        for description in described {
+            match descriptions.iter_mut().find(|present| present.event_type == description.event_type) {
+                Some(present) => *present = description,
+                None => descriptions.push(description),
+            }
+        }
+        descriptions[built_in.len()..].sort_by(|a, b| a.event_type.cmp(&b.event_type));
+        let mut known: Vec<_> = descriptions.iter().map(|it| it.event_type.clone()).chain(extra).collect();
+        known.sort_unstable();
+        known.dedup();
+        Self { known: known.into(), descriptions, unknown: UnknownEventTypes::default() }
+    }
+
+    /// Sets what becomes of events of other types.
+    #[must_use]
+    pub fn with_unknown(self, unknown: UnknownEventTypes) -> Self {
+        Self { unknown, ..self }
+    }
+
+    /// What becomes of events of other types.
+    pub fn unknown(&self) -> UnknownEventTypes {
+        self.unknown
+    }
+
+    /// Whether events of other types are delivered.
+    pub fn accepts_unknown(&self) -> bool {
+        self.unknown == UnknownEventTypes::Accept
+    }
+
+    /// The type with this name, if its events are accepted: a known one, or any valid one if unknown types are accepted.
+    pub fn accept(&self, name: &str) -> Option<EventType> {
+        self.get(name).cloned().or_else(|| self.accepts_unknown().then(|| EventType::parse(name)).flatten())
+    }
+
+    /// Whether events of this type are counted and discarded.
+    pub fn ignores(&self, name: &str) -> bool {
+        self.unknown == UnknownEventTypes::Ignore && !self.contains(name)
+    }
+
+    /// The sorted types that `*` stands for. `None` if no event has another type.
+    pub(crate) fn covered_by_all(&self) -> Option<Arc<[EventType]>> {
+        self.accepts_unknown().then(|| self.known.clone())
+    }
+
+    /// Whether a type is known.
+    pub fn contains(&self, event_type: &str) -> bool {
+        self.get(event_type).is_some()
+    }
+
+    /// Looks up a known type. All events of a type share the returned string.
+    pub fn get(&self, event_type: &str) -> Option<&EventType> {
+        let index = self.known.binary_search_by(|known| known.as_str().cmp(event_type));
+        index.ok().map(|index| &self.known[index])
+    }
+
+    /// The known type that a person means by a name.
+    pub fn typed(&self, name: &str) -> Option<&EventType> {
+        self.get(name).or_else(|| crate::parsing::input::typed::choice(name, self.known.iter(), |it| it.as_str()))
+    }
+
+    /// All known types, sorted by name.
+    pub fn iter(&self) -> impl Iterator<Item = &EventType> {
+        self.known.iter()
+    }
+
+    /// The types with a description: the platform's in their order, then the others by name.
+    pub fn descriptions(&self) -> &[Description] {
+        &self.descriptions
+    }
+
+    /// The description of a type. Types from `RECADERO_EXTRA_EVENT_TYPES` have none.
+    pub fn description(&self, event_type: &str) -> Option<&Description> {
+        self.descriptions.iter().find(|description| description.event_type.as_str() == event_type)
+    }
+
+    /// The types without a description, sorted by name.
+    pub fn undescribed(&self) -> impl Iterator<Item = &EventType> {
+        self.iter().filter(|event_type| self.description(event_type.as_str()).is_none())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn described(event_type: &str) -> Description {
+        Description { event_type: EventType::trusted(event_type), ..Description::from(&KNOWN_EVENT_TYPES[0]) }
+    }
+
+    #[test]
+    fn only_the_built_in_types_and_the_extra_ones_are_accepted() {
+        let extra = ["order.placed", "contact.created"].map(EventType::trusted);
+        let types = EventTypes::new(extra);
+        assert_eq!(types.iter().count(), KNOWN_EVENT_TYPES.len() + 1);
+        assert!(KNOWN_EVENT_TYPES.iter().all(|known| types.contains(known.event_type)));
+        assert!(types.contains("order.placed"));
+        for unknown in ["", "order", "contact.deleted", "Contact.Created", "contact.created ", "*"] {
+            assert!(!types.contains(unknown), "{unknown:?}");
+        }
+    }
+
+    #[test]
+    fn a_catalogue_can_replace_the_built_in_types() {
+        let types = EventTypes::without_built_in([EventType::trusted("b")], [described("z"), described("a")]);
+        assert_eq!(types.iter().map(EventType::as_str).collect::<Vec<_>>(), ["a", "b", "z"]);
+        assert_eq!(types.descriptions().len(), 2);
+    }
+
+    #[test]
+    fn an_unknown_type_is_rejected_accepted_or_ignored() {
+        use UnknownEventTypes::{Accept, Ignore, Reject};
+        for (rule, expected) in [(Reject, (false, false)), (Accept, (true, false)), (Ignore, (false, true))] {
+            let types = EventTypes::new([]).with_unknown(rule);
+            let fate = |name| (types.accept(name).is_some(), types.ignores(name));
+            assert_eq!((fate("order.paid"), fate("message.sent")), (expected, (true, false)), "{rule:?}");
+            assert_eq!([types.accept("order.*"), types.accept("")], [None, None]);
+        }
+    }
+
+    #[test]
+    fn descriptions_add_types_and_replace_those_of_built_in_ones() {
+        let own = Description { deprecated: true, ..described("message.sent") };
+        let added = [described("z.last"), own.clone(), described("a.first")];
+        let types = EventTypes::with_descriptions([EventType::trusted("order.placed")], added);
+        let names: Vec<_> = types.descriptions().iter().map(|it| it.event_type.as_str()).collect();
+        let built_in: Vec<_> = KNOWN_EVENT_TYPES.iter().map(|known| known.event_type).collect();
+        assert_eq!(names, [&*built_in, &["a.first", "z.last"]].concat());
+        assert_eq!(types.description("message.sent"), Some(&own));
+        assert_eq!(types.undescribed().collect::<Vec<_>>(), [&EventType::trusted("order.placed")]);
+        assert_eq!(types.iter().count(), KNOWN_EVENT_TYPES.len() + 3);
+    }
+}

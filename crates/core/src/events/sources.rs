@@ -1,0 +1,102 @@
+//! Sources: exchanges of other services, and where their messages have the parts of an event (contract, section 2).
+//!
+//! A message names its exchange in [`SOURCE_HEADER`](crate::events::message::SOURCE_HEADER). The AMQP client sets it when it
+//! reads the message, and a rejected message keeps it, so a replay through Recadero's own exchange is mapped alike.
+//!
+//! Rejected: an expression language, or scripts. With a closed set of choices, a mistake is found at the start, and a
+//! message costs one pass over its body.
+
+mod mapping;
+mod origin;
+
+pub use self::mapping::{Format, Mapping, Origins};
+pub use self::origin::{Origin, Property};
+use super::message::Message;
+
+/// All sources of an installation, in the order of their file.
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+pub struct Sources(Vec<Source>);
+
+/// The messages of a foreign exchange with certain routing keys.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Source {
+    /// The name of the exchange.
+    pub exchange: String,
+    /// The binding keys.
+    pub keys: Vec<String>,
+    /// How its messages become events.
+    pub mapping: Mapping,
+}
+
+impl Sources {
+    /// Creates the list. Several sources can have the same exchange.
+    pub fn new(sources: Vec<Source>) -> Self {
+        Self(sources)
+    }
+
+    /// The list of an installation without sources.
+    pub fn none() -> &'static Self {
+        static NONE: Sources = Sources(Vec::new());
+        &NONE
+    }
+
+    /// The sources.
+    pub fn as_slice(&self) -> &[Source] {
+        &self.0
+    }
+
+    /// Whether a source has this exchange.
+    pub fn has_exchange(&self, exchange: &str) -> bool {
+        self.0.iter().any(|source| source.exchange == exchange)
+    }
+
+    /// The source of a message: the first one of its exchange with a key that matches, or else the first one of its
+    /// exchange. Only a topic exchange routes by such keys.
+    pub fn of(&self, message: &Message) -> Option<&Source> {
+        if self.0.is_empty() {
+            return None;
+        }
+        let exchange = message.source()?;
+        let mut sources = self.0.iter().filter(|source| source.exchange == exchange).peekable();
+        let first = sources.next()?;
+        if sources.peek().is_none() {
+            return Some(first);
+        }
+        [first].into_iter().chain(sources).find(|source| source.has_key_for(&message.routing_key)).or(Some(first))
+    }
+}
+
+impl Source {
+    /// Whether a topic exchange routes a message with this key to the source.
+    pub fn has_key_for(&self, routing_key: &str) -> bool {
+        let words: Vec<_> = words(routing_key).collect();
+        self.keys.iter().any(|key| key_matches(key, &words))
+    }
+}
+
+/// The words of a key, as RabbitMQ splits it. The empty key has none.
+fn words(key: &str) -> impl Iterator<Item = &str> {
+    key.split('.').filter(move |_| !key.is_empty())
+}
+
+/// Whether a binding key of a topic exchange matches the words of a routing key. `*` is one word, and `#` any number.
+fn key_matches(key: &str, routing_key: &[&str]) -> bool {
+    // Whether the key so far matches each number of words. Trying each length for `#` would take exponential time.
+    let mut matched = vec![false; routing_key.len() + 1];
+    matched[0] = true;
+    for pattern in words(key) {
+        if pattern == "#" {
+            let first = matched.iter().position(|is_match| *is_match).unwrap_or(matched.len());
+            matched[first..].fill(true);
+        } else {
+            for (index, word) in routing_key.iter().enumerate().rev() {
+                matched[index + 1] = matched[index] && (pattern == "*" || pattern == *word);
+            }
+            matched[0] = false;
+        }
+    }
+    matched[routing_key.len()]
+}
+
+#[cfg(test)]
+mod tests;

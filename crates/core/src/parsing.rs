@@ -1,0 +1,6 @@
+//! Text from outside: how it is read, checked, compared and shown.
+
+pub mod input;
+pub mod mail_address;
+pub mod search_text;
+pub mod text;

@@ -1,0 +1,5 @@
+//! What people are told: notices, warnings of dropped events, and the audit log.
+
+pub mod audit;
+pub mod drop_warnings;
+pub mod notice;

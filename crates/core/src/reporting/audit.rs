@@ -1,0 +1,158 @@
+//! The audit log: who did what to which workspace, endpoint or event (contract, section 5).
+//!
+//! An entry never contains a value that was set, only the names of fields.
+
+use serde::{Deserialize, Serialize};
+
+use crate::ids::{EndpointId, EventId};
+
+/// Generates an enum whose values have a name on the wire, and the list of all values.
+macro_rules! names {
+    ($(#[$doc:meta])* $name:ident { $($(#[$value_doc:meta])* $value:ident = $text:literal,)+ }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
+        pub enum $name {
+            $(
+                $(#[$value_doc])*
+                #[serde(rename = $text)]
+                $value,
+            )+
+        }
+
+        impl $name {
+            /// All values, in the order of the contract.
+            pub const ALL: &[Self] = &[$(Self::$value),+];
+
+            /// The name on the wire.
+            pub fn as_str(self) -> &'static str {
+                match self {
+                    $(Self::$value => $text,)+
+                }
+            }
+
+            /// Parses the name on the wire.
+            pub fn parse(name: &str) -> Option<Self> {
+                Self::ALL.iter().copied().find(|value| value.as_str() == name)
+            }
+        }
+    };
+}
+
+names! {
+    /// What was done. On `recadero.outcomes` the routing key is `audit.` and this name.
+    AuditAction {
+        /// Someone signed in to the console.
+        SignedIn = "signed_in",
+        /// A workspace was created, or its settings were changed.
+        WorkspaceChanged = "workspace_changed",
+        /// A workspace was deleted.
+        WorkspaceDeleted = "workspace_deleted",
+        /// A workspace token was created.
+        TokenCreated = "token_created",
+        /// All tokens of a workspace were revoked.
+        TokensRevoked = "tokens_revoked",
+        /// An endpoint was created.
+        EndpointCreated = "endpoint_created",
+        /// The configuration of an endpoint was changed.
+        EndpointChanged = "endpoint_changed",
+        /// An endpoint was enabled.
+        EndpointEnabled = "endpoint_enabled",
+        /// An endpoint was disabled.
+        EndpointDisabled = "endpoint_disabled",
+        /// An endpoint was deleted.
+        EndpointDeleted = "endpoint_deleted",
+        /// An endpoint got a new secret.
+        SecretRotated = "secret_rotated",
+        /// The older secrets of an endpoint stopped signing.
+        SecretRotationFinished = "secret_rotation_finished",
+        /// The current secret of an endpoint was shown again.
+        SecretRevealed = "secret_revealed",
+        /// A test event or a test notice was sent.
+        TestSent = "test_sent",
+        /// The payload of an event was read.
+        PayloadRead = "payload_read",
+        /// One event or those of a time span were resent.
+        EventsResent = "events_resent",
+        /// The next attempt for an event was made at once.
+        EventRetried = "event_retried",
+        /// A waiting event was dropped, so that those behind it are sent.
+        EventSkipped = "event_skipped",
+        /// A replay of many events was started.
+        ReplayStarted = "replay_started",
+        /// A replay was cancelled.
+        ReplayCancelled = "replay_cancelled",
+        /// The data of a contact was erased.
+        ContactErased = "contact_erased",
+        /// Rejected messages were published again.
+        RejectedReplayed = "rejected_replayed",
+    }
+}
+
+names! {
+    /// Who or what did it.
+    ActorKind {
+        /// The holder of an admin token.
+        Admin = "admin",
+        /// The holder of a workspace token.
+        Workspace = "workspace",
+        /// The error quota.
+        Quota = "quota",
+        /// A response with the status 410 (Gone).
+        Gone = "gone",
+        /// The automatic recovery of an endpoint.
+        Recovery = "recovery",
+        /// The last attempt of an event, at an endpoint that holds such events.
+        Exhausted = "exhausted",
+    }
+}
+
+/// Who or what did something.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Actor {
+    /// Who or what it was.
+    pub kind: ActorKind,
+    /// The name of the workspace token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+    /// Whether it was done in a console session, which the token has opened.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub console: bool,
+}
+
+/// An entry of the audit log. The store adds the time.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct AuditEntry {
+    /// Identifies the entry, also on `recadero.outcomes`.
+    pub id: String,
+    /// Who or what did it.
+    pub actor: Actor,
+    /// What was done.
+    pub action: AuditAction,
+    /// The endpoint that it was done to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub endpoint: Option<EndpointId>,
+    /// The event that it was done to.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub event: Option<EventId>,
+    /// The names of the fields that were changed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub fields: Vec<String>,
+    /// The name of the token that was created.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub token: Option<String>,
+}
+
+impl AuditEntry {
+    /// An entry for a change that nobody requested: an endpoint was disabled or enabled. `epoch` is its new enable epoch.
+    pub fn automatic(kind: ActorKind, action: AuditAction, endpoint: &EndpointId, epoch: u64) -> Self {
+        Self {
+            id: format!("{endpoint}-{epoch}"),
+            actor: Actor { kind, token: None, console: false },
+            action,
+            endpoint: Some(endpoint.clone()),
+            event: None,
+            fields: Vec::new(),
+            token: None,
+        }
+    }
+}

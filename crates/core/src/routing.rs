@@ -1,0 +1,4 @@
+//! Which lanes receive an event, by its type and its content.
+
+pub mod conditions;
+pub mod route;

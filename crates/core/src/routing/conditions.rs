@@ -1,0 +1,83 @@
+//! Conditions: which events of a type an endpoint wants, by their content (contract, section 3, *Conditions*).
+//!
+//! A condition is a pattern in the syntax of Amazon EventBridge. It is checked when an event is routed, so an event that
+//! does not match never reaches a lane. A change of conditions applies to later events only.
+//!
+//! Numbers are compared exactly, because ids often have more digits than a float can hold.
+//!
+//! Rejected: an expression language such as CEL or JMESPath. Patterns are data, which a form can show and change, and
+//! their cost is limited by their size.
+
+mod content;
+mod matching;
+mod paths;
+mod pattern;
+mod pattern_json;
+mod syntax;
+#[cfg(test)]
+mod tests;
+mod wildcard;
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+pub use self::content::Content;
+pub use self::paths::UnknownPath;
+pub use self::pattern::Pattern;
+pub use self::pattern_json::PatternJson;
+pub use self::syntax::PatternError;
+use crate::events::event_types::EventTypes;
+use crate::ids::EventType;
+
+/// The maximum size of all patterns of an endpoint together, as compact JSON, in bytes.
+pub const PATTERN_BYTES_MAX: usize = 4_096;
+
+/// The maximum number of objects inside each other in a pattern.
+pub const PATTERN_LEVELS_MAX: usize = 10;
+
+/// The conditions of an endpoint: a pattern for each event type that has one.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Conditions(BTreeMap<EventType, Pattern>);
+
+impl Conditions {
+    /// Whether there is no condition.
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// The size of all patterns in bytes.
+    pub fn size(&self) -> usize {
+        self.0.values().map(|pattern| pattern.as_str().len()).sum()
+    }
+
+    /// The patterns with their event types.
+    pub fn iter(&self) -> impl Iterator<Item = (&EventType, &Pattern)> {
+        self.0.iter()
+    }
+
+    /// The pattern for an event type.
+    pub fn get(&self, event_type: &EventType) -> Option<&Pattern> {
+        self.0.get(event_type)
+    }
+
+    /// Sets the pattern for an event type, or removes it.
+    pub fn set(&mut self, event_type: EventType, pattern: Option<Pattern>) {
+        match pattern {
+            Some(pattern) => drop(self.0.insert(event_type, pattern)),
+            None => drop(self.0.remove(&event_type)),
+        }
+    }
+
+    /// The paths that the events of their type are not known to have. A type without a description has none.
+    pub fn unknown_paths<'a>(&'a self, types: &'a EventTypes) -> impl Iterator<Item = UnknownPath> + 'a {
+        let described = self.iter().filter_map(|(name, pattern)| Some((types.description(name.as_str())?, pattern)));
+        described.flat_map(|(description, pattern)| pattern.unknown_paths(description))
+    }
+
+    /// Whether an event fulfils the condition for its type. Without one, it does.
+    pub fn accept(&self, event_type: &EventType, content: &Content<'_>) -> bool {
+        self.get(event_type).is_none_or(|pattern| pattern.matches(content))
+    }
+}

@@ -1,0 +1,295 @@
+//! Parses patterns. Each error names the field and says what to write instead.
+//!
+//! What a release has stored must always parse. A rule that is added later therefore reports a *flaw*, which only keeps
+//! a pattern from being saved.
+
+use std::fmt::Display;
+
+use super::content::{Content, Text, Value};
+use super::matching::{Anchor, Comparison, FieldPattern, FieldPatterns, Literal, Test, TextTest, fold_case};
+use super::wildcard::Wildcard;
+use super::{PATTERN_BYTES_MAX, PATTERN_LEVELS_MAX};
+use crate::json;
+use crate::json::Decimal;
+
+const OPERATORS: &str = "exists, prefix, suffix, equals-ignore-case, anything-but, numeric, wildcard, cidr";
+
+/// Why a pattern is invalid.
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{}{problem}", if path.is_empty() { String::new() } else { format!("{path}: ") })]
+pub struct PatternError {
+    /// The field of the pattern, such as `message.type`. Empty for the pattern itself.
+    path: String,
+    problem: String,
+}
+
+/// The names of the fields that lead to a part of the pattern.
+type Path<'a> = &'a [String];
+
+type Result<T> = std::result::Result<T, PatternError>;
+
+fn error<T>(path: Path<'_>, problem: impl Display) -> Result<T> {
+    Err(PatternError { path: path.join("."), problem: problem.to_string() })
+}
+
+/// A parsed pattern.
+#[derive(Debug)]
+pub(super) struct Parsed {
+    /// Compact JSON.
+    pub text: String,
+    pub fields: FieldPatterns,
+    pub findings: Findings,
+}
+
+/// What the parser notices besides the meaning of a pattern.
+#[derive(Default, Debug)]
+pub(super) struct Findings {
+    /// The first reason not to save the pattern.
+    pub flaw: Option<PatternError>,
+    /// The first operator that the release of storage format 3 does not know.
+    pub later_operator: Option<&'static str>,
+}
+
+pub(super) fn parse(text: &str) -> Result<Parsed> {
+    let text = match json::compact(text.as_bytes()) {
+        Ok(document) => document.as_str().to_owned(),
+        Err(problem) => return error(&[], format!("is not valid JSON: {problem}")),
+    };
+    if text.len() > PATTERN_BYTES_MAX {
+        return error(&[], format!("has {} bytes; the maximum is {PATTERN_BYTES_MAX}", text.len()));
+    }
+    let (mut fields, mut findings) = (FieldPatterns::default(), Findings::default());
+    findings.add_fields(&mut fields, &Content::verbatim(&text), &[], 1)?;
+    Ok(Parsed { text, fields, findings })
+}
+
+impl Findings {
+    fn add_flaw(&mut self, path: Path<'_>, problem: impl Display) {
+        self.flaw = self.flaw.take().or_else(|| error::<()>(path, problem).err());
+    }
+
+    /// Adds the members of an object to the patterns for the object at `path`.
+    fn add_fields(
+        &mut self,
+        patterns: &mut FieldPatterns,
+        content: &Content<'_>,
+        path: Path<'_>,
+        level: usize,
+    ) -> Result<()> {
+        let Value::Object(members) = content.value() else {
+            return error(path, "must be an object, such as {\"contact\":{\"status\":[\"open\"]}}");
+        };
+        if level > PATTERN_LEVELS_MAX {
+            return error(path, format!("is more than {PATTERN_LEVELS_MAX} levels deep"));
+        }
+        if members.0.is_empty() {
+            return error(path, "is empty; name at least one field");
+        }
+        for (name, value) in &members.0 {
+            let path = [path, &[shown(name)]].concat();
+            if *name.0 == *b"$or" {
+                patterns.alternatives.push(self.alternatives(value, &path, level + 1)?);
+                continue;
+            }
+            // The limit bounds the recursion over what is built here.
+            let mut parts: Vec<_> = name.0.splitn(PATTERN_LEVELS_MAX, |byte| *byte == b'.').collect();
+            let last = parts.pop().unwrap_or_default();
+            if last.contains(&b'.') {
+                self.add_flaw(&path, format!("is more than {PATTERN_LEVELS_MAX} levels deep"));
+            }
+            let parent = parts.into_iter().fold(&mut *patterns, object_named);
+            match value.value() {
+                Value::Object(_) => self.add_fields(object_named(parent, last), value, &path, level + 1)?,
+                Value::Array(tests) if tests.is_empty() => return error(&path, "is empty; list at least one value"),
+                Value::Array(tests) => {
+                    let tests = tests.iter().map(|value| self.test(value, &path)).collect::<Result<_>>()?;
+                    let is_same =
+                        |(name, field): &(Box<[u8]>, _)| **name == *last && matches!(field, FieldPattern::AnyOf(_));
+                    if parent.fields.iter().any(is_same) {
+                        self.add_flaw(
+                            &path,
+                            "is named twice, because a dot means nesting; write its values in one list",
+                        );
+                    }
+                    parent.fields.push((last.into(), FieldPattern::AnyOf(tests)));
+                }
+                _ => return error(&path, "must be a list of values, such as [\"text\"], or an object"),
+            }
+        }
+        Ok(())
+    }
+
+    /// The operand of `$or`.
+    fn alternatives(&mut self, operand: &Content<'_>, path: Path<'_>, level: usize) -> Result<Vec<FieldPatterns>> {
+        let Value::Array(objects) = operand.value() else { return error(path, "must be a list of objects") };
+        if objects.is_empty() {
+            return error(path, "is empty; list at least one object");
+        }
+        let alternative = |object| {
+            let mut patterns = FieldPatterns::default();
+            self.add_fields(&mut patterns, object, path, level).map(|()| patterns)
+        };
+        objects.iter().map(alternative).collect()
+    }
+
+    /// An element of a list: a value, or an operator such as `{"prefix": "a"}`.
+    fn test(&mut self, content: &Content<'_>, path: Path<'_>) -> Result<Test> {
+        let Value::Object(members) = content.value() else { return literal(content, path).map(Test::Equals) };
+        let [(name, operand)] = &members.0[..] else {
+            return error(path, format!("has an object without exactly one operator; use one of {OPERATORS}"));
+        };
+        match &*shown(name) {
+            "exists" => match operand.value() {
+                Value::Constant("true") => Ok(Test::Exists(true)),
+                Value::Constant("false") => Ok(Test::Exists(false)),
+                _ => error(path, "exists must be true or false"),
+            },
+            "anything-but" => self.none_of(operand, path),
+            "numeric" => {
+                let range = numeric(operand, path)?;
+                if is_empty(&range) {
+                    self.add_flaw(path, "numeric can never match, because no number is in its range; check its bounds");
+                }
+                Ok(Test::Numeric(range))
+            }
+            "cidr" => match self.later_operand("cidr", operand, path)?.parse() {
+                Ok(network) => Ok(Test::Cidr(network)),
+                Err(_) => error(path, "cidr must be a network, such as \"10.0.0.0/24\" or \"2001:db8::1/128\""),
+            },
+            "exactly" => {
+                Ok(Test::Equals(Literal::Text(self.later_operand("exactly", operand, path)?.as_bytes().into())))
+            }
+            name => self.string_test(name, operand, path),
+        }
+    }
+
+    /// The string of an operator that needs storage format 4.
+    fn later_operand(&mut self, operator: &'static str, operand: &Content<'_>, path: Path<'_>) -> Result<String> {
+        self.later_operator.get_or_insert(operator);
+        match operand.value() {
+            Value::Text(text) => Ok(shown(text)),
+            _ => error(path, format!("{operator} must be a string")),
+        }
+    }
+
+    /// An operator for strings, which `anything-but` accepts too.
+    fn string_test(&mut self, operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<Test> {
+        if operator != "wildcard" {
+            return text_test(operator, operand, path).map(Test::Text);
+        }
+        let wildcard = Wildcard::parse(&self.later_operand("wildcard", operand, path)?);
+        wildcard.map(Test::Wildcard).or_else(|problem| error(path, problem))
+    }
+
+    /// The operand of `anything-but`: a value, a list of values, or an operator for text with one or several strings.
+    fn none_of(&mut self, operand: &Content<'_>, path: Path<'_>) -> Result<Test> {
+        let one_operator = "anything-but accepts one operator: prefix, suffix, equals-ignore-case or wildcard";
+        let tests: Vec<_> = match operand.value() {
+            Value::Object(members) => {
+                let [(name, texts)] = &members.0[..] else { return error(path, one_operator) };
+                let name = shown(name);
+                if !matches!(&*name, "prefix" | "suffix" | "equals-ignore-case" | "wildcard") {
+                    return error(path, one_operator);
+                }
+                elements(texts).iter().map(|text| self.string_test(&name, text, path)).collect::<Result<_>>()?
+            }
+            _ => elements(operand).iter().map(|value| literal(value, path).map(Test::Equals)).collect::<Result<_>>()?,
+        };
+        if tests.is_empty() {
+            return error(path, "anything-but is empty; list at least one value");
+        }
+        let is_in_every_string = |test: &Test| matches!(test, Test::Text(TextTest { anchor: Anchor::Beginning | Anchor::End, text, .. }) if text.is_empty());
+        if tests.iter().any(is_in_every_string) {
+            self.add_flaw(path, "anything-but with an empty prefix or suffix can never match a string; remove \"\"");
+        }
+        Ok(Test::NoneOf(tests))
+    }
+}
+
+/// The patterns for the object in a field. They are added if there are none.
+fn object_named<'a>(patterns: &'a mut FieldPatterns, name: &[u8]) -> &'a mut FieldPatterns {
+    let is_it = |(known, field): &(Box<[u8]>, _)| **known == *name && matches!(field, FieldPattern::Object(_));
+    let index = patterns.fields.iter().position(is_it).unwrap_or_else(|| {
+        patterns.fields.push((name.into(), FieldPattern::Object(FieldPatterns::default())));
+        patterns.fields.len() - 1
+    });
+    match &mut patterns.fields[index].1 {
+        FieldPattern::Object(object) => object,
+        FieldPattern::AnyOf(_) => unreachable!("the field was found or added as an object"),
+    }
+}
+
+/// The elements of a list, or another value alone.
+fn elements<'c, 'a>(content: &'c Content<'a>) -> &'c [Content<'a>] {
+    match content.value() {
+        Value::Array(elements) => elements,
+        _ => std::slice::from_ref(content),
+    }
+}
+
+fn literal(content: &Content<'_>, path: Path<'_>) -> Result<Literal> {
+    match content.value() {
+        Value::Text(text) => Ok(Literal::Text(text.0.as_ref().into())),
+        Value::Number(number) => Ok(Literal::Number(Decimal::parse(number))),
+        Value::Constant(constant) => Ok(Literal::Constant((*constant).into())),
+        Value::Array(_) | Value::Object(_) => error(path, "has a list inside a list; write its values directly"),
+    }
+}
+
+fn text_test(operator: &str, operand: &Content<'_>, path: Path<'_>) -> Result<TextTest> {
+    let anchor = match operator {
+        "prefix" => Anchor::Beginning,
+        "suffix" => Anchor::End,
+        "equals-ignore-case" => Anchor::Whole,
+        _ => return error(path, format!("{operator:?} is not an operator; use one of {OPERATORS}")),
+    };
+    // `{"prefix": {"equals-ignore-case": "a"}}`
+    let inner = match operand.value() {
+        Value::Object(members) if !matches!(anchor, Anchor::Whole) => members.get(b"equals-ignore-case"),
+        _ => None,
+    };
+    match inner.unwrap_or(operand).value() {
+        Value::Text(text) => {
+            let (text, ignores_case) = (shown(text), inner.is_some() || matches!(anchor, Anchor::Whole));
+            Ok(TextTest { anchor, text: if ignores_case { fold_case(&text) } else { text }, ignores_case })
+        }
+        _ => error(path, format!("{operator} must be a string")),
+    }
+}
+
+/// The operand of `numeric`: comparisons and numbers in turn, such as `[">", 0, "<=", 5]`.
+fn numeric(operand: &Content<'_>, path: Path<'_>) -> Result<Vec<(Comparison, Decimal)>> {
+    let invalid = || error(path, "numeric must be a list such as [\">\", 0, \"<=\", 5], with = < <= > or >=");
+    let Value::Array(elements) = operand.value() else { return invalid() };
+    let mut range = Vec::new();
+    for pair in elements.chunks(2) {
+        let [comparison, number] = pair else { return invalid() };
+        let (Value::Text(comparison), Value::Number(number)) = (comparison.value(), number.value()) else {
+            return invalid();
+        };
+        let comparison = match &*comparison.0 {
+            b"=" => Comparison::Equal,
+            b"<" => Comparison::Less,
+            b"<=" => Comparison::LessOrEqual,
+            b">" => Comparison::Greater,
+            b">=" => Comparison::GreaterOrEqual,
+            _ => return invalid(),
+        };
+        range.push((comparison, Decimal::parse(number)));
+    }
+    if range.is_empty() { invalid() } else { Ok(range) }
+}
+
+/// Whether no number fulfils all comparisons.
+fn is_empty(range: &[(Comparison, Decimal)]) -> bool {
+    use Comparison::{Greater, GreaterOrEqual, Less, LessOrEqual};
+    let mut lower = range.iter().filter(|(comparison, _)| !matches!(comparison, Less | LessOrEqual));
+    let upper = range.iter().filter(|(comparison, _)| !matches!(comparison, Greater | GreaterOrEqual));
+    lower.any(|(above, low)| {
+        upper.clone().any(|(below, high)| low > high || (low == high && (*above == Greater || *below == Less)))
+    })
+}
+
+fn shown(text: &Text<'_>) -> String {
+    String::from_utf8_lossy(&text.0).into_owned()
+}

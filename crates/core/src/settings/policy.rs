@@ -1,0 +1,201 @@
+//! The rules that an operator can configure. The defaults are those of the contract, section 1.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use super::success::SuccessRule;
+use crate::credentials::custom_signature::CustomSignature;
+use crate::parsing::input::typed;
+use crate::parsing::text::check_name;
+
+/// All configurable rules.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Policy {
+    /// The time limit of an attempt, from the DNS lookup to the status line.
+    pub timeout: Duration,
+    /// The waits between the attempts of an event. When the attempt after the last wait fails, the event is dropped.
+    pub retry_delays: Vec<Duration>,
+    /// The longest wait that a receiver can ask for with `Retry-After`.
+    pub retry_after_max: Duration,
+    /// Which HTTP statuses count as delivered, at endpoints without a rule of their own.
+    pub success: SuccessRule,
+    /// Whether endpoints may have such a rule.
+    pub endpoint_success: bool,
+    /// What a response with the status 410 means.
+    pub gone: GoneRule,
+    /// What follows an event's last attempt, at endpoints without a rule of their own.
+    pub on_exhausted: OnExhausted,
+    pub quota: Quota,
+    /// The waits before a disabled endpoint is probed. The last one repeats. Without any, no endpoint recovers
+    /// automatically.
+    pub recovery: Vec<Duration>,
+    /// Whether events are sent slowly at first after an endpoint was enabled.
+    pub gentle_enable: bool,
+    /// Whether a new URL must answer a challenge before it gets events.
+    pub verify_urls: bool,
+    /// The signature that requests have besides Recadero's own.
+    pub signature: Option<Arc<CustomSignature>>,
+    /// Which plans include webhooks.
+    pub plans: Plans,
+    /// Limits on stored data.
+    pub limits: Limits,
+    /// The memory limit of each node of the store that does not show one of its own, in bytes.
+    pub memory_max: Option<u64>,
+    /// Whether endpoints that are [behind](crate::memory_pressure::behind) can lose events to memory pressure.
+    pub evict_behind: bool,
+}
+
+/// What a response with the status 410 (Gone) means (`RECADERO_GONE`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum GoneRule {
+    /// The endpoint is disabled at once. This is the default.
+    Disable,
+    /// The attempt failed, as with other statuses.
+    Fail,
+}
+
+/// What follows when the last attempt of an event has failed (`RECADERO_ON_EXHAUSTED`).
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum OnExhausted {
+    /// The event is dropped, and the next one is sent.
+    #[default]
+    Drop,
+    /// The event stays, and the endpoint is disabled.
+    Hold,
+}
+
+impl OnExhausted {
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Drop => "drop",
+            Self::Hold => "hold",
+        }
+    }
+}
+
+/// The error quota (contract, section 4).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Quota {
+    /// How many failures the window can hold. The next one disables the endpoint.
+    pub limit: u32,
+    /// How long a failure counts.
+    pub window: Duration,
+    /// Which endpoints share a count.
+    pub scope: QuotaScope,
+}
+
+/// Which endpoints share an error quota (`RECADERO_QUOTA_SCOPE`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum QuotaScope {
+    /// All endpoints of a workspace. This is the default.
+    Workspace,
+    /// Each endpoint has its own.
+    Endpoint,
+}
+
+/// Maximum length of a plan's name, in bytes.
+pub(crate) const PLAN_BYTES_MAX: usize = 64;
+
+/// Stands for every plan, on a platform that has none.
+pub const ALL_PLANS: &str = "*";
+
+/// Which plans include webhooks.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Plans {
+    /// The plans that include webhooks, or [`ALL_PLANS`].
+    pub entitled: Vec<String>,
+    /// The plan of a workspace whose plan was never set.
+    pub default: String,
+}
+
+impl Plans {
+    /// Validates a plan's name.
+    pub fn check_name(text: &str) -> Result<String, String> {
+        check_name(text, PLAN_BYTES_MAX, "._-").map(str::to_owned)
+    }
+
+    /// Whether a plan includes webhooks, in any letter case. `None` stands for a plan that was never set.
+    pub fn includes_webhooks(&self, plan: Option<&str>) -> bool {
+        let plan = plan.unwrap_or(&self.default);
+        self.entitled.iter().any(|entitled| entitled.eq_ignore_ascii_case(plan) || entitled == ALL_PLANS)
+    }
+
+    /// A plan as the operator spells it, which is how earlier releases recognise it.
+    pub fn spelling(&self, plan: String) -> String {
+        typed::choice(&plan, &self.entitled, |entitled| entitled).cloned().unwrap_or(plan)
+    }
+}
+
+/// Limits on the data of a workspace and of each endpoint.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Limits {
+    /// Maximum number of endpoints of a workspace.
+    pub endpoints: u32,
+    /// Maximum number of waiting events.
+    pub backlog_events: u64,
+    /// Maximum total size of the bodies of waiting and dropped events, in bytes.
+    pub backlog_bytes: u64,
+    /// How long an event can wait.
+    pub backlog_age: Duration,
+    /// How many dropped events are kept for resending.
+    pub dropped_events: u64,
+    /// How long a dropped event is kept for resending.
+    pub dropped_retention: Duration,
+    /// Maximum number of complete rows in the attempts log, and of older failures.
+    pub log_attempts: u64,
+    /// Maximum number of older deliveries in the attempts log, and of dropped events in the history.
+    pub log_events: u64,
+    /// How long a row of the attempts log is kept.
+    pub log_age: Duration,
+    /// How many delivered events keep their payload.
+    pub log_payloads: u64,
+    /// How long event ids are remembered to detect duplicates.
+    pub dedupe_window: Duration,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self {
+            timeout: Duration::from_secs(5),
+            retry_delays: [30, 60, 90].map(Duration::from_secs).to_vec(),
+            retry_after_max: Duration::from_secs(15 * 60),
+            success: SuccessRule::Exactly200,
+            endpoint_success: true,
+            gone: GoneRule::Disable,
+            on_exhausted: OnExhausted::Drop,
+            quota: Quota { limit: 30, window: Duration::from_secs(30 * 60), scope: QuotaScope::Workspace },
+            recovery: Vec::new(),
+            gentle_enable: true,
+            verify_urls: false,
+            signature: None,
+            plans: Plans { entitled: vec!["advanced".to_owned(), "enterprise".to_owned()], default: "none".to_owned() },
+            limits: Limits::default(),
+            memory_max: None,
+            evict_behind: true,
+        }
+    }
+}
+
+impl Default for Limits {
+    fn default() -> Self {
+        const HOUR: Duration = Duration::from_secs(60 * 60);
+        Self {
+            endpoints: 1000,
+            backlog_events: 100_000,
+            backlog_bytes: 64 << 20,
+            backlog_age: 72 * HOUR,
+            dropped_events: 10_000,
+            dropped_retention: 72 * HOUR,
+            log_attempts: 500,
+            log_events: 5_000,
+            log_age: 168 * HOUR,
+            log_payloads: 50,
+            dedupe_window: HOUR,
+        }
+    }
+}
