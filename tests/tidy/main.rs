@@ -7,6 +7,8 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod rooms;
+
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -90,26 +92,34 @@ fn has_word(line: &str, word: &str) -> bool {
         .any(|(at, _)| !line[..at].ends_with(in_word) && !line[at + word.len()..].starts_with(in_word))
 }
 
-// `decide` is pure: it has no runtime, client or clock.
+// The rules are pure: they have no runtime, client or clock.
+
+/// The modules of `core` that are not rules. All others must be pure.
+const NOT_RULES: [&str; 9] =
+    ["failures", "flow", "messaging", "observe", "process", "security", "store", "testing", "webhook"];
+
+fn is_rule(file: &File) -> bool {
+    is_source(file) && file.path.starts_with("crates/core/") && !NOT_RULES.iter().any(|module| file.is_in(module))
+}
 
 fn impure(file: &File) -> Vec<String> {
     const IMPURE: [&str; 7] = ["tokio", "redis", "reqwest", "lapin", "axum", "Instant", "SystemTime"];
-    lines(file, "decide has no runtime, client or clock", |line| IMPURE.iter().any(|word| has_word(line, word)))
+    lines(file, "a rule has no runtime, client or clock", |line| IMPURE.iter().any(|word| has_word(line, word)))
 }
 
 #[test]
-fn decide_is_pure() {
-    check(|file| is_source(file) && file.is_in("decide"), impure);
+fn the_rules_are_pure() {
+    check(is_rule, impure);
 }
 
 #[test]
 fn impurity_is_found() {
     let wrong = ["use tokio::sync::Mutex;", "use std::time::{Duration, Instant};", "fn f(c: redis::Client) {}"];
     for text in wrong {
-        assert_eq!(impure(&File::new("src/decide/a.rs", text)).len(), 1, "{text}");
+        assert_eq!(impure(&File::new("src/a.rs", text)).len(), 1, "{text}");
     }
     let right = "//! Not redis.\nuse std::time::Duration;\nlet redistribute = 1; // not tokio";
-    assert!(impure(&File::new("src/decide/a.rs", right)).is_empty());
+    assert!(impure(&File::new("src/a.rs", right)).is_empty());
 }
 
 // lapin is compiled without its own TLS, so its functions that connect do not encrypt, even for `amqps`.
@@ -265,13 +275,13 @@ fn lists_invisible_characters(file: &File) -> Vec<String> {
     const ESCAPES: [&str; 6] = ["\\u{61c}", "\\u{200e}", "\\u{200f}", "\\u{202", "\\u{206", "\\u{feff}"];
     let names = |line: &str| ESCAPES.iter().any(|escape| line.to_ascii_lowercase().contains(escape));
     let code = file.code().take_while(|(_, line)| !line.starts_with("mod tests"));
-    code.filter(|(_, line)| names(line)).map(|(n, _)| format!("line {n}: use decide::text::is_invisible")).collect()
+    code.filter(|(_, line)| names(line)).map(|(n, _)| format!("line {n}: use parsing::text::is_invisible")).collect()
 }
 
 #[test]
 fn invisible_characters_are_listed_once() {
     let is_code = |file: &File| is_source(file) && !file.path.ends_with("/tests.rs");
-    check(|file| is_code(file) && !file.is_in("decide/text"), lists_invisible_characters);
+    check(|file| is_code(file) && !file.is_in("parsing/text"), lists_invisible_characters);
 }
 
 #[test]
