@@ -45,9 +45,11 @@ def broken_links(path, text, all_documents):
         # Resolve `..` in the path.
         parts = []
         for part in (*PurePosixPath(path).parent.parts, *PurePosixPath(file).parts) if file else PurePosixPath(path).parts:
-            parts.pop() if part == ".." and parts else parts.append(part)
+            parts.pop() if part == ".." and parts and parts[-1] != ".." else parts.append(part)
         linked = "/".join(parts)
-        if linked not in all_documents and not (TOP / linked).exists():
+        if ".." in parts:
+            yield f"{path}: [{label}]({target}) leaves the repository"
+        elif linked not in all_documents and not (TOP / linked).exists():
             yield f"{path}: [{label}]({target}): no such file"
         elif anchor and anchor not in anchors(all_documents.get(linked, "")):
             yield f"{path}: [{label}]({target}): no such heading"
