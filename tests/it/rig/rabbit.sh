@@ -64,6 +64,16 @@ done
 echo "[$plugins]." >plugins
 : >env.conf
 
+# A node reads every plugin that it can find, several times. So it finds only the one, unless the test wants others.
+plugins_directory=
+for plugin in "$(dirname "$(realpath "$server")")/../plugins/$plugins"-*; do
+    [ -e "$plugin" ] || continue
+    plugins_directory=$directory/one-plugin
+    mkdir -p "$plugins_directory"
+    # The node looks for the schema of its own configuration there, too.
+    ln -sf "$plugin" "${plugin%/*}"/rabbit-[0-9]* "$plugins_directory/"
+done
+
 node=${RIG_NODE:-rig}@localhost
 if [ -n "${RIG_EPMD:-}" ]; then
     arguments="$arguments -start_epmd false -setcookie rig -kernel inet_dist_use_interface {127,0,0,1}"
@@ -83,6 +93,7 @@ exec env -i PATH="$PATH" HOME="$directory" LANG=C.UTF-8 \
     RABBITMQ_ADVANCED_CONFIG_FILE="$directory/advanced.config" \
     RABBITMQ_GENERATED_CONFIG_DIR="$directory/generated" \
     RABBITMQ_ENABLED_PLUGINS_FILE="$directory/plugins" \
+    RABBITMQ_PLUGINS_DIR="$plugins_directory" \
     RABBITMQ_MNESIA_BASE="$directory/data" \
     RABBITMQ_LOG_BASE="$directory/logs" \
     RABBITMQ_PID_FILE="$directory/pid" \
