@@ -22,6 +22,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 pub use event_rules::{EventRuleOptions, EventRules};
+use humantime::format_duration;
 use ipnet::IpNet;
 pub(crate) use parse::parse_duration;
 pub use raw_options::{ConfigError, RawOptions};
@@ -251,6 +252,21 @@ impl Settings {
                            To run without the API, remove api from --roles";
             return Err(ConfigError::new("admin-tokens", problem));
         }
+        let Some(timeout_max) = self.policy.timeout_max else { return Ok(()) };
+        if timeout_max < self.policy.timeout {
+            let timeout = format_duration(self.policy.timeout);
+            let problem = format!("is less than --timeout, which is {timeout}; raise it, or leave it unset");
+            return Err(ConfigError::new("timeout-max", problem));
+        }
+        if timeout_max > self.shutdown_grace {
+            let problem = format!(
+                "is more than --shutdown-grace, which is {}, so a shutdown would cut attempts off; lower it, or raise \
+                 RECADERO_SHUTDOWN_GRACE to {} and allow ten seconds more until SIGKILL",
+                format_duration(self.shutdown_grace),
+                format_duration(timeout_max)
+            );
+            return Err(ConfigError::new("timeout-max", problem));
+        }
         Ok(())
     }
 }
@@ -314,6 +330,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
     }
     Ok(Policy {
         timeout: rules.timeout,
+        timeout_max: rules.timeout_max,
         retry_delays: rules.retry_delays,
         retry_after_max: rules.retry_after_max,
         success: rules.success,

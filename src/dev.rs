@@ -249,6 +249,7 @@ async fn create_endpoints(
             success: None,
             starts_disabled: false,
             batch: None,
+            timeout_seconds: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,

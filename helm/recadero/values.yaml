@@ -142,6 +142,9 @@ config:
   # Timeout of a delivery attempt.
   # @schema {$ref: "#/definitions/duration"}
   timeout: 5s
+  # Longest timeout that an endpoint can choose. Defaults to `timeout`, and must not be more than `shutdown-grace`.
+  # @schema {$ref: "#/definitions/durationOrEmpty"}
+  timeout-max: ""
   # Delays before the second and later attempts.
   # @schema {$ref: "#/definitions/durations"}
   retry-delays: 30s,60s,90s

@@ -282,6 +282,10 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_TIMEOUT", value_name = "DURATION")]
     #[arg(default_value = "5s", value_parser = duration(MS..=Duration::from_secs(300)))]
     pub timeout: Duration,
+    /// Longest time limit that an endpoint can choose: at least --timeout, which it defaults to, and at most --shutdown-grace
+    #[arg(long, env = "RECADERO_TIMEOUT_MAX", value_name = "DURATION")]
+    #[arg(value_parser = duration(MS..=Duration::from_secs(300)))]
+    pub timeout_max: Option<Duration>,
     /// Delays before the 2nd, 3rd, … attempt; after the last attempt the event is dropped
     #[arg(long, env = "RECADERO_RETRY_DELAYS", value_name = "LIST")]
     #[arg(default_value = "30s,60s,90s", value_delimiter = ',', value_parser = duration(MS..=DAY))]

@@ -251,6 +251,18 @@ fn errors_and_debug_output_contain_no_secret() {
 }
 
 #[test]
+fn the_maximum_timeout_lies_between_the_timeout_and_the_grace_of_a_shutdown() {
+    let longest = |pairs: &[(&str, &str)]| with(pairs).expect("valid").policy.longest_timeout().as_secs();
+    assert_eq!(longest(&[]), 5);
+    assert_eq!(longest(&[("timeout", "60s")]), 60, "the grace limits only a maximum that is set");
+    assert_eq!(longest(&[("timeout-max", "20s")]), 20);
+    assert_eq!(longest(&[("timeout-max", "60s"), ("shutdown-grace", "60s")]), 60);
+    let error = |max| with(&[("timeout-max", max)]).expect_err(max).to_string();
+    assert!(error("4s").contains("less than --timeout, which is 5s"), "{}", error("4s"));
+    assert!(error("21s").contains("raise RECADERO_SHUTDOWN_GRACE to 21s"), "{}", error("21s"));
+}
+
+#[test]
 fn flags_are_parsed_and_an_unknown_flag_is_an_error() {
     let options =
         parse(&["--admin-tokens", TOKEN, "--timeout=250ms", "--allow-http", "--declare", "false", "--log", ""]);

@@ -63,6 +63,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("trusted-proxies", &["10.0.0.0/33", "proxy"]),
     ("admin-tokens", &["sw0rdfish", "0123456789abcdef0123456789sw0rdfishé"]),
     ("timeout", &["5", "0s", "1h30m", "-5s"]),
+    ("timeout-max", &["30", "0s", "6m"]),
     ("retry-delays", &["30", "30s;60s", "0s", ","]),
     ("retry-after-max", &["900", "25h"]),
     ("success", &["201", "2xy"]),

@@ -1,6 +1,6 @@
 //! Brings stored data to the newest format.
 //!
-//! - From format 3, only the number in `meta` changes. Events flow meanwhile.
+//! - From formats 3 and 4, only the number in `meta` changes. Events flow meanwhile.
 //! - From format 1, all data is copied to new keys while no process runs. The old keys stay until
 //!   [`Migration::remove_old_keys`]. A run keeps no progress: it removes what an earlier one has copied, and starts again.
 //!   So it can be killed at any point, and the old release may have run in between.
@@ -204,7 +204,8 @@ impl Migration {
         let Some(stored) = StoredFormat::read(&mut self.connection.clone(), &self.keys).await? else { return Ok(None) };
         let refusal = match (stored.format(), stored.old_keys) {
             (format_1::FORMAT, OldKeysState::Removing | OldKeysState::Removed) => {
-                format!("the keys of format 1 were removed; set the field schema of {} to 4 again", self.keys.meta())
+                let meta = self.keys.meta();
+                format!("the keys of format 1 were removed; set the field schema of {meta} to {SCHEMA_VERSION} again")
             }
             (format_1::FORMAT, _) if stored.schema <= SCHEMA_VERSION => return Ok(Some(stored)),
             (format @ (0 | 2), _) => {

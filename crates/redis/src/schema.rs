@@ -44,6 +44,7 @@ use crate::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
 /// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `lua/include/routing.lua`).
+/// Format 5 adds the timeouts of endpoints.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.

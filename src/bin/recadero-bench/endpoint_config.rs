@@ -23,6 +23,7 @@ pub fn configuration(url: String, event_type: EventType, lanes: u16, now_ms: u64
         success: None,
         starts_disabled: false,
         batch: None,
+        timeout_seconds: None,
         contact_key: 0,
         created_ms: now_ms,
         updated_ms: now_ms,

@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use std::time::{Duration, Instant};
 
+use recadero::store::format::FORMAT_NEWEST;
 use serde_json::{Value, json};
 
 use super::installation::{Installation, create_endpoints, delivered, until_idle};
@@ -117,7 +118,7 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     // The upgrade, the rollback and the upgrade again. A process is started before the oldest one is stopped.
     for (step, program) in [&new, &new, &old, &old, &new, &new].into_iter().enumerate() {
         processes.push(Process::serve_with_program(program, &variables).await);
-        if old_format < 4 {
+        if old_format < FORMAT_NEWEST {
             let (status, output) = run(&["migrate"], &variables).await;
             assert!(status == 1 && output.contains("an old process is running"), "step {step}: {output}");
         }
@@ -127,10 +128,11 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
         assert_eq!(format().await, old_format);
     }
     let (status, output) = run(&["migrate"], &variables).await;
-    assert_eq!((status, format().await), (0, 4), "{output}");
+    assert_eq!((status, format().await), (0, FORMAT_NEWEST), "{output}");
     let before = receiver.requests().len();
     change_and_read(&processes[1], &processes[0], 6).await;
-    until("events are delivered in format 4", TIMEOUT, async || receiver.requests().len() >= before + 1_000).await;
+    until("events are delivered in the newest format", TIMEOUT, async || receiver.requests().len() >= before + 1_000)
+        .await;
 
     let ledger = traffic.stop().await;
     wait_while_events_arrive(&ledger, &receiver).await;

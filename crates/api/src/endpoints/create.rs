@@ -231,6 +231,7 @@ impl Api {
             recover: create.recover,
             on_exhausted: create.on_exhausted,
             past_urls: Vec::new(),
+            timeout_seconds: None,
             contact_key: rand::random(),
             created_ms: now_ms,
             updated_ms: now_ms,

@@ -16,6 +16,8 @@ use crate::parsing::text::check_name;
 pub struct Policy {
     /// The time limit of an attempt, from the DNS lookup to the status line.
     pub timeout: Duration,
+    /// The longest time limit that an endpoint can have, if that is more than `timeout`.
+    pub timeout_max: Option<Duration>,
     /// The waits between the attempts of an event. When the attempt after the last wait fails, the event is dropped.
     pub retry_delays: Vec<Duration>,
     /// The longest wait that a receiver can ask for with `Retry-After`.
@@ -46,6 +48,13 @@ pub struct Policy {
     pub memory_max: Option<u64>,
     /// Whether endpoints that are [behind](crate::memory_pressure::behind) can lose events to memory pressure.
     pub evict_behind: bool,
+}
+
+impl Policy {
+    /// The longest time limit that an attempt can have.
+    pub fn longest_timeout(&self) -> Duration {
+        self.timeout.max(self.timeout_max.unwrap_or_default())
+    }
 }
 
 /// What a response with the status 410 (Gone) means (`RECADERO_GONE`).
@@ -162,6 +171,7 @@ impl Default for Policy {
     fn default() -> Self {
         Self {
             timeout: Duration::from_secs(5),
+            timeout_max: None,
             retry_delays: [30, 60, 90].map(Duration::from_secs).to_vec(),
             retry_after_max: Duration::from_secs(15 * 60),
             success: SuccessRule::Exactly200,

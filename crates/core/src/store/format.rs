@@ -6,7 +6,7 @@
 pub use crate::observe::store_status::MigrationStep;
 
 /// The format that an empty store starts in.
-pub const FORMAT_NEWEST: u64 = 4;
+pub const FORMAT_NEWEST: u64 = 5;
 
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
@@ -30,3 +30,6 @@ pub const FORMAT_IMPORTS: u64 = 4;
 
 /// The first format with batches. A release of format 3 would send their events one by one, in another body.
 pub const FORMAT_BATCHES: u64 = 4;
+
+/// The first format with timeouts of endpoints. A release of format 4 would ignore them.
+pub const FORMAT_TIMEOUTS: u64 = 5;

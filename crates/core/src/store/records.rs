@@ -117,6 +117,9 @@ pub struct Config {
     /// Which statuses count as delivered. Without it, the operator's rule applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success: Option<SuccessRule>,
+    /// The time limit of its attempts. Without it, that of the operator applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout_seconds: Option<u32>,
     /// Whether the endpoint is created disabled. It says nothing about its status afterwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_disabled: bool,
@@ -156,6 +159,14 @@ impl Config {
         match self.success_under(policy) {
             success if success == policy.success => Cow::Borrowed(policy),
             success => Cow::Owned(Policy { success, ..policy.clone() }),
+        }
+    }
+
+    /// The time limit that is in force: the endpoint's own up to the operator's maximum, or else the operator's.
+    pub fn timeout_under(&self, policy: &Policy) -> Duration {
+        match self.timeout_seconds {
+            Some(seconds) => Duration::from_secs(seconds.into()).min(policy.longest_timeout()),
+            None => policy.timeout,
         }
     }
 

@@ -21,7 +21,7 @@ pub struct Access {
     pub sentinel_password: Option<String>,
     /// Whether to use TLS for the Sentinels. `None` means the same as for the primary.
     pub sentinel_tls: Option<bool>,
-    /// The name of the connections. `CLIENT LIST` shows it with the newest format of this release: `<name>/format-4`.
+    /// The name of the connections. `CLIENT LIST` shows it with the newest format of this release: `<name>/format-5`.
     pub client_name: Option<Arc<str>>,
 }
 

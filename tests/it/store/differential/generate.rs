@@ -628,6 +628,7 @@ impl Generator {
             secrets: Secrets::default(),
             past_urls: Vec::new(),
             conditions: Conditions::default(),
+            timeout_seconds: None,
             contact_key: 0,
             created_ms: now_ms,
             updated_ms: now_ms,

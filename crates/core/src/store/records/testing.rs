@@ -30,6 +30,7 @@ impl Config {
             success: None,
             starts_disabled: false,
             batch: None,
+            timeout_seconds: None,
             contact_key: 0,
             created_ms: 0,
             updated_ms: 0,

@@ -175,6 +175,7 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         starts_disabled: false,
         batch: None,
         unverified: false,
+        timeout_seconds: None,
         contact_key,
         created_ms,
         updated_ms,
