@@ -592,6 +592,12 @@ const PATCHES: &[Patch] = &[
         correct: "!lane.has_token && due_ms > limit_ms",
         wrong: "false",
     },
+    Patch {
+        bug: Bug::LeaseNotRenewed,
+        file: "crates/delivery/src/worker.rs",
+        correct: "timeout != context.policy.timeout",
+        wrong: "false",
+    },
 ];
 
 impl Patch {

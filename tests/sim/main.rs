@@ -15,6 +15,8 @@
 //!
 //! Endpoints have batches in the scenarios of [`BATCH_SEEDS`]. Their receivers can also refuse one event, or large bodies.
 //!
+//! Endpoints have timeouts of their own in the scenarios of [`TIMEOUT_SEEDS`], and these change during attempts.
+//!
 //! The scenarios of [`NEIGHBOUR_SEEDS`] have a small workspace beside difficult neighbours. These have receivers with size
 //! limits, outages or one refused event, more events than the store has room for, or damaged data. The store's clock can step.
 //! Only these scenarios are checked for [`Isolation`](check::Invariant::Isolation) and [`Blame`](check::Invariant::Blame).
@@ -62,7 +64,7 @@ mod workload;
 use std::ops::Range;
 
 use check::{QuotaSettings, Settings, Violation};
-use scenario::{BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario};
+use scenario::{BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS};
 use trace::Entry;
 
 /// Runs a scenario. Returns its trace and the violations in it.
@@ -141,6 +143,12 @@ mod seeds_with_batches_violate_no_invariant {
     use super::{BATCH_SEEDS, check_seeds};
 
     shards!(BATCH_SEEDS.take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_timeouts_violate_no_invariant {
+    use super::{TIMEOUT_SEEDS, check_seeds};
+
+    shards!(TIMEOUT_SEEDS.take(120); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_neighbours_violate_no_invariant {

@@ -6,7 +6,7 @@ use recadero::testing::{self, Bug};
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
-use crate::scenario::{Action, BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, has_batches};
+use crate::scenario::{Action, BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
@@ -21,6 +21,8 @@ fn assert_found(bug: Bug, first_seed: u64) {
     let violation = |scenario: &Scenario| run(scenario).1.into_iter().find(counts);
     let start = if has_neighbours {
         NEIGHBOUR_SEEDS.start
+    } else if TIMEOUT_SEEDS.contains(&first_seed) {
+        TIMEOUT_SEEDS.start
     } else if has_batches(first_seed) {
         BATCH_SEEDS.start
     } else {
@@ -184,4 +186,5 @@ bugs! {
     damage_stops_replays DamageStopsReplays 1_000_000_170,
     jump_expires_events JumpExpiresEvents 1_000_000_031,
     retry_outlasts_step RetryOutlastsStep 1_000_000_035,
+    lease_not_renewed LeaseNotRenewed 500_000_000,
 }

@@ -5,6 +5,7 @@
 
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use recadero::decide::batch::BatchLimits;
 use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
@@ -31,6 +32,7 @@ pub enum Op {
     Append(Vec<Append>, ReservedPermits),
     Due(Vec<DueQuery>),
     Claim(Vec<ClaimRequest>),
+    Renew(Box<Lease>, Duration),
     LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
@@ -115,6 +117,7 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::Append(events, permits) => format_appended(&appender.append(events, *permits).await),
         Op::Due(queries) => format_due(&store.due(queries).await),
         Op::Claim(requests) => format_reply(&store.claim(requests).await),
+        Op::Renew(lease, timeout) => format_reply(&store.renew(lease, *timeout).await),
         Op::LeaseFollowers(lease, limits) => format_reply(&store.lease_followers(lease, *limits).await),
         Op::Commit(commits) => format_reply(&store.commit(commits).await),
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),

@@ -235,6 +235,10 @@ impl Sender for Client {
     fn with_certificate(self: Arc<Self>, _: &ClientCertificate) -> Result<Arc<dyn Sender>, CertificateProblem> {
         Ok(self)
     }
+
+    fn with_timeout(&self, timeout: Duration) -> Option<Arc<dyn Sender>> {
+        Some(Arc::new(Receivers { timeout, ..self.receivers.clone() }.client(self.process.clone())))
+    }
 }
 
 impl Client {

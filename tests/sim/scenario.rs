@@ -4,6 +4,7 @@
 
 mod batches;
 mod neighbours;
+mod timeouts;
 
 use std::time::Duration;
 
@@ -13,6 +14,7 @@ use rand::{RngExt as _, SeedableRng as _};
 
 pub use self::batches::{BATCH_SEEDS, has_batches};
 pub use self::neighbours::NEIGHBOUR_SEEDS;
+pub use self::timeouts::{TIMEOUT_MAX_S, TIMEOUT_SEEDS};
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::store::Damage;
@@ -145,6 +147,11 @@ pub enum Action {
     ChangeBatches {
         endpoint: usize,
         limits: Option<BatchLimits>,
+    },
+    /// Without seconds, the operator's timeout applies.
+    ChangeTimeout {
+        endpoint: usize,
+        seconds: Option<u32>,
     },
     /// Changes the rate of endpoints that have none of their own.
     ChangeDefaultRate {
@@ -350,6 +357,9 @@ impl Scenario {
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
         }
+        if TIMEOUT_SEEDS.contains(&seed) {
+            Generator(StdRng::seed_from_u64(seed | 1 << 52)).add_timeouts(&mut scenario);
+        }
         if has_batches(seed) {
             Generator(StdRng::seed_from_u64(seed | 1 << 53)).add_batches(&mut scenario);
         }
@@ -369,6 +379,11 @@ impl Scenario {
     /// The number of workspaces. There are at least two, even if one has no endpoint.
     pub fn workspaces(&self) -> usize {
         self.endpoints.iter().map(|(workspace, _)| workspace + 1).fold(2, usize::max)
+    }
+
+    /// Whether endpoints have timeouts of their own.
+    pub fn has_timeouts(&self) -> bool {
+        self.actions.iter().any(|(_, action)| matches!(action, Action::ChangeTimeout { .. }))
     }
 
     /// Whether the backlog limits are low enough to be reached.

@@ -20,7 +20,7 @@ use crate::broker::SimBroker;
 use crate::op_log::{ALL, LoggedOp, OpLog};
 use crate::process::{Environment, Process, SHUTDOWN_GRACE, StoreClock};
 use crate::receivers::Receivers;
-use crate::scenario::{Action, Role, Scenario};
+use crate::scenario::{Action, Role, Scenario, TIMEOUT_MAX_S};
 use crate::store::SimStore;
 use crate::trace::{Entry, Trace, TraceEvent};
 use crate::workload::{EndpointChange, Workload};
@@ -68,6 +68,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
     Policy {
         quota,
         limits,
+        timeout_max: scenario.has_timeouts().then_some(Duration::from_secs(TIMEOUT_MAX_S.into())),
         retry_after_max: RETRY_AFTER_MAX,
         recovery: scenario.recovery_s.iter().copied().map(Duration::from_secs).collect(),
         gentle_enable: scenario.gentle_enable,
@@ -216,6 +217,9 @@ impl Simulation {
             Action::ChangeRate { endpoint, rate } => self.change_endpoint(*endpoint, EndpointChange::Rate(*rate)).await,
             Action::ChangeBatches { endpoint, limits } => {
                 self.change_endpoint(*endpoint, EndpointChange::Batches(*limits)).await;
+            }
+            Action::ChangeTimeout { endpoint, seconds } => {
+                self.change_endpoint(*endpoint, EndpointChange::Timeout(*seconds)).await;
             }
             Action::ChangeDefaultRate { workspace, rate } => self.change_default_rate(*workspace, *rate).await,
             Action::ChangeRecovery { endpoint, recover } => {

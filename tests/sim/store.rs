@@ -437,6 +437,16 @@ impl LeaseStore for Connection {
         self.process.call_with_faults("claim", effect).await
     }
 
+    async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
+        let (store, lease) = (self.store.clone(), Box::new(lease.clone()));
+        let effect = async move {
+            let reply = store.memory.renew(&lease, timeout).await;
+            store.op_log.record(|| (Op::Renew(lease, timeout), format_reply(&reply)));
+            reply
+        };
+        self.process.call_with_faults("renew", effect).await
+    }
+
     async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
         let (store, lease) = (self.store.clone(), lease.clone());
         let effect = async move { store.lease_followers(lease, limits).await };

@@ -146,6 +146,11 @@ pub enum TraceEvent {
         endpoint: String,
         rate: Option<Rate>,
     },
+    /// Without seconds, the operator's timeout applies.
+    TimeoutChanged {
+        endpoint: String,
+        seconds: Option<u32>,
+    },
     /// Without limits, the endpoint gets no batches.
     BatchesChanged {
         endpoint: String,

@@ -43,6 +43,8 @@ pub enum EndpointChange {
     Condition(Option<u64>),
     Rate(Option<Rate>),
     Batches(Option<BatchLimits>),
+    /// In seconds.
+    Timeout(Option<u32>),
     /// Whether it may recover after the error quota has disabled it.
     Recovery(bool),
 }
@@ -241,6 +243,7 @@ impl Simulation {
             EndpointChange::Condition(contact) => config.conditions = conditions(contact),
             EndpointChange::Rate(rate) => config.rate = rate.map(pace::Rate::from),
             EndpointChange::Batches(limits) => config.batch = limits.map(batch::BatchLimits::from),
+            EndpointChange::Timeout(seconds) => config.timeout_seconds = seconds,
             EndpointChange::Recovery(recover) => config.recover = recover,
         }
         let reply =
@@ -253,6 +256,7 @@ impl Simulation {
         self.trace.record(match change {
             EndpointChange::Rate(_) => return self.trace_rates(),
             EndpointChange::Batches(limits) => TraceEvent::BatchesChanged { endpoint, limits },
+            EndpointChange::Timeout(seconds) => TraceEvent::TimeoutChanged { endpoint, seconds },
             EndpointChange::Recovery(recover) => TraceEvent::RecoveryChanged { endpoint, recover },
             EndpointChange::Lanes(lanes) => TraceEvent::LanesChanged { endpoint, lanes },
             EndpointChange::Url => TraceEvent::UrlChanged { endpoint, url: config.url },

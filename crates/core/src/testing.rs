@@ -185,6 +185,8 @@ pub enum Bug {
     JumpExpiresEvents,
     /// A retry keeps its time when the store's clock steps back.
     RetryOutlastsStep,
+    /// An attempt with an endpoint's own timeout has a lease of the usual duration.
+    LeaseNotRenewed,
 }
 
 #[cfg(feature = "testing")]

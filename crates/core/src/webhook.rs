@@ -81,6 +81,12 @@ pub trait Sender: Send + Sync {
         self: Arc<Self>,
         certificate: &ClientCertificate,
     ) -> Result<Arc<dyn Sender>, CertificateProblem>;
+
+    /// A sender whose attempts have this time limit. It shares no connection with any other, because the limit also
+    /// applies to handshakes and pings. `None` if this sender has only its own limit.
+    fn with_timeout(&self, _timeout: Duration) -> Option<Arc<dyn Sender>> {
+        None
+    }
 }
 
 /// The status of a response with the code of its error, such as `invalid_client`. Any other text is left out, because it

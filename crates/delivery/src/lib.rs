@@ -68,8 +68,7 @@ impl Deliverer {
     pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
         let commits = CommitQueue::new(options.partitions, components.clone());
         let histories = commits.histories();
-        let endpoints =
-            PreparedEndpoints::new(components.sender.clone()).with_signature(options.policy.signature.clone());
+        let endpoints = PreparedEndpoints::new(components.sender.clone()).with_policy(&options.policy);
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
         Self { options, components, members, scheduler, waker, histories }
     }

@@ -13,6 +13,7 @@ use recadero_core::decide::policy::Policy;
 use recadero_core::decide::retry::{self, AfterFailure};
 use recadero_core::decide::subscription::SkipReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::StoreError;
 use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
 use recadero_core::webhook::batch::Batch;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
@@ -89,6 +90,18 @@ async fn deliver(
     loop {
         let event = &lease.event;
         let skip = event.skip_reason(&lease.config);
+        let timeout = lease.config.timeout_under(&context.policy);
+        if skip.is_none() && timeout != context.policy.timeout {
+            match context.components.store.renew(&lease, timeout).await {
+                Ok(true) => {}
+                Err(error @ StoreError::Refused(_)) => {
+                    // Another claim would fail in the same way, so the lane waits until its lease ends.
+                    tracing::warn!(%error, lane = %lease.lane, "could not renew a lease");
+                    return Yielded::NothingToDo;
+                }
+                Ok(false) | Err(_) => return give_back(context, &lease).await,
+            }
+        }
         let (batch, _reserved_bytes) = match lease.config.batch.filter(|_| skip.is_none()) {
             Some(limits) => Some(context.batches.fill(&*context.components.store, &lease, limits).await).unzip(),
             None => (None, None),

@@ -13,25 +13,20 @@ use redis::Value;
 
 use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
-use crate::lease::token_bytes;
+use crate::lease::attempt_of;
 use crate::record::Record;
 use crate::reply::{array, bytes};
-use crate::schema::{AttemptRecord, BatchArguments, FollowersArguments, VerdictCode};
+use crate::schema::{BatchArguments, FollowersArguments, VerdictCode};
 use crate::{RedisStore, log_row, scripts};
 
 impl RedisStore {
     /// The followers end before the first one that cannot be read. Its claim reports the cause.
     pub(super) async fn extend_lease(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
-        let Lease { lane, token, seq, retry_cycle, attempt, event, config, .. } = lease;
+        let Lease { lane, event, config, .. } = lease;
         let (partition, lane_id) = (self.partition(&lane.workspace), format!("{}.{}", lane.generation, lane.index));
         let [endpoint, _, queue] = self.keys.of_delivery(partition, lane, &lane_id);
         let request = FollowersArguments {
-            attempt: AttemptRecord {
-                token: token_bytes(*token),
-                seq: *seq,
-                retry_cycle: *retry_cycle,
-                number: *attempt,
-            },
+            attempt: attempt_of(lease),
             config_version: config.version,
             head_bytes: u32::try_from(event.body.len()).unwrap_or(u32::MAX),
             head_resent: event.resend.into(),

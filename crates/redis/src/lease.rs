@@ -6,12 +6,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use recadero_core::clock::millis;
 use recadero_core::decide::batch::BatchLimits;
 use recadero_core::decide::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, Pool, ReadAhead, Token,
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, LEASE_MARGIN, Lease, LeaseStore, Pool,
+    ReadAhead, Token,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
@@ -23,7 +25,7 @@ use crate::frame::Frame;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, string};
 use crate::schema::constants::HEALTHY;
-use crate::schema::{ClaimArguments, LeaseReply};
+use crate::schema::{AttemptRecord, ClaimArguments, LeaseReply};
 use crate::{RedisStore, scripts, stored_config};
 
 /// The maximum number of lanes in one call. Larger groups take several.
@@ -42,6 +44,14 @@ impl LeaseStore for RedisStore {
 
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
         self.timed(StoreOperation::Claim, self.claim_lanes(requests)).await
+    }
+
+    async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
+        let mut frame = self.frame();
+        frame.add_lane(&lease.lane);
+        let mut call = self.call(&scripts::RENEW, &frame.sorted());
+        call.arg(attempt_of(lease).to_bytes()).arg(millis(timeout + LEASE_MARGIN).to_string());
+        Ok(number(self.timed(StoreOperation::Renew, self.connections.run(&call)).await?)? == 1)
     }
 
     async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
@@ -170,6 +180,16 @@ fn distinct_lanes<T>(items: &[T], lane: impl Fn(&T) -> &LaneId) -> Vec<&[T]> {
 
 pub(super) fn token_bytes(token: Token) -> [u8; 8] {
     token.0.to_be_bytes()
+}
+
+/// The attempt that a lease is for.
+pub(super) fn attempt_of(lease: &Lease) -> AttemptRecord {
+    AttemptRecord {
+        token: token_bytes(lease.token),
+        seq: lease.seq,
+        retry_cycle: lease.retry_cycle,
+        number: lease.attempt,
+    }
 }
 
 fn due_lanes(reply: Vec<Value>, now_ms: u64) -> Result<Vec<Due>> {

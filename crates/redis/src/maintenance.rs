@@ -7,6 +7,7 @@ use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::clock::millis;
 use recadero_core::decide::clock_steps::{ClockReading, ClockWatch, WaitLimits};
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
@@ -17,6 +18,7 @@ use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::lease::LEASE_MARGIN;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
@@ -390,6 +392,7 @@ impl RedisStore {
         call.arg(EVENTS_PER_STEP.to_string()).arg(trusted_until_ms.map(|ms| ms.to_string()).unwrap_or_default());
         let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
         call.arg(retry_ms.to_string()).arg(enabled_ms.to_string()).arg(disabled_ms.to_string());
+        call.arg(millis(self.policy.longest_timeout() + LEASE_MARGIN).to_string());
         for (_, generations) in endpoints {
             call.arg(generations.version.clone());
         }

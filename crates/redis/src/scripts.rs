@@ -108,6 +108,7 @@ scripts! {
     RECORD_AUDIT = "record_audit",
     RECORD_TEST = "record_test",
     REGISTER = "register",
+    RENEW = "renew",
     REPLACE = "replace",
     RESEND = "resend",
     RESENDABLE = "resendable",

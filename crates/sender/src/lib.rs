@@ -113,7 +113,8 @@ pub struct HttpOptions {
 
 /// Sends requests over HTTP. The guard checks every URL and address.
 ///
-/// All endpoints share one connection pool, except those with a client certificate. Each of them has a pool of its own.
+/// All endpoints share one connection pool, except those with a client certificate or with another time limit. Each of
+/// them has a pool of its own.
 pub struct HttpSender {
     client: Client,
     route: Route,
@@ -183,6 +184,21 @@ impl HttpSender {
         let names = signature.into_iter().flat_map(CustomSignature::names);
         let spellings: Vec<_> = names.map(|name| name.spelling.as_str()).collect();
         Self { client: self.client.with_spellings(&spellings), ..self }
+    }
+
+    /// A sender that shares the limits of this one, but none of its connections.
+    fn with_own_pool(&self, tls: ClientConfig, timeout: Duration) -> Arc<Self> {
+        Arc::new(Self {
+            client: Client::new(self.route.clone(), &tls, timeout).with_spellings_of(&self.client),
+            route: self.route.clone(),
+            tls,
+            closing: ClosingHosts::new(self.clock.clone()),
+            open: self.open.clone(),
+            guard: self.guard.clone(),
+            lookups: self.lookups.clone(),
+            clock: self.clock.clone(),
+            timeout,
+        })
     }
 
     async fn attempt(&self, request: Request, mut limit: AttemptTimeLimit<'_>) -> Result<FinishedAttempt, Postponed> {
@@ -406,17 +422,11 @@ impl Sender for HttpSender {
         certificate: &ClientCertificate,
     ) -> Result<Arc<dyn Sender>, CertificateProblem> {
         let tls = tls::with_certificate(&self.tls, certificate)?;
-        Ok(Arc::new(Self {
-            client: Client::new(self.route.clone(), &tls, self.timeout).with_spellings_of(&self.client),
-            route: self.route.clone(),
-            tls,
-            closing: ClosingHosts::new(self.clock.clone()),
-            open: self.open.clone(),
-            guard: self.guard.clone(),
-            lookups: self.lookups.clone(),
-            clock: self.clock.clone(),
-            timeout: self.timeout,
-        }))
+        Ok(self.with_own_pool(tls, self.timeout))
+    }
+
+    fn with_timeout(&self, timeout: Duration) -> Option<Arc<dyn Sender>> {
+        Some(self.with_own_pool(self.tls.clone(), timeout))
     }
 }
 

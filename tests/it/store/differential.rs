@@ -20,7 +20,7 @@ use std::time::Duration;
 use recadero::decide::policy::{GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
-use self::generate::{FIRST_CLOCK_SEED, Generator};
+use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator};
 use super::backends::{Open, open_memory, open_redis};
 
 /// The number of operations in a run, unless `RECADERO_DIFF_OPS` is set.
@@ -45,6 +45,7 @@ const MINUTE: Duration = Duration::from_secs(60);
 fn policy(seed: u64) -> Policy {
     let scope = if seed.is_multiple_of(2) { QuotaScope::Endpoint } else { QuotaScope::Workspace };
     Policy {
+        timeout_max: (seed >= FIRST_TIMEOUT_SEED).then_some(MINUTE),
         retry_delays: vec![MINUTE / 2, MINUTE],
         quota: Quota { limit: 4, window: 10 * MINUTE, scope },
         recovery: vec![MINUTE, 5 * MINUTE],
@@ -122,6 +123,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .chain(HANDOVER_RESULTS)
         .chain(BATCH_RESULTS)
         .chain(CLOCK_RESULTS)
+        .chain(TIMEOUT_RESULTS)
         .filter(|word| !seen.contains(**word))
         .collect();
     seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
@@ -207,6 +209,9 @@ const BATCH_RESULTS: &[&str] =
 /// The same for a run in which the clock steps.
 const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3", "has_shortened_waits: true"];
 
+/// The same for a run with timeouts of endpoints.
+const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -238,6 +243,15 @@ async fn the_stores_agree_on_steps_of_the_clock() {
     let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
     let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(CLOCK_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_timeouts_of_endpoints() {
+    let seed = FIRST_TIMEOUT_SEED;
+    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
+    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(TIMEOUT_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -64,6 +64,7 @@ async fn every_store_operation_is_reported() {
     appender.persist().await.expect("persist");
     fixture.due(Pool::Healthy).await;
     let lease = fixture.lease(&lane("ep_a")).await;
+    store.renew(&lease, MINUTE).await.expect("renew");
     store.lease_followers(&lease, BatchLimits::default()).await.expect("lease_followers");
     store.give_back(&lease.lane, lease.token).await.expect("give_back");
     let lease = fixture.lease(&lane("ep_a")).await;

@@ -2,7 +2,7 @@
 
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
-use super::{Invariant, RETRY_DELAYS_MS, TIMEOUT_MS};
+use super::{Invariant, RETRY_DELAYS_MS};
 use crate::trace::{Batch, START_UNIX_MS};
 
 /// The latest time after a claim at which a request may reach the receiver. If one arrives by then, its attempt is over
@@ -147,7 +147,8 @@ impl Model {
     /// Whether an attempt is in progress: until it ends, its process crashes, or its time limit is over.
     pub fn is_in_progress(&self, lease: &Lease) -> bool {
         let requested_ms = lease.requested_ms.filter(|_| lease.ended.is_none());
-        requested_ms.is_some_and(|ms| ms + TIMEOUT_MS > self.now_ms) && self.processes[&lease.process].crashed.is_none()
+        requested_ms.is_some_and(|ms| ms + lease.timeout_ms > self.now_ms)
+            && self.processes[&lease.process].crashed.is_none()
     }
 
     /// Checks that no other attempt is in progress for the same endpoint, or the same contact if order holds only per

@@ -5,9 +5,9 @@
 
 use std::iter::once;
 
+use super::Invariant;
 use super::model::Model;
 use super::state::{Delivery, DeliveryKey, DeliveryState, EndedAttempt, Lease};
-use super::{Invariant, TIMEOUT_MS};
 use crate::trace::{Batch, BatchLimits, BatchRow, Member};
 
 /// The statuses at which a batch is not split (section 3, *Batches*).
@@ -177,7 +177,7 @@ impl Model {
         let count = if is_unanswered { SPLITS_MAX } else { delivery.splits.map_or(0, |splits| splits.count) + 1 };
         delivery.splits = Some(Splits { count, events });
         if endpoint.enable_epoch == lease.enable_epoch {
-            delivery.due_ms = if is_unanswered { now_ms.max(ended.at_ms + TIMEOUT_MS) } else { now_ms };
+            delivery.due_ms = if is_unanswered { now_ms.max(ended.at_ms + lease.timeout_ms) } else { now_ms };
             delivery.due_since = at;
         }
     }

@@ -8,10 +8,11 @@ use super::memory::MemoryModel;
 use super::quota::QuotaModel;
 use super::state::{Delivery, DeliveryState, EndedAttempt, Endpoint, Event, Lease, Pause, Poison, ProcessFaults};
 use super::{Invariant, Settings, TIMEOUT_MS, Violation};
+use crate::scenario::TIMEOUT_MAX_S;
 use crate::trace::{Entry, TraceEvent};
 
-/// The duration of a lease: the time limit of an attempt and ten seconds.
-const LEASE_MS: u64 = TIMEOUT_MS + 10_000;
+/// A lease lasts this much longer than the time limit of its attempt.
+const LEASE_MARGIN_MS: u64 = 10_000;
 
 /// The longest pause before a failed commit is repeated, 500 ms, and time for the delays of simulated calls.
 const COMMIT_REPEATED_WITHIN_MS: u64 = 750;
@@ -143,6 +144,10 @@ impl Model {
             }
             TraceEvent::RateChanged { endpoint, rate } => self.endpoint(endpoint).health.change_rate(*rate),
             TraceEvent::BatchesChanged { endpoint, limits } => self.endpoint(endpoint).batch_limits = *limits,
+            TraceEvent::TimeoutChanged { endpoint, seconds } => {
+                let own_ms = seconds.map(|seconds| u64::from(seconds.min(TIMEOUT_MAX_S)) * 1_000);
+                self.endpoint(endpoint).timeout_ms = own_ms.unwrap_or(TIMEOUT_MS);
+            }
             TraceEvent::RecoveryChanged { endpoint, recover } => {
                 let settings = self.settings.clone();
                 self.endpoint(endpoint).change_recovery(*recover, &settings, entry.at_ms);
@@ -183,6 +188,7 @@ impl Model {
                     subscribed,
                     lanes: known.lanes,
                     batch_limits: known.batch_limits,
+                    timeout_ms: known.timeout_ms,
                     followers: Vec::new(),
                     enable_epoch: known.enable_epoch,
                     at,
@@ -416,7 +422,9 @@ impl Model {
         let mut leases = self.leases.iter().filter(is_for_event).filter(|lease| lease.at > restored);
         let in_progress = match reason {
             "backlog_age" => leases.any(|lease| {
-                lease.recorded || lease.requested_ms.is_some() && lease.granted_ms + LEASE_MS > self.now_ms
+                lease.recorded
+                    || lease.requested_ms.is_some()
+                        && lease.granted_ms + lease.timeout_ms + LEASE_MARGIN_MS > self.now_ms
             }),
             _ => leases.next().is_some(),
         };

@@ -42,6 +42,7 @@ pub struct Endpoint {
     pub lanes: u16,
     pub lanes_max: u16,
     pub batch_limits: Option<BatchLimits>,
+    pub timeout_ms: u64,
     /// The batches that its receiver got.
     pub batches: Vec<Batch>,
     pub created: usize,
@@ -142,6 +143,7 @@ pub struct Lease {
     /// The settings of the endpoint at that time.
     pub lanes: u16,
     pub batch_limits: Option<BatchLimits>,
+    pub timeout_ms: u64,
     pub followers: Vec<Follower>,
     pub enable_epoch: u32,
     pub at: usize,
@@ -231,6 +233,7 @@ impl Endpoint {
             lanes,
             lanes_max: lanes,
             batch_limits: None,
+            timeout_ms: super::TIMEOUT_MS,
             batches: Vec::new(),
             created: at,
             routing_ended: None,

@@ -39,8 +39,9 @@ impl WaitLimits {
     pub fn of(policy: &Policy) -> Self {
         let longest_ms = |waits: &[Duration]| waits.iter().copied().max().map_or(0, millis);
         let retry_ms = longest_ms(&policy.retry_delays);
-        let enabled_ms =
-            retry_ms.max(longest_ms(&[policy.retry_after_max, policy.timeout + LEASE_MARGIN])).max(TRIAL_WAIT_MS_MAX);
+        let enabled_ms = retry_ms
+            .max(longest_ms(&[policy.retry_after_max, policy.longest_timeout() + LEASE_MARGIN]))
+            .max(TRIAL_WAIT_MS_MAX);
         let disabled_ms = enabled_ms.max(longest_ms(&policy.recovery));
         Self { retry_ms, enabled_ms: enabled_ms + CLOCK_TOLERANCE_MS, disabled_ms: disabled_ms + CLOCK_TOLERANCE_MS }
     }

@@ -131,6 +131,8 @@ operations! {
     RecordAudit = "record_audit",
     "Add a test event to an attempts log."
     RecordTest = "record_test",
+    "Renew a lease for the time limit of its endpoint."
+    Renew = "renew",
     "Read the last replay of an endpoint."
     Replay = "replay",
     "Find endpoints with a running replay."

@@ -13,9 +13,9 @@ use async_trait::async_trait;
 pub use self::commit::{Commit, CommitResult, NextStep};
 pub use self::follower::Follower;
 pub use self::read_ahead::ReadAhead;
-use super::Result;
 use super::queued_event::QueuedEvent;
 use super::records::Config;
+use super::{Result, StoreError};
 use crate::decide::batch::BatchLimits;
 use crate::decide::ids::{LaneId, Partition};
 pub use crate::decide::takeover::LEASE_MARGIN;
@@ -42,8 +42,8 @@ pub trait LeaseStore: Send + Sync {
     /// A lane can be leased when it is due and has an event: it is *ready*, it is *waiting* and the time of the retry
     /// has come, or it is *leased* and the lease has ended. Special cases:
     ///
-    /// - **The token already holds the lease.** The request gets the same lease again, with its full duration from now.
-    ///   A token holds its lease past the end, until another token takes the lane over.
+    /// - **The token already holds the lease.** The request gets the same lease again, with its full duration from now,
+    ///   unless it [ends later](Self::renew). A token holds its lease past the end, until another token takes the lane over.
     /// - **Another token holds the lease past its end, and the request may not take over.** Nothing changes.
     /// - **The endpoint is disabled, the workspace's plan has no webhooks, or the endpoint is failing and the lane
     ///   is neither its prober nor its [witness](crate::decide::health::outage).** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
@@ -56,6 +56,18 @@ pub trait LeaseStore: Send + Sync {
     /// - **The lane became ready before its retry, because its event was no longer wanted, and the event is wanted
     ///   again.** The lane becomes *waiting* until the retry.
     async fn claim(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>>;
+
+    /// Lets a lease last for `timeout` and [`LEASE_MARGIN`] from now, which can be longer or shorter than before. A worker
+    /// calls this before an attempt whose time limit is not that of the policy.
+    ///
+    /// Returns `false`, and changes nothing, if the lease has ended or the token does not hold it for this attempt. A claim
+    /// or commit that is repeated never shortens a lease, because it can arrive during the attempt.
+    ///
+    /// Rejected: a timeout that the store reads whenever it leases a lane. That costs every endpoint something, and the
+    /// worker may have another configuration or another maximum than the store.
+    async fn renew(&self, _lease: &Lease, _timeout: Duration) -> Result<bool> {
+        Err(StoreError::Refused("this store has no timeouts of endpoints".to_owned()))
+    }
 
     /// Extends a lease to the events that wait behind its head, and returns them in order. Like the head, they are not
     /// dropped or discarded while the token holds the lease for this attempt. A repeated call never releases any.
@@ -167,7 +179,8 @@ pub enum Claim {
     Unavailable,
 }
 
-/// The right to attempt the current event of a lane. It lasts for the time limit of an attempt and [`LEASE_MARGIN`].
+/// The right to attempt the current event of a lane. It lasts for the policy's time limit of an attempt and
+/// [`LEASE_MARGIN`], unless it is [renewed](LeaseStore::renew) for another.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Lease {

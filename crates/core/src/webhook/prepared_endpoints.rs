@@ -21,6 +21,7 @@ use crate::clock::millis;
 use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use crate::decide::custom_signature::CustomSignature;
 use crate::decide::ids::EndpointId;
+use crate::decide::policy::Policy;
 use crate::decide::receiver_auth::ReceiverAuth;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
@@ -34,6 +35,8 @@ pub struct PreparedEndpoints {
     endpoints: Arc<Mutex<Endpoints>>,
     sender: Arc<dyn Sender>,
     signature: Option<Arc<CustomSignature>>,
+    /// Without it, every attempt has the time limit of `sender`.
+    policy: Option<Arc<Policy>>,
 }
 
 /// The two kinds are apart, so that any number of endpoints that are cheap to prepare does not evict the others.
@@ -53,7 +56,7 @@ struct PreparedEndpoint {
     /// With `Authorization`, if the receiver requires basic authentication.
     custom_headers: CustomHeaders,
     tokens: Option<Arc<AccessTokens>>,
-    /// That of all endpoints, or one with the endpoint's client certificate and its own connections.
+    /// That of all endpoints, or one with the endpoint's client certificate or time limit, and its own connections.
     sender: Arc<dyn Sender>,
 }
 
@@ -61,13 +64,19 @@ impl PreparedEndpoints {
     /// Starts with no endpoints. Requests go through `sender`.
     pub fn new(sender: Arc<dyn Sender>) -> Self {
         let endpoints = Endpoints { plain: LruCache::sparse(ENDPOINTS_MAX), stateful: LruCache::sparse(ENDPOINTS_MAX) };
-        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None }
+        Self { endpoints: Arc::new(Mutex::new(endpoints)), sender, signature: None, policy: None }
     }
 
     /// Adds a custom signature to all requests.
     #[must_use]
     pub fn with_signature(self, signature: Option<Arc<CustomSignature>>) -> Self {
         Self { signature, ..self }
+    }
+
+    /// Adds the custom signature of a policy, and gives endpoints their own time limits up to its maximum.
+    #[must_use]
+    pub fn with_policy(self, policy: &Policy) -> Self {
+        Self { signature: policy.signature.clone(), policy: Some(Arc::new(policy.clone())), ..self }
     }
 
     /// The configuration from which an endpoint was prepared. `None` if the endpoint is not prepared.
@@ -154,9 +163,21 @@ impl PreparedEndpoints {
         {
             return Ok(endpoint.clone());
         }
-        let endpoint = Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &self.sender)?);
+        let endpoint =
+            Arc::new(PreparedEndpoint::new(&lease.lane.endpoint, &lease.config, &self.sender_for(&lease.config))?);
         endpoints.insert(lease.lane.endpoint.clone(), endpoint.clone());
         Ok(endpoint)
+    }
+
+    /// A sender with the time limit of an endpoint.
+    fn sender_for(&self, config: &Config) -> Arc<dyn Sender> {
+        if let Some(policy) = &self.policy
+            && config.timeout_under(policy) != policy.timeout
+            && let Some(sender) = self.sender.with_timeout(config.timeout_under(policy))
+        {
+            return sender;
+        }
+        self.sender.clone()
     }
 
     fn lock(&self) -> MutexGuard<'_, Endpoints> {
@@ -170,7 +191,8 @@ impl Endpoints {
     }
 
     fn insert(&mut self, id: EndpointId, endpoint: Arc<PreparedEndpoint>) {
-        let (own, other) = match endpoint.tokens.is_some() || endpoint.config.client_certificate.is_some() {
+        let has_connections = endpoint.config.client_certificate.is_some() || endpoint.config.timeout_seconds.is_some();
+        let (own, other) = match endpoint.tokens.is_some() || has_connections {
             true => (&mut self.stateful, &mut self.plain),
             false => (&mut self.plain, &mut self.stateful),
         };

@@ -16,7 +16,7 @@ use recadero_core::store::lease::{
 };
 
 use super::MemoryStore;
-use super::state::{Admission, EndpointState, Lane, Operation, is_wanted};
+use super::state::{Admission, EndpointState, Lane, Operation, is_wanted, lease_ms};
 
 #[async_trait]
 impl LeaseStore for MemoryStore {
@@ -38,6 +38,18 @@ impl LeaseStore for MemoryStore {
             claim.unwrap_or(Claim::Unavailable)
         };
         Ok(in_order_of_lanes(requests, |request| &request.lane, claim))
+    }
+
+    async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
+        let mut state = self.lock();
+        let Some((endpoint, operation)) = state.change_endpoint(&lease.lane.workspace, &lease.lane.endpoint) else {
+            return Ok(false);
+        };
+        let attempt = (lease.seq, lease.retry_cycle, lease.attempt);
+        let is_current = |lane: &&mut Lane| lane.is_leased(operation.now_ms) && lane.is_attempt(lease.token, attempt);
+        let Some(lane) = endpoint.lanes.get_mut(&lease.lane).filter(is_current) else { return Ok(false) };
+        lane.end_lease_at(operation.now_ms + lease_ms(timeout));
+        Ok(true)
     }
 
     async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
@@ -121,7 +133,7 @@ fn claim_lane(
         lane.wait_until(retry_ms);
         return Claim::Waiting(Duration::from_millis(retry_ms - now_ms));
     }
-    let end_ms = operation.lease_end_ms();
+    let end_ms = operation.lease_end_ms().max(lane.leased_until_ms(now_ms));
     let lease = lane.lease(request.token, end_ms, &endpoint.config, endpoint.enable_epoch, &endpoint.health);
     Claim::Leased(Box::new(lease))
 }

@@ -187,7 +187,7 @@ fn delete_ended_lanes(endpoint: &mut EndpointState, now_ms: u64, policy: &Policy
     };
     let ended = endpoint.generations.ended.iter().map(|(generation, ended_ms)| (generation.number, *ended_ms));
     let deleted: BTreeSet<u32> = ended
-        .filter(|(_, ended_ms)| ended_ms + lease_ms(policy) <= now_ms)
+        .filter(|(_, ended_ms)| ended_ms + lease_ms(policy.timeout) <= now_ms)
         .filter(|(number, _)| newer_payloads(*number) >= payloads)
         .map(|(number, _)| number)
         .collect();

@@ -18,6 +18,7 @@ mod statistics;
 mod workspace;
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::decide::endpoint_status::EndpointStatus;
@@ -189,7 +190,7 @@ impl Operation<'_> {
 
     /// When a lease ends that starts now.
     pub fn lease_end_ms(&self) -> u64 {
-        self.now_ms + lease_ms(self.policy)
+        self.now_ms + lease_ms(self.policy.timeout)
     }
 
     /// The number of dropped events.
@@ -206,7 +207,7 @@ impl Operation<'_> {
     }
 }
 
-/// The duration of a lease.
-pub fn lease_ms(policy: &Policy) -> u64 {
-    millis(policy.timeout + LEASE_MARGIN)
+/// The duration of a lease for an attempt with this time limit.
+pub fn lease_ms(timeout: Duration) -> u64 {
+    millis(timeout + LEASE_MARGIN)
 }

@@ -4,7 +4,8 @@
 -- ARGV[4]   the maximum number of items to delete
 -- ARGV[5]   the latest time that the clock can show without having jumped, in Unix ms; empty if that is unknown
 -- ARGV[6], ARGV[7], ARGV[8]  the fields of `WaitLimits`
--- ARGV[9…]  per endpoint the version of the lane generations by which its lanes were named, also those that have ended
+-- ARGV[9]   the duration of the longest lease, in ms
+-- ARGV[10…] per endpoint the version of the lane generations by which its lanes were named, also those that have ended
 -- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints, 1 if a wait was shortened}.
 --         If the rest is 0, call again.
 --         Each endpoint is {events dropped, its state}. The state is {when its oldest event was received in Unix ms or 0, 1 if
@@ -23,6 +24,7 @@
 local rest = tonumber(ARGV[4])
 -- What follows from steps of the clock.
 local clock = {retry_ms = tonumber(ARGV[6]), enabled_ms = tonumber(ARGV[7]), disabled_ms = tonumber(ARGV[8])}
+clock.lease_ms = tonumber(ARGV[9])
 clock.is_suspended = now < (tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0)
 clock.may_expire = not clock.is_suspended and now <= (tonumber(ARGV[5]) or now)
 
@@ -226,7 +228,7 @@ end
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
 local results, intact = {}, {}
 for i, endpoint in ipairs(endpoints) do
-  local is_intact, state = pcall(maintain, endpoint, ARGV[8 + i])
+  local is_intact, state = pcall(maintain, endpoint, ARGV[9 + i])
   if is_intact then
     intact[#intact + 1] = endpoint
   else

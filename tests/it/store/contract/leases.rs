@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use recadero::decide::policy::Policy;
 use recadero::store::lease::{Claim, ClaimRequest, LEASE_RENEWAL, Lease, NextStep, Pool, Token};
 
 use crate::store::backends::Open;
@@ -26,6 +27,10 @@ promises! {
     a_commit_renews_the_lease_for_the_next_event,
     a_commit_does_not_renew_a_recent_lease,
     a_commit_continues_past_the_numbers_of_other_lanes_without_a_new_lease,
+    a_renewed_lease_lasts_for_its_timeout_and_ten_seconds,
+    only_the_current_attempt_renews_a_lease_and_only_until_it_ends,
+    a_repeated_claim_or_commit_does_not_shorten_a_lease,
+    the_next_event_does_not_inherit_a_shortened_lease,
 }
 
 async fn due_lanes_are_returned_longest_due_first(open: &Open) {
@@ -247,4 +252,62 @@ async fn a_commit_continues_past_the_numbers_of_other_lanes_without_a_new_lease(
     assert_eq!((next.seq, next.event.id.as_str()), (3, "3"));
     fixture.advance(LEASE - SECOND);
     assert!(fixture.due(Pool::Healthy).await.contains(&lane("ep_b")));
+}
+
+async fn renew(fixture: &StoreFixture, lease: &Lease, timeout_seconds: u32) -> bool {
+    fixture.store.renew(lease, timeout_seconds * SECOND).await.expect("renew")
+}
+
+async fn assert_lease_ends_after(fixture: &StoreFixture, duration: Duration) {
+    fixture.advance(duration - Duration::from_millis(1));
+    assert_eq!(fixture.due(Pool::Healthy).await, []);
+    fixture.advance(Duration::from_millis(1));
+    assert_eq!(fixture.due(Pool::Healthy).await, [lane("ep_a")]);
+}
+
+async fn a_renewed_lease_lasts_for_its_timeout_and_ten_seconds(open: &Open) {
+    let fixture = StoreFixture::open_with(open, Policy { timeout_max: Some(300 * SECOND), ..Policy::default() }).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.publish(&["1"]).await;
+    fixture.lease(&lane("ep_a")).await;
+    assert_lease_ends_after(&fixture, LEASE).await;
+    for seconds in [60, 1] {
+        let lease = fixture.lease(&lane("ep_a")).await;
+        fixture.advance(SECOND);
+        assert!(renew(&fixture, &lease, seconds).await);
+        assert_lease_ends_after(&fixture, (seconds + 10) * SECOND).await;
+    }
+}
+
+async fn only_the_current_attempt_renews_a_lease_and_only_until_it_ends(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1", "2"]).await;
+    let first = fixture.lease(&lane("ep_a")).await;
+    let second = expect_next(fixture.deliver(&first).await);
+    assert!(!renew(&fixture, &first, 1).await);
+    assert!(!renew(&fixture, &Lease { token: Token(999), ..second.clone() }, 1).await);
+    assert!(!renew(&fixture, &Lease { lane: lane("ep_none"), ..second.clone() }, 1).await);
+    assert_lease_ends_after(&fixture, LEASE).await;
+    assert!(!renew(&fixture, &second, 60).await);
+    assert_eq!(fixture.due(Pool::Healthy).await, [lane("ep_a")]);
+}
+
+async fn a_repeated_claim_or_commit_does_not_shorten_a_lease(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1", "2"]).await;
+    let first = fixture.lease(&lane("ep_a")).await;
+    let second = expect_next(fixture.deliver(&first).await);
+    assert!(renew(&fixture, &second, 60).await);
+    expect_next(fixture.deliver(&first).await);
+    expect_leased(fixture.claim_as(&lane("ep_a"), first.token).await);
+    assert_lease_ends_after(&fixture, 70 * SECOND).await;
+}
+
+async fn the_next_event_does_not_inherit_a_shortened_lease(open: &Open) {
+    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
+    fixture.publish(&["1", "2"]).await;
+    let first = fixture.lease(&lane("ep_a")).await;
+    assert!(renew(&fixture, &first, 1).await);
+    expect_next(fixture.deliver(&first).await);
+    assert_lease_ends_after(&fixture, LEASE).await;
 }

@@ -43,6 +43,7 @@ pub enum Op {
     Append(Vec<Append>, ReservedPermits),
     Due(Vec<Partition>, Pool),
     Claim(Vec<ClaimRequest>),
+    Renew(Box<Lease>, Duration),
     LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
@@ -160,6 +161,7 @@ impl Subject {
                 }
                 text(result)
             }
+            Op::Renew(lease, timeout) => format!("renewed {}", text(store.renew(lease, *timeout).await)),
             Op::LeaseFollowers(lease, limits) => {
                 let result = store.lease_followers(lease, *limits).await;
                 observed.followers = result.clone().ok().map(|followers| (Lease::clone(lease), followers));

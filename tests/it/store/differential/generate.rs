@@ -46,6 +46,9 @@ const CERTIFICATE_WARNED_AFTER_MS: u64 = 60_000;
 /// In the seeds from this one on, the clock steps.
 pub const FIRST_CLOCK_SEED: u64 = 200;
 
+/// In the seeds from this one on, leases are renewed for other timeouts.
+pub const FIRST_TIMEOUT_SEED: u64 = 300;
+
 /// The steps of the clock, in seconds.
 const CLOCK_STEPS: [i64; 8] = [-345_600, -7_200, -3_600, -600, -90, -2, 90, 345_600];
 
@@ -74,6 +77,7 @@ pub struct Generator {
     retries_early: bool,
     /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
     hands_over: bool,
+    renews: bool,
     /// Only some seeds have batches, because they make single events rare.
     batches: Option<Batches>,
 }
@@ -101,6 +105,7 @@ impl Generator {
             changing_lanes: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
+            renews: seed >= FIRST_TIMEOUT_SEED,
             hands_over: seed % 10 == 2,
             batches: (seed >= batches::FIRST_SEED).then(Batches::default),
         }
@@ -209,6 +214,15 @@ impl Generator {
             let change = self.put_endpoint(workspace, endpoint, now_ms);
             self.planned.push(change);
             return append;
+        }
+        if self.renews
+            && self.chance(6)
+            && let Some(lease) = self.leases.choose(&mut self.random).cloned()
+        {
+            if self.chance(3) {
+                self.planned.push(Op::Claim(vec![ClaimRequest::new(lease.lane.clone(), lease.token, None)]));
+            }
+            return Op::Renew(Box::new(lease), Duration::from_secs(self.random.random_range(1..=60)));
         }
         if self.batches.is_some()
             && self.chance(6)

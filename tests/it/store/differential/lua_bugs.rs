@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
-use super::generate::FIRST_CLOCK_SEED;
+use super::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED};
 use super::{MUTATION_SEEDS, batches};
 
 /// The seeds up to this one are tried for a bug that its own seed misses. Any new operation changes what a seed finds.
@@ -249,10 +249,17 @@ const BATCH_BUGS: &[Bug] = &[
 const CLOCK_BUGS: &[Bug] = &[
     (200, "= not clock.is_suspended and", "="),
     (200, "if lane.state == READY and due_ms > now then", "if false then"),
-    (200, "set_state(lane, lane.state, now + policy.lease_ms)", ""),
+    (200, "set_state(lane, lane.state, now + limits.lease_ms)", ""),
     (200, "set_state(lane, WAITING, now + limits.retry_ms)", ""),
     (200, "health.taken_until_us > token_limit_ms * 1000", "false"),
     (200, "for i = 1, #late_notices do", "for i = 1, 0 do"),
+];
+
+/// Bugs that only timeouts of endpoints show.
+const TIMEOUT_BUGS: &[Bug] = &[
+    (300, "set_state(lane, lane.state, now + tonumber(ARGV[5]))", ""),
+    (300, "or lane.attempt ~= ARGV[4] or", "or"),
+    (300, "lane.due_ms > lease_end_ms and is_leased(lane)", "false"),
 ];
 
 /// The number of times that the scripts contain a text.
@@ -281,7 +288,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS) {
+    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS).chain(TIMEOUT_BUGS) {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -304,6 +311,12 @@ fn every_bug_in_a_script_is_found_in_batches() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_when_the_clock_steps() {
     assert_found(CLOCK_BUGS, &Vec::from_iter(FIRST_CLOCK_SEED..FIRST_CLOCK_SEED + SEEDS_MAX));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
+    assert_found(TIMEOUT_BUGS, &Vec::from_iter(FIRST_TIMEOUT_SEED..FIRST_TIMEOUT_SEED + SEEDS_MAX));
 }
 
 fn assert_found(bugs: &[Bug], seeds: &[u64]) {

@@ -172,7 +172,7 @@ impl Commit {
         if !self.row.is_split() {
             policy.retry_delays.first().copied().unwrap_or_default()
         } else if self.row.verdict() == BatchVerdict::Unanswered {
-            policy.timeout
+            self.config.timeout_under(policy)
         } else {
             Duration::ZERO
         }

@@ -60,7 +60,8 @@ fn repeat(endpoint: &mut EndpointState, lane: &mut Lane, operation: &Operation<'
         }
         NextStep::Next(_) => {
             lane.has_token = true;
-            result.next_step = continue_lane(endpoint, lane, token, Some(operation.lease_end_ms()), operation);
+            let end_ms = operation.lease_end_ms().max(lane.leased_until_ms(operation.now_ms));
+            result.next_step = continue_lane(endpoint, lane, token, Some(end_ms), operation);
         }
         NextStep::Waiting { at_ms, wait } => *wait = Duration::from_millis(at_ms.saturating_sub(operation.now_ms)),
         _ => {}

@@ -61,7 +61,7 @@ impl EndpointState {
                 operation.ready.push(lane.id.clone());
                 is_shortened = true;
             } else if lane.is_leased(now_ms) && due_ms > limit_ms {
-                lane.end_lease_at(operation.lease_end_ms());
+                lane.end_lease_at(now_ms + super::lease_ms(operation.policy.longest_timeout()));
                 is_shortened = true;
             } else if !lane.has_token && due_ms > limit_ms {
                 lane.wait_until(now_ms + limits.retry_ms);

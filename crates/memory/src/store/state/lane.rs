@@ -131,6 +131,11 @@ impl Lane {
         self.lease.as_ref().is_some_and(|lease| self.due_ms == Some(lease.end_ms) && lease.end_ms > now_ms)
     }
 
+    /// The end of the lease, or 0 if the lane is not leased.
+    pub fn leased_until_ms(&self, now_ms: u64) -> u64 {
+        if self.is_leased(now_ms) { self.due_ms.unwrap_or(0) } else { 0 }
+    }
+
     /// Whether an attempt of the head has failed.
     pub fn has_failed(&self) -> bool {
         self.pool == Pool::Suspect && self.current.as_ref().is_some_and(|current| current.was_attempted)

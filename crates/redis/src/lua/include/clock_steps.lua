@@ -34,8 +34,8 @@ local function token_limit_ms_of(endpoint)
   return latest_past_ms + math.floor(tokens * token_interval_us(health) / 1000)
 end
 
--- Shortens the waits of an endpoint that are beyond their limits. `limits` has the fields of `WaitLimits`. Returns whether
--- there were any.
+-- Shortens the waits of an endpoint that are beyond their limits. `limits` has the fields of `WaitLimits`, and the longest
+-- `lease_ms`. Returns whether there were any.
 local function shorten_waits(endpoint, limits)
   local limit_ms = now + (endpoint.is_enabled == 1 and limits.enabled_ms or limits.disabled_ms)
   local token_limit_ms = token_limit_ms_of(endpoint)
@@ -55,7 +55,7 @@ local function shorten_waits(endpoint, limits)
       make_ready(lane)
       is_shortened = true
     elseif is_leased(lane) and token_of(lane.attempt) ~= NO_TOKEN and due_ms > limit_ms then
-      set_state(lane, lane.state, now + policy.lease_ms)
+      set_state(lane, lane.state, now + limits.lease_ms)
       is_shortened = true
     elseif (lane.state == WAITING or is_leased(lane)) and due_ms > limit_ms then
       set_state(lane, WAITING, now + limits.retry_ms)

@@ -22,7 +22,10 @@ local function lease_head(lane, token, seq, continues)
   if attempt ~= lane.attempt then lane.followers = 0 end
   lane.attempt, lane.enable_epoch = attempt, endpoint.enable_epoch
   lane.failures_at_lease, lane.changed = endpoint.counted_failures, true
-  if not continues or lane.due_ms < lease_end_ms - policy.lease_renewal_ms then set_state(lane, LEASED, lease_end_ms) end
+  if not continues or lane.due_ms < lease_end_ms - policy.lease_renewal_ms then
+    -- A repeated request can arrive during an attempt for which the lease was made longer.
+    set_state(lane, LEASED, lane.due_ms > lease_end_ms and is_leased(lane) and lane.due_ms or lease_end_ms)
+  end
 end
 
 -- Returns the record `lease` of a leased lane.
