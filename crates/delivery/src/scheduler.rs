@@ -1,13 +1,14 @@
 //! Decides which lanes get a permit, and when.
 //!
-//! One task has the permits, the queues of ready lanes and the timers. Claims, polls and workers are tasks that it
-//! starts, and they report to it through a channel. A turn of a lane costs the same, however many endpoints there are
-//! and however long their backlogs.
+//! One task has the permits, the [state of each lane](lanes), the queues of ready lanes and the timers. Claims, polls
+//! and workers are tasks that it starts, and they report to it through a channel. A turn of a lane costs the same, however
+//! many endpoints there are and however long their backlogs.
 //!
 //! Rejected: workers that compete for a shared queue. All lanes would share its lock, and nothing would see which
 //! attempt is the oldest (`docs/design.md#one-lease-per-lane`).
 
 mod known_configs;
+mod lanes;
 #[cfg(test)]
 mod tests;
 mod timers;
@@ -34,6 +35,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use self::known_configs::{KnownConfigs, RoutingVersions};
+use self::lanes::{LaneState, Lanes, PendingWake, Worker};
 use self::timers::Timers;
 pub use self::waker::Waker;
 use crate::batches::BatchBudget;
@@ -91,35 +93,9 @@ enum SchedulerEvent {
         requested_at: Duration,
     },
     /// A worker left its lane.
-    Yielded { worker: u64, yielded: Yielded },
+    Yielded { lane: LaneId, yielded: Yielded },
     /// A poll returned.
     Polled(PollResult),
-}
-
-/// What happened to a lane since its current worker started.
-#[derive(Clone, Copy)]
-enum PendingWake {
-    Nothing,
-    /// The lane became ready.
-    Ready,
-    /// An append found the lane idle and leased it.
-    Leased(Token),
-}
-
-impl PendingWake {
-    fn lease_of(self, lane: &LaneId) -> Option<(LaneId, Token)> {
-        match self {
-            Self::Leased(token) => Some((lane.clone(), token)),
-            Self::Nothing | Self::Ready => None,
-        }
-    }
-}
-
-/// What the scheduler knows about a worker.
-struct Worker {
-    slot: Arc<AttemptSlot>,
-    pool: Pool,
-    lane: LaneId,
 }
 
 /// The scheduler of a deliverer. See the [module's documentation](self).
@@ -128,26 +104,21 @@ pub struct Scheduler {
     permits: Permits,
     random: StdRng,
     grace: Duration,
+    lanes: Lanes,
+    /// The order in which queued lanes get permits.
     ready: PerPool<ReadyQueue>,
     known_configs: KnownConfigs,
     cold_starts: ColdStarts,
     /// Cold lanes that wait for their start, and how many of them each partition has.
     delayed: Timers,
     delayed_counts: Vec<usize>,
-    /// The lanes in `ready` and `delayed`.
-    queued: BTreeSet<LaneId>,
-    /// The lanes that have a worker here. They are never claimed: their lease may have expired while the commit waits
-    /// for the store.
-    busy: BTreeMap<LaneId, PendingWake>,
     /// Lanes that are due later.
     waiting: Timers,
     /// Where the last poll did not return all lanes that are due.
     truncated: BTreeSet<(Partition, Pool)>,
-    /// Workers with a healthy or suspect permit, by id.
-    workers: BTreeMap<u64, Worker>,
-    /// Workers with a slow permit, by id.
-    slow_workers: BTreeMap<u64, Worker>,
-    last_worker_id: u64,
+    /// The workers that can still become slow, by number. The search for them does not pass queued lanes.
+    fast_workers: BTreeMap<u64, (LaneId, Arc<AttemptSlot>)>,
+    last_worker_number: u64,
     is_polling: bool,
     store_availability: StoreAvailability,
     poll_count: u32,
@@ -199,18 +170,16 @@ impl Scheduler {
             permits,
             random,
             grace: options.grace,
+            lanes: Lanes::default(),
             ready: PerPool::from_fn(ReadyQueue::new),
             known_configs: KnownConfigs::default(),
             cold_starts: ColdStarts::default(),
             delayed: Timers::default(),
             delayed_counts: vec![0; options.partitions.into()],
-            queued: BTreeSet::new(),
-            busy: BTreeMap::new(),
             waiting: Timers::default(),
             truncated: BTreeSet::new(),
-            workers: BTreeMap::new(),
-            slow_workers: BTreeMap::new(),
-            last_worker_id: 0,
+            fast_workers: BTreeMap::new(),
+            last_worker_number: 0,
             is_polling: false,
             store_availability: StoreAvailability::default(),
             poll_count: 0,
@@ -235,7 +204,7 @@ impl Scheduler {
             self.dispatch();
             let due_at = self.waiting.next_at().into_iter().chain(self.delayed.next_at()).min();
             let slow_check = async {
-                match self.workers.is_empty() {
+                match self.fast_workers.is_empty() {
                     true => std::future::pending().await,
                     false => tokio::time::sleep_until(slow_check_at).await,
                 }
@@ -274,7 +243,7 @@ impl Scheduler {
         // From now on, a task that cannot send its event gives back its leases itself. Events that are already in the
         // channel are handled here.
         self.events.1.close();
-        let mut leases: Vec<_> = self.busy.iter().filter_map(|(lane, pending)| pending.lease_of(lane)).collect();
+        let mut leases: Vec<_> = self.lanes.deferred_leases().collect();
         while let Ok(event) = self.events.1.try_recv() {
             match event {
                 SchedulerEvent::Claimed { claims, .. } => leases.extend(claims::leases(&claims)),
@@ -286,7 +255,7 @@ impl Scheduler {
         }
         self.tasks.spawn(claims::give_back(self.context.clone(), leases));
         self.tasks.close();
-        let attempts = self.workers.len() + self.slow_workers.len();
+        let attempts = self.lanes.iter().filter(|(_, state)| matches!(state, LaneState::Working { .. })).count();
         if tokio::time::timeout_at(until, self.tasks.wait()).await.is_err() {
             tracing::warn!(
                 attempts,
@@ -317,7 +286,12 @@ impl Scheduler {
                             if let Some(version) = routings.get(&lease.lane.workspace) {
                                 self.known_configs.insert(&lease.lane.endpoint, version, &lease.config);
                             }
-                            self.start_worker(pool, lease.clone(), requested_at);
+                            if self.lanes.defer_lease(&lease.lane, lease.token) {
+                                // A worker has started since the claim was sent.
+                                self.permits.release(pool, &lease.lane.workspace);
+                            } else {
+                                self.start_worker(pool, lease.clone(), requested_at);
+                            }
                         }
                         claim => {
                             self.permits.release(pool, &request.lane.workspace);
@@ -331,8 +305,8 @@ impl Scheduler {
             SchedulerEvent::PreLeased { leases, routings, requested_at } => {
                 self.accept_pre_leases(leases, &routings, requested_at)
             }
-            SchedulerEvent::Yielded { worker, yielded } => {
-                let (Worker { pool, lane, slot }, pending) = self.remove_worker(worker);
+            SchedulerEvent::Yielded { lane, yielded } => {
+                let (Worker { pool, slot, .. }, pending) = self.remove_worker(&lane);
                 self.cold_starts.record_end(&lane, slot.is_warm(), self.now());
                 match (yielded, pending) {
                     // An event arrived after the worker had found the lane empty.
@@ -389,17 +363,14 @@ impl Scheduler {
     }
 
     fn enqueue(&mut self, pool: Pool, lane: LaneId, may_delay: bool) {
-        if let Some(pending) = self.busy.get_mut(&lane) {
-            if let PendingWake::Nothing = pending {
-                *pending = PendingWake::Ready;
-            }
-        } else if self.queued.insert(lane.clone()) {
-            let delay = if may_delay { self.cold_starts.reserve(&lane, self.now()) } else { Duration::ZERO };
-            if !delay.is_zero() && self.delayed.set(pool, lane.clone(), delay) {
-                *self.delayed_count(&lane) += 1;
-            } else {
-                self.push_ready(pool, &lane);
-            }
+        if !self.lanes.queue(&lane) {
+            return;
+        }
+        let delay = if may_delay { self.cold_starts.reserve(&lane, self.now()) } else { Duration::ZERO };
+        if !delay.is_zero() && self.delayed.set(pool, lane.clone(), delay) {
+            *self.delayed_count(&lane) += 1;
+        } else {
+            self.push_ready(pool, &lane);
         }
     }
 
@@ -420,7 +391,7 @@ impl Scheduler {
 
     fn push_ready(&mut self, pool: Pool, lane: &LaneId) {
         if !self.ready[pool].push(lane.clone()) {
-            self.queued.remove(lane);
+            self.lanes.unqueue(lane);
         }
     }
 
@@ -526,9 +497,8 @@ impl Scheduler {
     }
 
     fn request_claim(&mut self, pool: Pool, lane: LaneId, requests: &mut Vec<ClaimRequest>) {
-        self.queued.remove(&lane);
         let partition = Partition::of(&lane.workspace, self.context.partitions);
-        if self.busy.contains_key(&lane) || self.context.commits.is_retrying(partition) {
+        if !self.lanes.unqueue(&lane) || self.context.commits.is_retrying(partition) {
             return; // A later poll finds the lane again.
         }
         if !self.permits.try_acquire(pool, &lane.workspace) {
@@ -581,30 +551,29 @@ impl Scheduler {
             }
         }
         self.cold_starts.record_start(workspace, requested_at);
-        self.last_worker_id += 1;
-        let id = self.last_worker_id;
+        self.last_worker_number += 1;
+        let number = self.last_worker_number;
+        let lane = lease.lane.clone();
         let slot = Arc::new(AttemptSlot::default());
-        self.busy.insert(lease.lane.clone(), PendingWake::Nothing);
-        self.workers.insert(id, Worker { slot: slot.clone(), pool, lane: lease.lane.clone() });
+        self.lanes.start(lane.clone(), Worker { number, slot: slot.clone(), pool });
+        self.fast_workers.insert(number, (lane.clone(), slot.clone()));
         let (context, events) = (self.context.clone(), self.events.0.clone());
         self.tasks.spawn(async move {
             let yielded = worker::work(&context, &slot, lease, requested_at).await;
             // At shutdown the scheduler no longer receives events, and does not need this one.
-            let _ = events.send(SchedulerEvent::Yielded { worker: id, yielded });
+            let _ = events.send(SchedulerEvent::Yielded { lane, yielded });
         });
     }
 
     /// Removes a worker that has ended and releases its permit. Also returns what happened to its lane in the meantime.
-    fn remove_worker(&mut self, id: u64) -> (Worker, PendingWake) {
-        let worker = if let Some(worker) = self.workers.remove(&id) {
-            self.permits.release(worker.pool, &worker.lane.workspace);
-            worker
+    fn remove_worker(&mut self, lane: &LaneId) -> (Worker, PendingWake) {
+        let (worker, pending) = self.lanes.end(lane);
+        if worker.slot.is_slow() {
+            self.permits.release_slow(&lane.workspace);
         } else {
-            let worker = self.slow_workers.remove(&id).expect("a worker ends once, and is in one of the two maps");
-            self.permits.release_slow(&worker.lane.workspace);
-            worker
-        };
-        let pending = self.busy.remove(&worker.lane).unwrap_or(PendingWake::Nothing);
+            self.fast_workers.remove(&worker.number);
+            self.permits.release(worker.pool, &lane.workspace);
+        }
         (worker, pending)
     }
 }
@@ -617,9 +586,8 @@ impl Scheduler {
         for (lease, has_more) in leases {
             let PreLease { lane, token, config_version, .. } = &lease;
             self.permits.use_reserved(&lane.workspace);
-            if let Some(pending) = self.busy.get_mut(lane) {
+            if self.lanes.defer_lease(lane, *token) {
                 // The worker has committed the lane's last event and is about to end.
-                *pending = PendingWake::Leased(*token);
                 self.permits.release(Pool::Healthy, &lane.workspace);
                 continue;
             }
@@ -641,7 +609,7 @@ impl Scheduler {
         self.claim_all(Pool::Healthy, unknown_configs, routings);
     }
 
-    /// Continues with a lane that an append leased before the lane's previous worker had ended.
+    /// Continues with a lane that was leased before the lane's previous worker had ended.
     fn claim_pre_leased(&mut self, lane: LaneId, token: Token) {
         if !self.permits.try_acquire(Pool::Healthy, &lane.workspace) {
             self.tasks.spawn(claims::give_back(self.context.clone(), vec![(lane, token)]));
@@ -662,23 +630,21 @@ impl Scheduler {
             let lanes = self.ready[pool].len();
             lanes.saturating_sub(self.permits.free_for_all(pool))
         });
-        let age = |worker: &Worker| worker.slot.age(now).unwrap_or_default();
         let mut candidates: Vec<(Duration, u64)> = self
-            .workers
+            .fast_workers
             .iter()
-            .map(|(id, worker)| (age(worker), *id))
+            .map(|(number, (_, slot))| (slot.age(now).unwrap_or_default(), *number))
             .filter(|(age, _)| *age > SLOW_AFTER_CONTENDED)
             .collect();
-        candidates.sort_by_key(|(age, id)| (Reverse(*age), *id));
-        for (age, id) in candidates {
-            let worker = &self.workers[&id];
+        candidates.sort_by_key(|(age, number)| (Reverse(*age), *number));
+        for (age, number) in candidates {
+            let (lane, _) = &self.fast_workers[&number];
+            let Some(LaneState::Working { worker, .. }) = self.lanes.get(lane) else { continue };
             let pool = worker.pool;
             let is_slow = age > SLOW_AFTER || needed[pool] > 0;
-            if is_slow && self.permits.move_to_slow(&worker.slot, pool, &worker.lane.workspace) {
+            if is_slow && self.permits.move_to_slow(&worker.slot, pool, &lane.workspace) {
                 needed[pool] = needed[pool].saturating_sub(1);
-                if let Some(worker) = self.workers.remove(&id) {
-                    self.slow_workers.insert(id, worker);
-                }
+                self.fast_workers.remove(&number);
             }
         }
         self.report_permits();

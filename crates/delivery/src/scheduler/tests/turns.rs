@@ -23,7 +23,7 @@ async fn a_lane_does_not_wait_until_a_thousand_of_another_workspace_are_claimed(
     let scheduler = &mut fixture.scheduler;
     scheduler.enqueue_all(Pool::Healthy, (0..1_000).map(|index| lane_of("loud", index)).collect());
     scheduler.dispatch();
-    assert_eq!((scheduler.claiming, scheduler.queued.len()), (PerPool { healthy: 128, suspect: 0 }, 872));
+    assert_eq!((scheduler.claiming, scheduler.lanes.iter().count()), (PerPool { healthy: 128, suspect: 0 }, 872));
     assert!(fixture.reserve().is_some(), "permits are free");
     let scheduler = &mut fixture.scheduler;
     scheduler.enqueue_ready(Pool::Healthy, lane_of("calm", 0));
@@ -31,7 +31,7 @@ async fn a_lane_does_not_wait_until_a_thousand_of_another_workspace_are_claimed(
     scheduler.handle_event(event);
     scheduler.dispatch();
     assert_eq!(
-        (scheduler.claiming, scheduler.queued.contains(&lane_of("calm", 0))),
+        (scheduler.claiming, scheduler.lanes.get(&lane_of("calm", 0)).is_some()),
         (PerPool { healthy: 128, suspect: 0 }, false)
     );
 }
