@@ -20,7 +20,6 @@ use axum::Router;
 use recadero_api::serve::{listen, serve};
 use recadero_api::{AdminTokens, Api, WorkspaceTokens, serve};
 use recadero_core::clock::Clock;
-use recadero_core::decide::conditions::Conditions;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::decide::policy::Policy;
@@ -234,32 +233,10 @@ async fn create_endpoints(
     store.put_workspace(workspace, &record).await?;
     let mut endpoints = Vec::new();
     for (receiver, _) in CONNECTED {
-        let now_ms = clock.unix_ms();
         let config = Config {
-            version: 1,
-            url: receivers.url(receiver),
-            events: vec![EventType::trusted("*")],
             description: format!("Demo receiver: {receiver}"),
-            lanes: 1,
-            headers: Vec::new(),
             secrets: Secrets::new(Secret::from_random(rand::random()).expose().to_owned()),
-            past_urls: Vec::new(),
-            conditions: Conditions::default(),
-            external_id: None,
-            success: None,
-            starts_disabled: false,
-            batch: None,
-            timeout_seconds: None,
-            contact_key: 0,
-            created_ms: now_ms,
-            updated_ms: now_ms,
-            rate: None,
-            recover: false,
-            on_exhausted: None,
-            auth: None,
-            client_certificate: None,
-            signing_key: None,
-            unverified: false,
+            ..Config::initial(receivers.url(receiver), vec![EventType::trusted("*")], clock.unix_ms())
         };
         let endpoint = EndpointId::trusted(format!("ep_{receiver}"));
         let put = store.put_endpoint(workspace, &endpoint, &config).await?;

@@ -53,28 +53,6 @@ pub fn describe_void() {
     describe(|details| details.is_void = true);
 }
 
-/// Describes a change of an endpoint's configuration.
-pub fn describe_change(before: &Config, after: &Config) {
-    describe_fields([
-        ("url", before.url != after.url),
-        ("events", before.events != after.events),
-        ("conditions", before.conditions != after.conditions),
-        ("description", before.description != after.description),
-        ("lanes", before.lanes != after.lanes),
-        ("headers", before.headers != after.headers),
-        ("auth", before.auth != after.auth),
-        ("client_certificate", before.client_certificate != after.client_certificate),
-        ("ed25519", before.signing_key.is_some() != after.signing_key.is_some()),
-        ("rate", before.rate != after.rate),
-        ("recover", before.recover != after.recover),
-        ("batch", before.batch != after.batch),
-        ("on_exhausted", before.on_exhausted != after.on_exhausted),
-        ("success", before.success != after.success),
-        ("external_id", before.external_id != after.external_id),
-    ]);
-    describe(|details| details.is_void = before.version == after.version);
-}
-
 /// Adds the keys that an import has replaced. A rotation has an action of its own instead.
 pub(crate) fn describe_imported_keys(before: &Config, after: &Config) {
     let has_other_key = after.signing_key.is_some() && before.signing_key != after.signing_key;

@@ -14,6 +14,7 @@ use recadero_core::store::seek::Seek;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
+use self::settings::Settings;
 use crate::body::Body;
 use crate::conditional::{IfMatch, Tagged};
 use crate::page::{Page, PageParams, Params};
@@ -29,7 +30,9 @@ pub mod import;
 pub mod matching;
 pub mod public_key;
 mod put;
+mod requests;
 pub mod rotate;
+mod settings;
 mod shown;
 mod switch;
 pub mod update;
@@ -275,7 +278,11 @@ impl Api {
                 endpoint.config.version += 1;
                 endpoint.config.updated_ms = now_ms;
             }
-            audit::describe_change(&before, &endpoint.config);
+            let settings = Settings::of(&endpoint.config);
+            audit::describe(|details| {
+                details.fields = settings.differences(&Settings::of(&before));
+                details.is_void = !is_changed;
+            });
             if new_url == NewUrl::Trusted {
                 audit::describe_imported_keys(&before, &endpoint.config);
             }
@@ -288,7 +295,7 @@ impl Api {
                     Err(error) => return Err(error.into()),
                 }
             }
-            self.require_format_of(&endpoint.config)?;
+            settings.require_format(self)?;
             if endpoint.config.url != before.url && !before.unverified && new_url == NewUrl::Challenged {
                 self.verify_url(workspace, &endpoint).await?;
             }

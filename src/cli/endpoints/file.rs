@@ -15,7 +15,7 @@ use recadero_core::decide::success::SuccessRule;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use crate::input::yaml;
 
@@ -207,6 +207,8 @@ pub struct Endpoint {
     updated_at: ReadOnly,
 }
 
+recadero_api::assert_has_every_setting!(Endpoint);
+
 /// A secret before the previous one.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -297,16 +299,10 @@ pub enum Headers {
 struct ReadOnly(#[allow(dead_code)] Option<IgnoredAny>);
 
 impl Endpoint {
-    /// The fields with signing keys that are set. The API does not show them, so only it knows whether they differ.
-    pub fn keys(&self) -> impl Iterator<Item = (String, Value)> {
-        let fields = [
-            ("secret", json!(self.secret)),
-            ("previous_secret", json!(self.previous_secret)),
-            ("previous_secret_until", json!(self.previous_secret_until)),
-            ("older_secrets", json!(self.older_secrets)),
-            ("ed25519_key", json!(self.ed25519_key)),
-        ];
-        fields.into_iter().filter(|(_, value)| !value.is_null()).map(|(name, value)| (name.to_owned(), value))
+    /// The fields as JSON. Most of those that have their default values are left out.
+    pub fn fields(&self) -> Map<String, Value> {
+        let Value::Object(fields) = json!(self) else { unreachable!("a struct is an object") };
+        fields
     }
 
     /// Moves the operator's default out of `on_exhausted`, where the API shows it.

@@ -1,6 +1,6 @@
 //! Computes the steps that make the current state match the file, without any requests.
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::fmt;
 
 use recadero_core::decide::input::typed::{choice, clean};
@@ -8,6 +8,12 @@ use serde_json::{Map, Value, json};
 use url::Url;
 
 use super::file::{Auth, Endpoint, Fault, Headers, Workspace};
+
+/// The fields with signing keys. The API does not show them, so only it knows whether they differ.
+const KEYS: [&str; 5] = ["secret", "previous_secret", "previous_secret_until", "older_secrets", "ed25519_key"];
+
+/// The other fields that are not compared as they are written: they have secrets, or are no settings.
+const NOT_COMPARED: [&str; 6] = ["headers", "auth", "client_certificate", "id", "status", "ignore_plan"];
 
 /// A change to make. Its `Display` output is a line for the user.
 #[derive(Clone, PartialEq, Debug)]
@@ -137,27 +143,8 @@ fn change_endpoint(
     desired: &Endpoint,
     current: &Endpoint,
 ) -> Result<Option<PlannedStep>, Fault> {
-    let fields = |endpoint: &Endpoint| {
-        let mut events = endpoint.events.clone();
-        events.sort();
-        events.dedup();
-        let Endpoint { url, conditions, description, lanes, ed25519, rate, recover, .. } = endpoint;
-        json!({
-            "url": normalized(url),
-            "events": events,
-            "conditions": conditions,
-            "description": description,
-            "lanes": lanes,
-            "ed25519": ed25519,
-            "rate": rate,
-            "recover": recover,
-            "on_exhausted": endpoint.own_on_exhausted(current),
-            "batch": endpoint.batch,
-            "success": endpoint.success,
-            "external_id": endpoint.external_id.as_ref().or(current.external_id.as_ref()),
-        })
-    };
-    let (desired_fields, current_fields) = (fields(desired), fields(current));
+    let desired_fields = compared_fields(desired, current, current);
+    let current_fields = compared_fields(current, desired, current);
     let mut changes = differences(&desired_fields, Some(&current_fields));
     let is_changed = |name: &&String| desired_fields[name.as_str()] != current_fields[name.as_str()];
     let changed = desired_fields.as_object().into_iter().flat_map(Map::keys).filter(is_changed);
@@ -177,7 +164,8 @@ fn change_endpoint(
     if let Some(id) = &desired.external_id {
         body.insert("external_id".to_owned(), json!(id));
     }
-    for (name, value) in desired.keys() {
+    let mut written = desired.fields();
+    for (name, value) in KEYS.into_iter().filter_map(|name| written.remove_entry(name)) {
         changes.push(format!("{name}: set"));
         body.insert(name, value);
     }
@@ -229,54 +217,46 @@ fn change_endpoint(
     Ok((!changes.is_empty()).then(step))
 }
 
+/// The settings of an endpoint in the form in which they are compared, with a value for each one that `other` has. One of the
+/// two is `current`.
+fn compared_fields(endpoint: &Endpoint, other: &Endpoint, current: &Endpoint) -> Value {
+    let mut fields = endpoint.fields();
+    for (name, value) in other.fields() {
+        fields.entry(name).or_insert(if value.is_boolean() { Value::Bool(false) } else { Value::Null });
+    }
+    fields.retain(|name, _| !KEYS.contains(&name.as_str()) && !NOT_COMPARED.contains(&name.as_str()));
+    let mut fields = Value::Object(fields);
+    fields["url"] = json!(normalized(&endpoint.url));
+    fields["events"] = json!(endpoint.events.iter().collect::<BTreeSet<_>>());
+    fields["conditions"] = json!(endpoint.conditions);
+    fields["on_exhausted"] = json!(endpoint.own_on_exhausted(current));
+    fields["external_id"] = json!(endpoint.external_id.as_ref().or(current.external_id.as_ref()));
+    fields
+}
+
 fn create_endpoint(workspace: &str, index: usize, desired: &Endpoint) -> Result<PlannedStep, Fault> {
     require_certificate(desired)?;
-    let Endpoint { url, events, conditions, description, lanes, auth, client_certificate, .. } = desired;
-    let Endpoint { ed25519, rate, recover, .. } = desired;
-    let headers = match &desired.headers {
-        Headers::Values(values) => values.clone(),
-        names if names.is_empty() => Default::default(),
-        names => {
-            let names = names.names().join(", ");
-            return Err(Fault::new("headers", format!("the headers of a new endpoint need values: {names}")));
-        }
-    };
+    if let Headers::Names(names) = &desired.headers
+        && !names.is_empty()
+    {
+        let names = desired.headers.names().join(", ");
+        return Err(Fault::new("headers", format!("the headers of a new endpoint need values: {names}")));
+    }
     let has_secret = |auth: &Auth| auth.password.is_some() || auth.client_secret.is_some();
-    if auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
+    if desired.auth.as_ref().is_some_and(|auth| !has_secret(auth)) {
         return Err(Fault::new("auth", "that of a new endpoint needs its password or client_secret"));
     }
-    let mut body = json!({
-        "url": url,
-        "events": events,
-        "conditions": conditions,
-        "description": description,
-        "lanes": lanes,
-        "headers": headers,
-        "auth": auth,
-        "client_certificate": client_certificate,
-        "ed25519": ed25519,
-        "rate": rate,
-        "recover": recover,
-    });
-    // An earlier release refuses the field, even if it is null.
-    if let Some(rule) = desired.on_exhausted {
-        body["on_exhausted"] = json!(rule);
-    }
+    // Settings with their default values are left out. An earlier release would refuse those that it does not know.
+    let mut body = desired.fields();
+    body.remove("id");
+    body.remove("status");
     // A file can be a response of the API, in which the plan pauses an endpoint.
     let status = desired.status.as_ref().map(|status| clean(status).to_ascii_lowercase());
-    let status = status.filter(|status| !["enabled", "paused"].contains(&status.as_str()));
-    let optional = [
-        ("batch", json!(desired.batch)),
-        ("success", json!(desired.success)),
-        ("external_id", json!(desired.external_id)),
-        ("status", json!(status)),
-        ("ignore_plan", json!(desired.ignore_plan.then_some(true))),
-    ];
-    let optional = optional.into_iter().filter(|(_, value)| !value.is_null());
-    for (name, value) in optional.map(|(name, value)| (name.to_owned(), value)).chain(desired.keys()) {
-        body[name] = value;
+    if let Some(status) = status.filter(|status| !["enabled", "paused"].contains(&status.as_str())) {
+        body.insert("status".to_owned(), json!(status));
     }
-    Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body, url: clean(url).into_owned() })
+    let url = clean(&desired.url).into_owned();
+    Ok(PlannedStep::Create { workspace: workspace.to_owned(), index, body: body.into(), url })
 }
 
 /// Checks that a new client certificate is not just what the API shows of one.

@@ -15,14 +15,13 @@ use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
-use super::create::Create;
 use super::import::external_id_taken;
-use super::update::Patch;
+use super::requests::{Create, Patch};
+use super::settings::{Settings, Target};
 use crate::body::{self, Body, integer, null_as_default};
 use crate::path::WorkspacePath;
 use crate::problem::FieldError;
-use crate::workspaces::Settings;
-use crate::{Api, Caller, Code, Problem};
+use crate::{Api, Caller, Code, Problem, workspaces};
 
 /// The maximum number of endpoints in one request.
 pub const CHECKED_ENDPOINTS_MAX: usize = 100;
@@ -152,7 +151,7 @@ impl Api {
         let (before, routing) = tokio::try_join!(self.store.workspace(workspace), self.store.routing(workspace))?;
         let mut plan = before.as_ref().map_or(&self.policy.plans.default, |record| &record.plan).clone();
         let settings = changes.workspace.map(|Fields(json)| {
-            let after = body::parse::<Settings>(json.get().as_bytes())?.check(&self.policy.plans)?;
+            let after = body::parse::<workspaces::Settings>(json.get().as_bytes())?.check(&self.policy.plans)?;
             let warnings = self.pause_warning(&plan, &after, routing.routes.len()).into_iter().collect();
             plan.clone_from(&after.plan);
             Ok(CheckedChange { changed: before != Some(after), errors: Vec::new(), warnings })
@@ -223,14 +222,15 @@ impl Api {
             Some(mut config) => {
                 let patch: Patch = body::parse(json)?;
                 patch.import().authorize(caller)?;
-                self.apply_patch(&mut config, &patch, &self.parse_patch(&patch)?, self.now_ms())?;
+                self.parse_patch(&patch)?;
+                Settings::apply(self, &mut config, &patch, Target::Stored, self.now_ms())?;
                 config
             }
         };
         if before == Some(&after) {
             return Ok(CheckedChange::default());
         }
-        self.require_format_of(&after)?;
+        Settings::of(&after).require_format(self)?;
         if !ignores_plan {
             self.check_event_types(plan, before.map_or(&[], |config| &config.events), &after.events)?;
         }

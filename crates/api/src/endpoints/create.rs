@@ -1,153 +1,23 @@
 //! Creates endpoints.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
-use recadero_core::decide::conditions::{Conditions, PatternJson};
 use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::signing::Secrets;
-use recadero_core::decide::success::SuccessRule;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::webhook::sign::Secret;
-use serde::{Deserialize, Deserializer, Serialize};
-use utoipa::ToSchema;
 
 use super::EndpointView;
-use super::import::{Import, InitialStatus, OlderSecret};
-use super::public_key::set_ed25519;
-use crate::batch::BatchChange;
-use crate::body::{Body, integer_or_null, null_as_default};
-use crate::client_certificate::CertificateChange;
+use super::import::InitialStatus;
+pub use super::requests::Create;
+use super::settings::{Settings, Target};
+use crate::body::Body;
 use crate::idempotency::IdempotencyKey;
 use crate::path::WorkspacePath;
-use crate::rate::RateChange;
-use crate::receiver_auth::AuthChange;
-use crate::{Api, Caller, Errors, Problem, audit, client_certificate, fields, problem, receiver_auth, schemas};
-
-/// The settings of a new endpoint.
-#[derive(Default, Serialize, Deserialize, ToSchema)]
-#[schema(as = NewEndpoint)]
-#[serde(deny_unknown_fields)]
-pub struct Create {
-    /// The URL that events are delivered to.
-    #[schema(schema_with = schemas::url)]
-    pub url: String,
-    /// The event types to deliver, or `["*"]` for all of them.
-    #[schema(schema_with = schemas::events)]
-    pub events: Vec<String>,
-    /// A description for display.
-    #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(schema_with = schemas::description, required = false)]
-    pub description: String,
-    /// Conditions on the content of events, by event type. Events of that type are only delivered if they match the
-    /// pattern. Patterns have the syntax of Amazon EventBridge.
-    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "BTreeMap::is_empty")]
-    #[schema(schema_with = schemas::conditions, required = false)]
-    pub conditions: BTreeMap<String, PatternJson>,
-    /// The number of lanes. With one lane, events are delivered in order, one at a time. With more, events of different
-    /// contacts are delivered at the same time, and only the events of each contact are in order. Defaults to 1.
-    #[serde(default = "one", deserialize_with = "or_one")]
-    #[schema(value_type = Option<u16>, minimum = 1, maximum = 64, required = false)]
-    pub lanes: u16,
-    /// Custom headers to send with each event, at most 10. Their values are secret and are never returned.
-    #[serde(default, deserialize_with = "null_as_default")]
-    #[schema(schema_with = schemas::headers, required = false)]
-    pub headers: BTreeMap<String, String>,
-    /// The credentials for the receiver, if it requires any.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::receiver_auth, required = false)]
-    pub auth: Option<AuthChange>,
-    /// The certificate for the receiver, if it requires one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::client_certificate, required = false)]
-    pub client_certificate: Option<CertificateChange>,
-    /// Whether events are also signed with Ed25519, which receivers verify with a public key. Defaults to false.
-    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "std::ops::Not::not")]
-    #[schema(value_type = Option<bool>, required = false)]
-    pub ed25519: bool,
-    /// The highest rate at which events are sent. Without it, the rate of the workspace applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::rate, required = false)]
-    pub rate: Option<RateChange>,
-    /// The limits of batches. Without it, each event has a request of its own.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::batch, required = false)]
-    pub batch: Option<BatchChange>,
-    /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it. The operator
-    /// decides whether and when such endpoints are tried again. Defaults to false.
-    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "std::ops::Not::not")]
-    #[schema(value_type = Option<bool>, required = false)]
-    pub recover: bool,
-    /// What follows when the last attempt of an event has failed. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::on_exhausted, required = false)]
-    pub on_exhausted: Option<OnExhausted>,
-    /// The statuses that count as delivered. Without it, the operator's default applies.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::success, required = false)]
-    pub success: Option<SuccessRule>,
-    /// The platform's own id of the endpoint.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::external_id, required = false)]
-    pub external_id: Option<String>,
-    /// The signing secret that the receiver already has.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::secret, required = false)]
-    pub secret: Option<String>,
-    /// A secret that also signs for some time.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::previous_secret, required = false)]
-    pub previous_secret: Option<String>,
-    /// When that secret ends.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::previous_secret_until, required = false)]
-    pub previous_secret_until: Option<String>,
-    /// Further secrets that also sign.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::older_secrets, required = false)]
-    pub older_secrets: Option<Vec<OlderSecret>>,
-    /// The private key of the Ed25519 signatures.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::ed25519_key, required = false)]
-    pub ed25519_key: Option<String>,
-    /// The status at the creation.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    #[schema(schema_with = schemas::import::initial_status, required = false)]
-    pub status: Option<InitialStatus>,
-    /// Whether the endpoint is created even if the workspace's plan does not include webhooks or its event types. The plan
-    /// still decides what is delivered. Requires an admin token. Defaults to false.
-    #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "std::ops::Not::not")]
-    #[schema(value_type = Option<bool>, required = false)]
-    pub ignore_plan: bool,
-}
-
-impl Create {
-    pub(super) fn import(&self) -> Import<'_> {
-        Import {
-            external_id: self.external_id.as_deref().map(Some),
-            secret: self.secret.as_deref(),
-            previous_secret: self.previous_secret.as_deref(),
-            previous_secret_until: self.previous_secret_until.as_deref(),
-            older_secrets: self.older_secrets.as_deref().unwrap_or_default(),
-            ed25519_key: self.ed25519_key.as_deref(),
-            status: self.status.unwrap_or_default(),
-            ignore_plan: self.ignore_plan,
-        }
-    }
-}
-
-fn one() -> u16 {
-    1
-}
-
-fn or_one<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
-    integer_or_null(deserializer).map(|lanes| lanes.unwrap_or_else(one))
-}
+use crate::{Api, Caller, Problem, audit, problem};
 
 /// Create an endpoint
 ///
@@ -201,46 +71,17 @@ impl Api {
     pub fn new_config(&self, create: Create) -> Result<Config, Problem> {
         let now_ms = self.now_ms();
         let import = create.import();
-        let conditions = create.conditions.clone().into_iter().map(|(name, pattern)| (name, Some(pattern))).collect();
-        let conditions = fields::conditions(&self.event_types, conditions)
-            .and_then(|change| fields::merge_conditions(&Conditions::default(), &change));
-        let mut errors = Errors::default();
-        let mut config = Config {
+        let mut config = Config { version: 0, ..Config::initial(String::new(), Vec::new(), now_ms) };
+        Settings::apply(self, &mut config, &create.to_patch(), Target::New, now_ms)?;
+        let must_verify = self.policy.verify_urls && import.fields().is_empty();
+        Ok(Config {
             version: 1,
-            url: errors.check(fields::url(&self.guard, &create.url)),
-            events: errors.check(fields::events(&self.event_types, create.events.clone())),
-            conditions: errors.check(conditions),
-            description: errors.check(fields::text(
-                "description",
-                create.description.clone(),
-                fields::DESCRIPTION_CHARS_MAX,
-            )),
-            lanes: errors.check(fields::lanes(create.lanes)),
-            rate: errors.check(create.rate.map(|rate| rate.apply(None)).transpose()),
-            auth: errors.check(create.auth.clone().map(|auth| auth.apply(&self.guard, None)).transpose()),
-            headers: errors.check(fields::headers(create.headers.clone())),
-            external_id: None,
-            secrets: Secrets::default(),
-            signing_key: None,
-            client_certificate: None,
-            unverified: import.status == InitialStatus::Unverified
-                || (self.policy.verify_urls && import.fields().is_empty()),
-            starts_disabled: import.status == InitialStatus::Disabled,
-            batch: errors.check(create.batch.map(BatchChange::check).transpose()),
-            success: errors.check(self.check_success(create.success, None)),
-            recover: create.recover,
-            on_exhausted: create.on_exhausted,
             past_urls: Vec::new(),
-            timeout_seconds: None,
+            unverified: must_verify || import.status == InitialStatus::Unverified,
+            starts_disabled: import.status == InitialStatus::Disabled,
             contact_key: rand::random(),
-            created_ms: now_ms,
-            updated_ms: now_ms,
-        };
-        errors.check(receiver_auth::check_headers(&config));
-        errors.check(client_certificate::change(&mut config, Some(create.client_certificate.clone()), now_ms));
-        set_ed25519(&mut config, create.ed25519, 1);
-        errors.check(import.apply(&mut config, 1, now_ms));
-        errors.finish().map(|()| config)
+            ..config
+        })
     }
 
     /// Creates an endpoint, or returns the one that was already created with the key. If its URL has to be verified, also
@@ -254,7 +95,7 @@ impl Api {
         let request = serde_json::to_string(&create).expect("texts and numbers are JSON");
         let (imported, ignores_plan) = (create.import().fields(), create.ignore_plan);
         let config = self.new_config(create)?;
-        self.require_format_of(&config)?;
+        Settings::of(&config).require_format(self)?;
         if !ignores_plan {
             self.require_plan(workspace).await?;
             self.require_event_types(workspace, None, &config.events).await?;

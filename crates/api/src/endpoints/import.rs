@@ -14,6 +14,7 @@ use recadero_core::webhook::sign::{KeyPair, SECRET_TEXT_MAX};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use super::create::new_secret;
+use super::requests::{Create, Patch};
 use crate::body::object;
 use crate::{Api, Caller, Code, Errors, Problem, ProblemReason, fields, time};
 
@@ -70,6 +71,36 @@ pub struct Import<'a> {
     pub ignore_plan: bool,
 }
 
+impl Create {
+    pub(super) fn import(&self) -> Import<'_> {
+        Import {
+            external_id: self.external_id.as_deref().map(Some),
+            secret: self.secret.as_deref(),
+            previous_secret: self.previous_secret.as_deref(),
+            previous_secret_until: self.previous_secret_until.as_deref(),
+            older_secrets: self.older_secrets.as_deref().unwrap_or_default(),
+            ed25519_key: self.ed25519_key.as_deref(),
+            status: self.status.unwrap_or_default(),
+            ignore_plan: self.ignore_plan,
+        }
+    }
+}
+
+impl Patch {
+    /// A key that is null counts as missing.
+    pub(super) fn import(&self) -> Import<'_> {
+        Import {
+            external_id: self.external_id.as_ref().map(Option::as_deref),
+            secret: self.secret.as_ref().and_then(Option::as_deref),
+            previous_secret: self.previous_secret.as_ref().and_then(Option::as_deref),
+            previous_secret_until: self.previous_secret_until.as_ref().and_then(Option::as_deref),
+            older_secrets: self.older_secrets.as_ref().and_then(Option::as_deref).unwrap_or_default(),
+            ed25519_key: self.ed25519_key.as_ref().and_then(Option::as_deref),
+            ..Import::default()
+        }
+    }
+}
+
 impl Import<'_> {
     /// The names of the fields that are set. Without any, the request is no import.
     pub fn fields(&self) -> Vec<&'static str> {
@@ -93,15 +124,6 @@ impl Import<'_> {
         };
         Err(Problem::with_field(Code::Forbidden, field, "can only be set with an admin token; leave it out")
             .with_reason(ProblemReason::AdminRequired))
-    }
-
-    /// Checks the fields without regard to an endpoint.
-    pub(super) fn check(&self, now_ms: u64) -> Result<(), Problem> {
-        let mut errors = Errors::default();
-        errors.check(self.external_id.flatten().map(external_id).transpose());
-        errors.check(self.apply_secrets(&mut Secrets::default(), now_ms));
-        errors.check(self.ed25519_key.map(|key| signing_key(key, 1)).transpose());
-        errors.finish()
     }
 
     /// Sets the external id and the keys of a configuration. `version` is that of the configuration with the change. A

@@ -178,25 +178,13 @@ impl EndpointView {
         let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let policy = endpoint.config.policy_under(&api.policy);
+        #[rustfmt::skip]
         let Config {
-            external_id,
-            success,
-            url,
-            events,
-            conditions,
-            description,
-            lanes,
-            headers,
-            auth,
-            client_certificate,
-            signing_key,
-            rate,
-            batch,
-            recover,
-            on_exhausted,
-            created_ms,
-            updated_ms,
-            ..
+            external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
+            batch, recover, on_exhausted, success, created_ms, updated_ms,
+            // These are secret or internal.
+            version: _, past_urls: _, secrets: _, starts_disabled: _, unverified: _, contact_key: _,
+            timeout_seconds: _,
         } = endpoint.config;
         Self {
             id: endpoint.id,

@@ -10,6 +10,7 @@ use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use recadero_api::conditional::IfMatch;
+use recadero_api::endpoints::create::Create;
 use recadero_api::fields::LANES_MAX;
 use recadero_api::idempotency::IdempotencyKey;
 use recadero_api::path::{EndpointPath, WorkspacePath};
@@ -126,7 +127,7 @@ async fn add(
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
-    let create = fields.to_create(&mut errors);
+    let create = Create::from(fields.to_patch(true, &mut errors));
     let created = match errors.finish() {
         Ok(()) => api.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
         Err(problem) => Err(with_errors_of(problem, api.new_config(create))),

@@ -149,6 +149,36 @@ pub struct PastUrl {
 }
 
 impl Config {
+    /// The first version of an endpoint with the default of every optional setting. It has no secret yet.
+    pub fn initial(url: String, events: Vec<EventType>, now_ms: u64) -> Self {
+        Self {
+            version: 1,
+            url,
+            past_urls: Vec::new(),
+            events,
+            conditions: Conditions::default(),
+            description: String::new(),
+            lanes: 1,
+            headers: Vec::new(),
+            auth: None,
+            client_certificate: None,
+            secrets: Secrets::default(),
+            signing_key: None,
+            rate: None,
+            recover: false,
+            on_exhausted: None,
+            unverified: false,
+            external_id: None,
+            success: None,
+            starts_disabled: false,
+            batch: None,
+            timeout_seconds: None,
+            contact_key: 0,
+            created_ms: now_ms,
+            updated_ms: now_ms,
+        }
+    }
+
     /// The success rule that is in force: the endpoint's own if the operator allows one, or else the operator's.
     pub fn success_under(&self, policy: &Policy) -> SuccessRule {
         self.success.filter(|_| policy.endpoint_success).unwrap_or(policy.success)

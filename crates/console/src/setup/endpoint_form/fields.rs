@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use recadero_api::endpoints::create::Create;
 use recadero_api::endpoints::update::Patch;
 use recadero_api::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
@@ -125,33 +124,13 @@ impl Fields {
         has_headers || !self.auth.is_empty() || !self.certificate.is_empty() || self.ed25519
     }
 
-    /// The endpoint to create. The API checks most fields, and this method what the API could not understand.
-    pub fn to_create(&self, errors: &mut Errors) -> Create {
-        let conditions = errors.check(self.conditions.to_patterns(&self.events));
-        Create {
-            conditions: conditions.into_iter().filter_map(|(name, it)| Some((name, it?))).collect(),
-            url: self.url.clone(),
-            events: self.events.clone(),
-            description: self.description.clone(),
-            lanes: self.parse_lanes(),
-            headers: errors.check(self.parse_headers()),
-            auth: errors.check(self.auth.to_change()),
-            client_certificate: self.certificate.to_change().flatten(),
-            ed25519: self.ed25519,
-            rate: errors.check(self.rate.parse()).map(RateChange::from),
-            batch: self.batch.to_change(),
-            recover: self.recover,
-            on_exhausted: self.on_exhausted,
-            ..Create::default()
-        }
-    }
-
     /// The changes to an endpoint. Headers that the form does not name stay, and so does `recover` unless the form has a
-    /// field for it.
+    /// field for it. The API checks most fields, and this method what the API could not understand.
     pub fn to_patch(&self, has_recover: bool, errors: &mut Errors) -> Patch {
+        let conditions = errors.check(self.conditions.to_patterns(&self.events));
         let headers = errors.check(self.header_changes());
         Patch {
-            conditions: Some(Some(errors.check(self.conditions.to_patterns(&self.events)))),
+            conditions: Some(Some(conditions)),
             url: Some(self.url.clone()),
             events: Some(self.events.clone()),
             description: Some(self.description.clone()),
@@ -164,7 +143,14 @@ impl Fields {
             batch: Some(self.batch.to_change()),
             recover: has_recover.then_some(self.recover),
             on_exhausted: Some(self.on_exhausted),
-            ..Patch::default()
+            // The form does not set these.
+            success: None,
+            external_id: None,
+            secret: None,
+            previous_secret: None,
+            previous_secret_until: None,
+            older_secrets: None,
+            ed25519_key: None,
         }
     }
 

@@ -154,32 +154,8 @@ fn convert_config(json: &[u8]) -> Option<Config> {
         numbered.map(|(old, number)| SigningSecret { text: old.text, number, until_ms: old.until_ms }).collect();
     secrets.reverse();
     let secrets: Secrets = serde_json::from_value(serde_json::to_value(secrets).ok()?).ok()?;
-    Some(Config {
-        version,
-        url,
-        past_urls: Vec::new(),
-        events,
-        conditions: Default::default(),
-        description,
-        lanes,
-        headers,
-        auth: None,
-        client_certificate: None,
-        secrets,
-        signing_key: None,
-        rate: None,
-        recover: false,
-        on_exhausted: None,
-        success: None,
-        external_id: None,
-        starts_disabled: false,
-        batch: None,
-        unverified: false,
-        timeout_seconds: None,
-        contact_key,
-        created_ms,
-        updated_ms,
-    })
+    let initial = Config::initial(url, events, created_ms);
+    Some(Config { version, description, lanes, headers, secrets, contact_key, updated_ms, ..initial })
 }
 
 /// A lane that was leased or held becomes ready, and a claim holds it again if it may not send. A lane that waits for a

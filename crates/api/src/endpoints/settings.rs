@@ -1,0 +1,240 @@
+//! What an endpoint's settings mean: how a patch changes them, which of them differ, and the storage format they need.
+//!
+//! Patches and configurations are taken apart without `..`, so a new setting does not compile until it is handled here.
+
+use recadero_core::decide::conditions::Conditions;
+use recadero_core::decide::policy::OnExhausted;
+use recadero_core::decide::receiver_auth::ReceiverAuth;
+use recadero_core::decide::signing::SigningSecret;
+use recadero_core::decide::subscription::wildcard_prefix;
+use recadero_core::decide::success::SuccessRule;
+use recadero_core::store::format::{FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_WILDCARDS};
+use recadero_core::store::records::Config;
+use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
+use recadero_core::webhook::sign::Secret;
+use serde::Serialize;
+
+use super::public_key::set_ed25519;
+use super::requests::{Patch, without_removals};
+use crate::batch::BatchChange;
+use crate::{Api, Code, Errors, Problem, client_certificate, fields, receiver_auth};
+
+/// The longest secret that the release of format 3 reads.
+const FORMAT_3_SECRET_BYTES_MAX: usize = 256;
+
+/// The endpoint that a patch is applied to.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Target {
+    /// One that is created, from the defaults.
+    New,
+    Stored,
+    /// One that has not been read yet. The defaults stand in for it, and checks that depend on it are left out.
+    Unknown,
+}
+
+/// The settings of a configuration, in the order of the audit log.
+pub(super) struct Settings(Vec<Setting>);
+
+struct Setting {
+    /// The field of requests.
+    name: &'static str,
+    /// The value as it is stored. It can have secrets.
+    json: String,
+    needs: Vec<Need>,
+}
+
+/// A part of a setting that releases of earlier formats do not honour.
+struct Need {
+    format: u64,
+    field: String,
+    what: String,
+}
+
+impl Settings {
+    /// Applies a patch, and reports all that is wrong with it. After an error, the configuration must not be used.
+    pub fn apply(api: &Api, config: &mut Config, patch: &Patch, target: Target, now_ms: u64) -> Result<(), Problem> {
+        #[rustfmt::skip]
+        let Patch {
+            url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
+            on_exhausted, success, ed25519_key,
+            // The import sets these.
+            external_id: _, secret: _, previous_secret: _, previous_secret_until: _, older_secrets: _,
+        } = patch;
+        let version = config.version + 1;
+        let mut errors = Errors::default();
+        if let Some(url) = url {
+            config.change_url(errors.check(fields::url(&api.guard, url)));
+        }
+        if let Some(events) = events {
+            config.events = errors.check(fields::events(&api.event_types, events.clone()));
+        }
+        match conditions {
+            None => {}
+            Some(None) => config.conditions = Conditions::default(),
+            Some(Some(change)) => {
+                let change = errors.check(fields::conditions(&api.event_types, change.clone()));
+                if target != Target::Unknown {
+                    config.conditions = errors.check(fields::merge_conditions(&config.conditions, &change));
+                }
+            }
+        }
+        if let Some(text) = description {
+            config.description = errors.check(fields::text("description", text.clone(), fields::DESCRIPTION_CHARS_MAX));
+        }
+        if let Some(lanes) = lanes {
+            config.lanes = errors.check(fields::lanes(*lanes));
+        }
+        if let Some(rate) = rate {
+            config.rate = errors.check(rate.map(|rate| rate.apply(config.rate)).transpose());
+        }
+        if let Some(auth) = auth.clone() {
+            config.auth = errors.check(auth.map(|auth| auth.apply(&api.guard, config.auth.as_ref())).transpose());
+        }
+        match (headers.clone(), target) {
+            (None, _) => {}
+            (Some(None), _) => config.headers.clear(),
+            (Some(Some(change)), Target::New) => {
+                config.headers = errors.check(fields::headers(without_removals(change)))
+            }
+            (Some(Some(change)), Target::Stored) => {
+                config.headers = errors.check(fields::merge_headers(&config.headers, change));
+            }
+            (Some(Some(change)), Target::Unknown) => errors.check(fields::header_change(&change)),
+        }
+        if let Some(batch) = batch {
+            config.batch = errors.check(batch.map(BatchChange::check).transpose());
+        }
+        if let Some(recover) = recover {
+            config.recover = *recover;
+        }
+        if let Some(rule) = on_exhausted {
+            config.on_exhausted = *rule;
+        }
+        // An imported key turns the signatures on.
+        if let (Some(is_on), None | Some(None)) = (ed25519, ed25519_key) {
+            set_ed25519(config, *is_on, version);
+        }
+        if target != Target::Unknown {
+            if let Some(rule) = success {
+                config.success = errors.check(check_success(api, *rule, config.success));
+            }
+            errors.check(receiver_auth::check_headers(config));
+            errors.check(client_certificate::change(config, client_certificate.clone(), now_ms));
+        }
+        errors.check(patch.import().apply(config, version, now_ms));
+        errors.finish()
+    }
+
+    pub fn of(config: &Config) -> Self {
+        #[rustfmt::skip]
+        let Config {
+            url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
+            on_exhausted, success, external_id, secrets,
+            // No patch sets these.
+            version: _, past_urls: _, starts_disabled: _, unverified: _, contact_key: _, created_ms: _, updated_ms: _,
+            timeout_seconds: _,
+        } = config;
+        // The release of format 3 would neither route nor send the events.
+        let wildcards = events.iter().filter(|it| wildcard_prefix(it.as_str()).is_some());
+        let wildcards = wildcards.map(|wildcard| Need::new(FORMAT_WILDCARDS, "events", wildcard.as_str()));
+        // It cannot read an endpoint that has one of these operators.
+        let operators = conditions.iter().filter_map(|(event_type, pattern)| {
+            Some(Need::new(4, &format!("conditions.{event_type}"), pattern.operator_of_format_4()?))
+        });
+        // It fails every delivery to an endpoint that has this header.
+        let has_sequence = headers.iter().any(|(name, _)| X_WEBHOOK_SEQUENCE == name.as_str());
+        // It would drop the events.
+        let holds = *on_exhausted == Some(OnExhausted::Hold);
+        // It would not sign with such a secret.
+        let is_foreign =
+            |it: &SigningSecret| it.text.len() > FORMAT_3_SECRET_BYTES_MAX || !Secret::is_standard(&it.text);
+        let has_foreign_secret = secrets.iter().any(is_foreign);
+        Self(vec![
+            Setting::new("url", url),
+            Setting::new("events", events).needing(wildcards),
+            Setting::new("conditions", conditions).needing(operators),
+            Setting::new("description", description),
+            Setting::new("lanes", lanes),
+            Setting::new("headers", headers).needs(4, has_sequence, "an own X-Webhook-Sequence"),
+            Setting::new("auth", auth).needing(needs_of_auth(auth.as_ref())),
+            Setting::new("client_certificate", client_certificate),
+            Setting::new("ed25519", &signing_key.is_some()),
+            Setting::new("rate", rate),
+            Setting::new("recover", recover),
+            Setting::new("batch", batch).needs(FORMAT_BATCHES, batch.is_some(), "sending batches"),
+            Setting::new("on_exhausted", on_exhausted).needs(FORMAT_HOLDING, holds, OnExhausted::Hold.as_str()),
+            Setting::new("success", success).needs(FORMAT_IMPORTS, success.is_some(), "a rule of the endpoint"),
+            Setting::new("external_id", external_id).needs(FORMAT_IMPORTS, external_id.is_some(), "an external id"),
+            // Its value is not compared, because a rotation has an action of its own in the audit log.
+            Setting::new("secret", &()).needs(
+                FORMAT_IMPORTS,
+                has_foreign_secret,
+                "a secret that is not `whsec_` with base64",
+            ),
+        ])
+    }
+
+    /// The names of the settings that differ.
+    pub fn differences(&self, other: &Self) -> Vec<&'static str> {
+        let pairs = self.0.iter().zip(&other.0);
+        pairs.filter(|(own, other)| own.json != other.json).map(|(own, _)| own.name).collect()
+    }
+
+    /// Refuses settings that need a later format than the store has.
+    pub fn require_format(&self, api: &Api) -> Result<(), Problem> {
+        let mut needs = self.0.iter().flat_map(|setting| &setting.needs);
+        needs.try_for_each(|need| api.require_format(need.format, &need.field, &need.what))
+    }
+}
+
+impl Setting {
+    fn new(name: &'static str, value: &impl Serialize) -> Self {
+        Self { name, json: serde_json::to_string(value).expect("a configuration is JSON"), needs: Vec::new() }
+    }
+
+    fn needs(self, format: u64, is_used: bool, what: &str) -> Self {
+        let need = is_used.then(|| Need::new(format, self.name, what));
+        self.needing(need)
+    }
+
+    fn needing(mut self, needs: impl IntoIterator<Item = Need>) -> Self {
+        self.needs.extend(needs);
+        self
+    }
+}
+
+impl Need {
+    fn new(format: u64, field: &str, what: &str) -> Self {
+        Self { format, field: field.to_owned(), what: what.to_owned() }
+    }
+}
+
+/// The release of format 3 would send token requests without these.
+fn needs_of_auth(auth: Option<&ReceiverAuth>) -> Vec<Need> {
+    let mut needs = Vec::new();
+    if let Some(ReceiverAuth::OAuth2(client)) = auth {
+        if !client.params.is_empty() {
+            needs.push(Need::new(4, "auth.params", "a further field of the token request"));
+        }
+        if !client.client_auth.is_default() {
+            needs.push(Need::new(4, "auth.client_auth", client.client_auth.as_str()));
+        }
+    }
+    needs
+}
+
+/// Refuses a new success rule if the operator forbids those of endpoints. One from before does not block other changes.
+fn check_success(
+    api: &Api,
+    rule: Option<SuccessRule>,
+    current: Option<SuccessRule>,
+) -> Result<Option<SuccessRule>, Problem> {
+    if api.policy.endpoint_success || rule.is_none() || rule == current {
+        return Ok(rule);
+    }
+    let statuses = api.policy.success.in_words("2xx", "or");
+    let sentence = format!(
+        "is not allowed by the operator (RECADERO_ENDPOINT_SUCCESS); leave it out, and make the receiver answer {statuses}"
+    );
+    Err(Problem::with_field(Code::InvalidBody, "success", sentence))
+}
