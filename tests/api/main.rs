@@ -68,6 +68,7 @@ mod searching;
 mod service;
 mod sessions;
 mod success;
+mod timeouts;
 mod tokens;
 mod unblock;
 mod url_verification;

@@ -103,6 +103,25 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_timeout_of_an_endpoint_is_refused_until_the_format_is_5() {
+    let (redis, _rabbit, installation) = start().await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "4", "partitions", "64"]).await;
+    let process = installation.serve().await;
+    set_plan(&process, "acme").await;
+    let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
+    let endpoint = format!("{list}/{}", create_endpoint(&process, "acme", url, 1).await);
+    let body = json!({"url": url, "events": ["*"], "timeout_seconds": 1});
+    for (method, path) in [("POST", list), ("PATCH", &endpoint)] {
+        let (status, problem) = process.api(method, path, Some(&body)).await;
+        assert!(status == 409 && problem["detail"].as_str().unwrap().contains("storage format 5"), "{problem}");
+    }
+    assert_eq!(run(&["migrate"], &installation.variables()).await.0, 0);
+    until("the request is accepted", TIMEOUT, async || process.api("PATCH", &endpoint, Some(&body)).await.0 == 200)
+        .await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_read() {
     let (redis, rabbit, installation) = start().await;
     redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;

@@ -13,8 +13,8 @@ use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
 use recadero_core::decide::input::mistake::Mistake;
 use recadero_core::decide::input::{file, json};
-use serde::Deserialize;
 use serde::de::{DeserializeOwned, Unexpected, Visitor};
+use serde::{Deserialize, Serialize};
 
 use crate::{Code, Problem};
 
@@ -110,16 +110,18 @@ where
     deserializer.deserialize_any(IntegerVisitor(PhantomData))
 }
 
+/// A number that is read by [`integer`].
+#[derive(Clone, Copy, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Integer<T: Unsigned>(#[serde(deserialize_with = "integer")] pub T);
+
 /// Like [`integer`], for fields that may be `null`.
 pub fn integer_or_null<'de, D, T>(deserializer: D) -> Result<Option<T>, D::Error>
 where
     D: serde::Deserializer<'de>,
     T: Unsigned,
 {
-    #[derive(Deserialize)]
-    #[serde(transparent)]
-    struct Number<T: Unsigned>(#[serde(deserialize_with = "integer")] T);
-    Ok(Option::<Number<T>>::deserialize(deserializer)?.map(|Number(number)| number))
+    Ok(Option::<Integer<T>>::deserialize(deserializer)?.map(|Integer(number)| number))
 }
 
 /// Like [`integer`], for fields that may be missing but not `null`.

@@ -233,6 +233,12 @@ pub fn success() -> Schema {
         .into()
 }
 
+pub fn timeout_seconds() -> Object {
+    let description = "The time limit of an attempt in seconds. More than the operator's maximum is refused with \
+        `limit_reached`. Null means that the operator's default applies.";
+    ObjectBuilder::new().schema_type(or_null(Type::Integer)).minimum(Some(1)).description(Some(description)).build()
+}
+
 pub fn workspace_rate() -> Object {
     rate_of("The rate for endpoints that have none of their own. Null means no limit.")
 }

@@ -23,6 +23,7 @@ workspaces:                       # workspaces that are not listed do not change
         recover: true                           # may be enabled again automatically; default: false
         on_exhausted: hold                      # keep an event after its last attempt, and disable; or drop; default: the operator's
         success: [200, 302]                     # statuses that count as delivered; or 200, or 2xx; default: the operator's
+        timeout_seconds: 3                      # the time limit of an attempt, up to the operator's maximum; default: the operator's
         external_id: hook-4711                  # your own id; finds the endpoint before id and url do
         secret: the receiver's secret           # any text; default: the current one, or a random one
         previous_secret: its secret before      # also signs

@@ -165,6 +165,9 @@ pub struct Endpoint {
     /// The statuses that count as delivered. Without it, the operator's default applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub success: Option<SuccessRule>,
+    /// The time limit of an attempt. Without it, the operator's default applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub timeout_seconds: Option<u32>,
     /// The signing secret. Without it, the current one stays, and a new endpoint gets a random one.
     #[serde(default, deserialize_with = "or_empty", skip_serializing_if = "Option::is_none")]
     pub secret: Option<String>,

@@ -307,6 +307,26 @@ async fn a_file_sets_and_removes_the_rule_for_exhausted_events() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_file_sets_and_removes_a_timeout_and_a_flag() {
+    let service = Service::start(&[]).await;
+    let endpoint = service.connect("acme", "https://r.example/").await;
+    let file = |fields: &str| {
+        let endpoint = format!("{{url: 'https://r.example/', events: ['*']{fields}}}");
+        format!("workspaces: [{{id: acme, plan: advanced, endpoints: [{endpoint}]}}]")
+    };
+    for (fields, changes, timeout) in [
+        (", timeout_seconds: 2, recover: true", "recover: false → true; timeout_seconds: null → 2", json!(2)),
+        ("", "recover: true → false; timeout_seconds: 2 → null", Value::Null),
+    ] {
+        let (status, output) = apply(&service, &file(fields), &[]).await;
+        assert!(status == 0 && output.contains(changes), "{output}");
+        assert_eq!(service.get_endpoint(&endpoint).await["timeout_seconds"], timeout);
+        assert_eq!(apply(&service, &file(fields), &[]).await, (0, "no changes\n".to_owned()));
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_file_sets_and_removes_batches_and_changes_nothing_the_second_time() {
     let service = Service::start(&[]).await;
     let url = service.process.http();

@@ -45,8 +45,9 @@ use crate::{Api, Caller, Problem, audit, problem};
     request_body = Create,
     responses(
         (status = 201, body = EndpointView, headers(("ETag" = String), ("Location" = String))),
-        (status = 409, description = "`limit_reached`: the workspace has too many endpoints; `conflict`: the key was \
-            already used with a different body, or another endpoint has the `external_id`",
+        (status = 409, description = "`limit_reached`: the workspace has too many endpoints, or `timeout_seconds` is \
+            above the operator's maximum; `conflict`: the key was already used with a different body, or another endpoint \
+            has the `external_id`",
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]

@@ -16,7 +16,7 @@ use utoipa::ToSchema;
 
 use super::import::{InitialStatus, OlderSecret};
 use crate::batch::BatchChange;
-use crate::body::{integer_not_null, integer_or_null, not_null, null_as_default, patch_or_default};
+use crate::body::{Integer, integer_not_null, integer_or_null, not_null, null_as_default, patch_or_default};
 use crate::client_certificate::CertificateChange;
 use crate::rate::RateChange;
 use crate::receiver_auth::AuthChange;
@@ -162,6 +162,8 @@ requests! {
     on_exhausted: Option<OnExhausted>,
     #[schema(schema_with = schemas::success)]
     success: Option<SuccessRule>,
+    #[schema(schema_with = schemas::timeout_seconds)]
+    timeout_seconds: Option<Integer<u32>>,
     #[schema(schema_with = schemas::import::external_id)]
     external_id: Option<String>,
     #[schema(schema_with = schemas::import::secret)]

@@ -8,7 +8,7 @@ use recadero_core::decide::receiver_auth::ReceiverAuth;
 use recadero_core::decide::signing::SigningSecret;
 use recadero_core::decide::subscription::wildcard_prefix;
 use recadero_core::decide::success::SuccessRule;
-use recadero_core::store::format::{FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_WILDCARDS};
+use recadero_core::store::format::{FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_TIMEOUTS, FORMAT_WILDCARDS};
 use recadero_core::store::records::Config;
 use recadero_core::webhook::header_names::X_WEBHOOK_SEQUENCE;
 use recadero_core::webhook::sign::Secret;
@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::public_key::set_ed25519;
 use super::requests::{Patch, without_removals};
 use crate::batch::BatchChange;
-use crate::{Api, Code, Errors, Problem, client_certificate, fields, receiver_auth};
+use crate::{Api, Code, Errors, Problem, ProblemReason, client_certificate, fields, receiver_auth};
 
 /// The longest secret that the release of format 3 reads.
 const FORMAT_3_SECRET_BYTES_MAX: usize = 256;
@@ -56,7 +56,7 @@ impl Settings {
         #[rustfmt::skip]
         let Patch {
             url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
-            on_exhausted, success, ed25519_key,
+            on_exhausted, success, timeout_seconds, ed25519_key,
             // The import sets these.
             external_id: _, secret: _, previous_secret: _, previous_secret_until: _, older_secrets: _,
         } = patch;
@@ -118,6 +118,10 @@ impl Settings {
             if let Some(rule) = success {
                 config.success = errors.check(check_success(api, *rule, config.success));
             }
+            if let Some(seconds) = timeout_seconds {
+                let seconds = seconds.map(|seconds| seconds.0);
+                config.timeout_seconds = errors.check(check_timeout(api, seconds, config.timeout_seconds));
+            }
             errors.check(receiver_auth::check_headers(config));
             errors.check(client_certificate::change(config, client_certificate.clone(), now_ms));
         }
@@ -129,10 +133,9 @@ impl Settings {
         #[rustfmt::skip]
         let Config {
             url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
-            on_exhausted, success, external_id, secrets,
+            on_exhausted, success, timeout_seconds, external_id, secrets,
             // No patch sets these.
             version: _, past_urls: _, starts_disabled: _, unverified: _, contact_key: _, created_ms: _, updated_ms: _,
-            timeout_seconds: _,
         } = config;
         // The release of format 3 would neither route nor send the events.
         let wildcards = events.iter().filter(|it| wildcard_prefix(it.as_str()).is_some());
@@ -149,6 +152,7 @@ impl Settings {
         let is_foreign =
             |it: &SigningSecret| it.text.len() > FORMAT_3_SECRET_BYTES_MAX || !Secret::is_standard(&it.text);
         let has_foreign_secret = secrets.iter().any(is_foreign);
+        let has_timeout = timeout_seconds.is_some();
         Self(vec![
             Setting::new("url", url),
             Setting::new("events", events).needing(wildcards),
@@ -164,6 +168,7 @@ impl Settings {
             Setting::new("batch", batch).needs(FORMAT_BATCHES, batch.is_some(), "sending batches"),
             Setting::new("on_exhausted", on_exhausted).needs(FORMAT_HOLDING, holds, OnExhausted::Hold.as_str()),
             Setting::new("success", success).needs(FORMAT_IMPORTS, success.is_some(), "a rule of the endpoint"),
+            Setting::new("timeout_seconds", timeout_seconds).needs(FORMAT_TIMEOUTS, has_timeout, "an own timeout"),
             Setting::new("external_id", external_id).needs(FORMAT_IMPORTS, external_id.is_some(), "an external id"),
             // Its value is not compared, because a rotation has an action of its own in the audit log.
             Setting::new("secret", &()).needs(
@@ -237,4 +242,19 @@ fn check_success(
         "is not allowed by the operator (RECADERO_ENDPOINT_SUCCESS); leave it out, and make the receiver answer {statuses}"
     );
     Err(Problem::with_field(Code::InvalidBody, "success", sentence))
+}
+
+/// Checks a new timeout. One from before the operator lowered the maximum does not block other changes.
+fn check_timeout(api: &Api, seconds: Option<u32>, current: Option<u32>) -> Result<Option<u32>, Problem> {
+    let Some(new) = seconds else { return Ok(None) };
+    let limit = u32::try_from(api.policy.longest_timeout().as_secs()).unwrap_or(u32::MAX);
+    if (1..=limit).contains(&new) || seconds == current {
+        return Ok(seconds);
+    }
+    let (code, sentence) = if new == 0 {
+        (Code::InvalidBody, "must be at least 1, or null for the operator's timeout".to_owned())
+    } else {
+        (Code::LimitReached, format!("is more than the operator's maximum of {limit} (RECADERO_TIMEOUT_MAX); lower it"))
+    };
+    Err(Problem::with_field(code, "timeout_seconds", sentence).with_reason(ProblemReason::InvalidNumber { limit }))
 }

@@ -72,6 +72,10 @@ pub struct EndpointView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(schema_with = schemas::success, required = false)]
     success: Option<SuccessRule>,
+    /// The time limit of an attempt in seconds. Left out if the operator's default applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    timeout_seconds: Option<u32>,
     /// `enabled`, `disabled`, or `paused` if the workspace's plan does not include webhooks.
     #[schema(value_type = String)]
     status: EndpointStatus,
@@ -181,15 +185,15 @@ impl EndpointView {
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
-            batch, recover, on_exhausted, success, created_ms, updated_ms,
+            batch, recover, on_exhausted, success, timeout_seconds, created_ms, updated_ms,
             // These are secret or internal.
             version: _, past_urls: _, secrets: _, starts_disabled: _, unverified: _, contact_key: _,
-            timeout_seconds: _,
         } = endpoint.config;
         Self {
             id: endpoint.id,
             external_id,
             success,
+            timeout_seconds,
             url,
             events,
             conditions,

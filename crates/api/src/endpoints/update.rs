@@ -36,7 +36,8 @@ use crate::{Api, Caller, Problem, problem};
     responses(
         (status = 200, body = EndpointView, headers(("ETag" = String))),
         (status = 409, description = "`conflict`: other requests changed the endpoint at the same time, or `lanes` was \
-            changed too often while events are waiting, or another endpoint has the `external_id`; `limit_reached`: too many custom headers",
+            changed too often while events are waiting, or another endpoint has the `external_id`; \
+            `limit_reached`: too many custom headers, or `timeout_seconds` is above the operator's maximum",
             body = problem::Body, content_type = "application/problem+json"),
         (status = 412, description = "`conflict`: the endpoint has changed since the version in `If-Match`",
             body = problem::Body, content_type = "application/problem+json"),

@@ -38,7 +38,7 @@ impl Api {
         if !self.policy.verify_urls {
             return Ok(());
         }
-        let timeout = self.policy.timeout;
+        let timeout = endpoint.config.timeout_under(&self.policy);
         let _permit = test_permit(workspace, timeout)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: endpoint.id.clone(), generation: 0, index: 0 };
         let success = endpoint.config.success_under(&self.policy);

@@ -57,7 +57,7 @@ pub fn attempts_max(api: &Api) -> usize {
 
 impl AttemptSummary {
     /// `endpoint_path` is the path of the endpoint's page.
-    pub fn new(api: &Api, texts: &Texts, endpoint_path: &str, attempt: Attempt) -> Self {
+    pub fn new(api: &Api, texts: &Texts, endpoint: &Endpoint, endpoint_path: &str, attempt: Attempt) -> Self {
         let next = Next::of(api, texts, &attempt);
         let (is_test, row) = (attempt.is_test(), attempt.row);
         let of_all = || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(api)));
@@ -77,7 +77,7 @@ impl AttemptSummary {
             is_resend: row.resend,
             is_split: row.is_split(),
             class: row.outcome.as_str(),
-            result: result::label(texts, &row, api.policy.timeout),
+            result: result::label(texts, &row, endpoint.config.timeout_under(&api.policy)),
             duration: duration_ms(row.duration_ms),
             next,
             event_id: row.event_id,

@@ -206,7 +206,7 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
     let (count, totals) = ((texts.log.events)(log.count()), log.totals);
-    let Some(mut list) = log.page(&api, texts, path, (&seek, query.sort), PAGE_ROWS) else {
+    let Some(mut list) = log.page(&api, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
@@ -233,7 +233,7 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
         views: Views::new(texts, path, &endpoint, totals, query.view()),
         has_events: totals.all > 0,
         event_types: event_names::options(texts, &api.event_types),
-        reasons: reasons(texts, api.policy.timeout),
+        reasons: reasons(texts, endpoint.config.timeout_under(&api.policy)),
         kept: (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
         complete_since: reach.complete_since_ms.map(Timestamp),
         cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms).map(Timestamp),

@@ -13,7 +13,7 @@ use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::{AttemptSummary, Next};
@@ -163,6 +163,7 @@ impl EventLog {
         mut self,
         api: &Api,
         texts: &Texts,
+        endpoint: &Endpoint,
         endpoint_path: &str,
         (seek, sort): (&Seek<Position>, Sort<Column>),
         limit: usize,
@@ -177,8 +178,10 @@ impl EventLog {
         let page = ListPage::new(seek, events, limit, position)?;
         let show = |event: Event| {
             let is_open = event.matching != event.attempts.first().map(|attempt| attempt.number);
-            let mut summaries =
-                event.attempts.into_iter().map(|attempt| AttemptSummary::new(api, texts, endpoint_path, attempt));
+            let mut summaries = event
+                .attempts
+                .into_iter()
+                .map(|attempt| AttemptSummary::new(api, texts, endpoint, endpoint_path, attempt));
             let mut latest = summaries.next()?;
             if latest.number < self.complete_from
                 && latest.next.as_ref().is_some_and(|next| next.at.is_some() || latest.is_split)

@@ -245,7 +245,9 @@ async fn row(
         workspace: WorkspaceLink::find(api, page, &workspace, omissions).await,
         state: StateWithCause::new(api, texts, state, &endpoint),
         notices: owner::notices(api, texts, &workspace, &endpoint).await?,
-        last_error: last_error.map(|last| (result::label(texts, &last.row, api.policy.timeout), Timestamp(last.at_ms))),
+        last_error: last_error.map(|last| {
+            (result::label(texts, &last.row, endpoint.config.timeout_under(&api.policy)), Timestamp(last.at_ms))
+        }),
         failing_since,
         queued: endpoint.backlog_events,
         oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, api.now_ms())),

@@ -2,6 +2,7 @@
 
 use std::fmt;
 use std::sync::Arc;
+use std::time::Duration;
 
 use askama::Template;
 use axum::Router;
@@ -51,10 +52,12 @@ struct Form {
     breadcrumbs: Vec<Breadcrumb>,
     texts: &'static Texts,
     title: Text,
-    /// The time limit of an attempt.
     /// The statuses that count as delivered.
     statuses: String,
+    /// The time limit of an attempt.
     timeout: String,
+    timeout_hint: String,
+    timeout_seconds_max: u64,
     /// Where the form is posted.
     action: String,
     cancel: String,
@@ -249,6 +252,11 @@ async fn show_form(
     let plan = api.plan(workspace).await?;
     let texts = page.texts;
     let status = problem.as_ref().map_or(StatusCode::OK, Problem::status);
+    let longest = api.policy.longest_timeout();
+    let timeout = match fields.parse_timeout() {
+        Some(seconds @ 1..) => Duration::from_secs(seconds.into()).min(longest),
+        _ => api.policy.timeout,
+    };
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
@@ -257,7 +265,9 @@ async fn show_form(
             SuccessRule::Exactly200 => "200 OK".to_owned(),
             rule => (texts.settings.statuses)(rule),
         },
-        timeout: duration(api.policy.timeout),
+        timeout: duration(timeout),
+        timeout_hint: (texts.endpoint_form.timeout_hint)(&duration(api.policy.timeout), longest.as_secs()),
+        timeout_seconds_max: longest.as_secs(),
         check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),

@@ -25,7 +25,7 @@ use crate::texts::{Text, Texts};
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::event_names::{includes_all, name};
-use crate::widgets::timestamp::Timestamp;
+use crate::widgets::timestamp::{Timestamp, duration};
 
 #[derive(Template)]
 #[template(path = "console/settings.html")]
@@ -40,6 +40,8 @@ struct SettingsPage {
     exclusions: Option<Exclusions>,
     /// The statuses that count as delivered.
     statuses: String,
+    /// The time limit of an attempt.
+    timeout: String,
     after_last_attempt: Rule,
     signing: Signing,
     header_names: String,
@@ -83,6 +85,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
         warnings: condition_warnings(&api, texts, &endpoint),
         exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
         statuses: (texts.settings.statuses)(endpoint.config.success_under(&api.policy)),
+        timeout: duration(endpoint.config.timeout_under(&api.policy)),
         after_last_attempt: Rule::new(texts, &api.policy, endpoint.on_exhausted),
         signing: Signing::new(&api, &page, &at, &endpoint),
         header_names: header_names.join(", "),

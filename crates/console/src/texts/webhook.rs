@@ -109,6 +109,9 @@ pub struct EndpointForm {
     pub description: Text,
     pub advanced: Text,
     pub lanes_hint: fn(u16) -> String,
+    pub timeout: Text,
+    /// The default and the maximum.
+    pub timeout_hint: fn(&str, u64) -> String,
     pub recover: Text,
     pub recover_hint: Text,
     pub headers_hint: fn(usize) -> String,

@@ -136,14 +136,14 @@ async fn enable(
         Some(_) => await_first_event(&api, &at, &before).await.unwrap_or(FirstEvent::Pending),
         None => FirstEvent::None,
     };
-    Ok(summary(&api, page.texts, &enabled, &first).redirect(&page, &back))
+    Ok(summary(&api, page.texts, &before, &enabled, &first).redirect(&page, &back))
 }
 
 /// Waits for the first attempt that the endpoint did not have `before`. A split batch is none: its first event is sent again.
 async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> Result<FirstEvent, Problem> {
     let known = before.last_attempt.as_ref().map(|attempt| attempt.number);
     let is_new = |attempt: &Attempt| Some(attempt.number) > known;
-    let deadline = Instant::now() + (api.policy.timeout + WORKER_DELAY_MAX).min(WAIT_MAX);
+    let deadline = Instant::now() + (before.config.timeout_under(&api.policy) + WORKER_DELAY_MAX).min(WAIT_MAX);
     while Instant::now() < deadline {
         let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
         if let Some(last) = endpoint.last_attempt.filter(is_new) {
@@ -163,7 +163,7 @@ async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> R
 }
 
 /// The message about the result. It is a success only if nothing has failed and no event was left out.
-fn summary(api: &Api, all_texts: &Texts, enabled: &Enabled, first: &FirstEvent) -> Flash {
+fn summary(api: &Api, all_texts: &Texts, endpoint: &Endpoint, enabled: &Enabled, first: &FirstEvent) -> Flash {
     let texts = &all_texts.enable;
     let (first, is_well) = match first {
         FirstEvent::None => (None, true),
@@ -171,9 +171,10 @@ fn summary(api: &Api, all_texts: &Texts, enabled: &Enabled, first: &FirstEvent) 
         FirstEvent::Attempted(row) if row.outcome == Outcome::Delivered => {
             (Some(texts.first_delivered.to_owned()), true)
         }
-        FirstEvent::Attempted(row) => {
-            (Some((texts.first_failed)(&result::label(all_texts, row, api.policy.timeout))), false)
-        }
+        FirstEvent::Attempted(row) => (
+            Some((texts.first_failed)(&result::label(all_texts, row, endpoint.config.timeout_under(&api.policy)))),
+            false,
+        ),
     };
     let counts = [
         (enabled.restored, texts.restored),

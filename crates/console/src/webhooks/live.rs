@@ -98,7 +98,7 @@ impl Live {
             limiting_round_trip_ms(endpoint, &health, &attempts, api.now_ms()).filter(|_| state != State::Retrying);
         let may_hide_failures = attempts.iter().any(|attempt| may_hide_failures(&attempt.row));
         let log = EventLog::new(attempts, &Filter::default());
-        let events = log.page(api, texts, &path, (&Seek::First, Column::DEFAULT), EVENTS);
+        let events = log.page(api, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
         contacts::complete(api, page, (&at, endpoint), &mut events).await?;

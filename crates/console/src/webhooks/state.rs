@@ -140,7 +140,8 @@ impl StateWithCause {
     pub fn new(api: &Api, texts: &Texts, state: State, endpoint: &Endpoint) -> Self {
         let last = endpoint.last_attempt.as_ref();
         let last_failure = last.filter(|last| last.row.outcome != Outcome::Delivered);
-        let failure = || last_failure.map(|last| result::label(texts, &last.row, api.policy.timeout));
+        let failure =
+            || last_failure.map(|last| result::label(texts, &last.row, endpoint.config.timeout_under(&api.policy)));
         let next_ms = endpoint.next_probe_ms.or(last_failure.and_then(|last| last.next_attempt_ms));
         let next_ms = next_ms.filter(|at_ms| *at_ms > api.now_ms());
         let next = next_ms.map(|at_ms| (texts.terms.next_attempt, Timestamp(at_ms)));

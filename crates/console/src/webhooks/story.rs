@@ -200,7 +200,7 @@ impl Failure {
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.detail) };
         Some(Self {
             explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&api.policy))?,
-            label: result::label(page.texts, row, api.policy.timeout),
+            label: result::label(page.texts, row, endpoint.config.timeout_under(&api.policy)),
             has_response,
             text: body::format_text(text.trim()).text,
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), last.number),
@@ -230,7 +230,8 @@ impl ExceededQuota {
             facts.push(page.texts.quota.shared.to_owned());
             facts.push(failures_by_webhook::describe(api, page, workspace, endpoint, at_ms, (own, total)).await?);
         }
-        let error = |(cause, count)| (count, result::failure(page.texts, cause, api.policy.timeout));
+        let error =
+            |(cause, count)| (count, result::failure(page.texts, cause, endpoint.config.timeout_under(&api.policy)));
         Ok(Self { facts, errors: count_causes(&failures).into_iter().map(error).collect() })
     }
 }

@@ -106,7 +106,7 @@ async fn send(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: F
         return show_event(&api, page, &at, &endpoint, event, None).await;
     }
     let (sent, attempt) = api.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
-    page.context.flash = Some(summary(texts, &api, &attempt.row));
+    page.context.flash = Some(summary(texts, &api, &endpoint, &attempt.row));
     (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
     let attempt = AttemptDetails::new(&api, &page, &path, &endpoint, Some(&sent), attempt, true);
@@ -156,9 +156,12 @@ fn is_object(text: &str) -> bool {
     serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).is_ok()
 }
 
-fn summary(texts: &Texts, api: &Api, row: &AttemptRow) -> Flash {
+fn summary(texts: &Texts, api: &Api, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
     match row.outcome {
         Outcome::Delivered => Flash::success((texts.test.delivered)(row.duration_ms)),
-        _ => Flash::failure((texts.test.failed)(&result::label(texts, row, api.policy.timeout), row.duration_ms)),
+        _ => Flash::failure((texts.test.failed)(
+            &result::label(texts, row, endpoint.config.timeout_under(&api.policy)),
+            row.duration_ms,
+        )),
     }
 }

@@ -184,12 +184,14 @@ impl Config {
         self.success.filter(|_| policy.endpoint_success).unwrap_or(policy.success)
     }
 
-    /// The policy with that rule, by which the endpoint's failures are explained.
+    /// The policy with that rule and the endpoint's time limit, by which its failures are explained.
     pub fn policy_under<'a>(&self, policy: &'a Policy) -> Cow<'a, Policy> {
-        match self.success_under(policy) {
-            success if success == policy.success => Cow::Borrowed(policy),
-            success => Cow::Owned(Policy { success, ..policy.clone() }),
+        let success = self.success_under(policy);
+        let timeout = self.timeout_under(policy);
+        if success == policy.success && timeout == policy.timeout {
+            return Cow::Borrowed(policy);
         }
+        Cow::Owned(Policy { success, timeout, ..policy.clone() })
     }
 
     /// The time limit that is in force: the endpoint's own up to the operator's maximum, or else the operator's.

@@ -49,7 +49,7 @@ pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType
     let ids: Vec<_> = latest.keys().cloned().collect();
     let delivery = |endpoint: Endpoint| {
         let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, endpoint.id);
-        let latest = AttemptSummary::new(api, page.texts, &path, latest.remove(&endpoint.id)?);
+        let latest = AttemptSummary::new(api, page.texts, &endpoint, &path, latest.remove(&endpoint.id)?);
         Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
     };
     let mut deliveries: Vec<_> =

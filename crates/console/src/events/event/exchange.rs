@@ -88,7 +88,7 @@ impl AttemptDetails {
         let headers: Vec<_> = headers.collect();
         let sent_body = event.filter(|_| was_sent && is_open).and_then(|it| reconstructed_headers::body(&attempt, it));
         let batch = BatchDetails::of(texts, endpoint_path, &attempt);
-        let (summary, row) = (AttemptSummary::new(api, texts, endpoint_path, attempt.clone()), attempt.row);
+        let (summary, row) = (AttemptSummary::new(api, texts, endpoint, endpoint_path, attempt.clone()), attempt.row);
         Self {
             summary,
             is_open,

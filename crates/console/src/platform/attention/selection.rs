@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use recadero_api::Api;
 use recadero_api::page::Params;
+use recadero_core::decide::attempt::FailureReason;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::failures::FailureCause;
 use recadero_core::store::records::Endpoint;
@@ -93,7 +94,12 @@ impl Selection {
         endpoints: &[&(WorkspaceId, Endpoint)],
     ) -> Vec<Count> {
         let causes = endpoints.iter().filter_map(|(_, endpoint)| cause(endpoint));
-        let causes = causes.map(|cause| (cause_param(cause), result::failure(texts, cause, api.policy.timeout)));
+        let timeouts_differ = endpoints.iter().any(|(_, endpoint)| endpoint.config.timeout_seconds.is_some());
+        let label = |cause: FailureCause| match cause.reason {
+            FailureReason::Timeout if timeouts_differ => texts.endpoint_form.timeout.to_owned(),
+            _ => result::failure(texts, cause, api.policy.timeout),
+        };
+        let causes = causes.map(|cause| (cause_param(cause), label(cause)));
         self.count(texts.attention.others, path, Criterion::Cause, causes)
     }
 

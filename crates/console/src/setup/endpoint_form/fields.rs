@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use recadero_api::body::Integer;
 use recadero_api::endpoints::update::Patch;
 use recadero_api::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
@@ -27,6 +28,8 @@ pub struct Fields {
     pub events: Vec<String>,
     pub description: String,
     pub lanes: String,
+    /// Empty for the operator's timeout.
+    pub timeout_seconds: String,
     /// Headers to set, one per line: a name, a colon and a value.
     pub headers: String,
     /// Names of headers to remove.
@@ -63,6 +66,7 @@ impl Fields {
             events,
             description: form.get("description").to_owned(),
             lanes: form.get("lanes").to_owned(),
+            timeout_seconds: form.get("timeout_seconds").to_owned(),
             headers: form.secret("headers").to_owned(),
             removed_headers: form.get_all("remove").map(str::to_owned).collect(),
             current_headers: Vec::new(),
@@ -84,6 +88,7 @@ impl Fields {
             events: config.events.iter().map(ToString::to_string).collect(),
             description: config.description.clone(),
             lanes: config.lanes.to_string(),
+            timeout_seconds: config.timeout_seconds.map(|seconds| seconds.to_string()).unwrap_or_default(),
             conditions: ConditionForm::of(types, &config.conditions),
             auth: AuthValues::from_auth(config.auth.as_ref()),
             ed25519: config.signing_key.is_some(),
@@ -114,7 +119,8 @@ impl Fields {
 
     /// Whether the section with the advanced settings has to be open.
     pub fn has_advanced_settings(&self) -> bool {
-        let has_pace = self.lanes != "1" || !self.rate.is_empty() || self.batch.is_on;
+        let has_pace =
+            self.lanes != "1" || !self.rate.is_empty() || self.batch.is_on || !self.timeout_seconds.is_empty();
         has_pace || self.recover || self.on_exhausted.is_some() || self.has_credentials()
     }
 
@@ -143,6 +149,7 @@ impl Fields {
             batch: Some(self.batch.to_change()),
             recover: has_recover.then_some(self.recover),
             on_exhausted: Some(self.on_exhausted),
+            timeout_seconds: Some(self.parse_timeout().map(Integer)),
             // The form does not set these.
             success: None,
             external_id: None,
@@ -172,6 +179,11 @@ impl Fields {
         let removed = self.removed_headers.iter().map(|name| (name.to_ascii_lowercase(), None));
         let set = self.parse_headers()?.into_iter().map(|(name, value)| (name, Some(value)));
         Ok(removed.chain(set).collect())
+    }
+
+    /// The endpoint's own timeout. What is not a number becomes 0, which the API refuses.
+    pub fn parse_timeout(&self) -> Option<u32> {
+        (!self.timeout_seconds.is_empty()).then(|| self.timeout_seconds.parse().unwrap_or(0))
     }
 
     fn parse_lanes(&self) -> u16 {

@@ -123,6 +123,10 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
              same time, and those of each contact stay in order. Up to {lanes_max}."
         )
     },
+    timeout: "Timeout",
+    timeout_hint: |default, max| {
+        format!("Seconds that we wait for your response, up to {max}. Leave it empty for {default}.")
+    },
     recover: "Enable again automatically",
     recover_hint: "If we disable the webhook after too many failures, we try it again from time to time and enable it \
                    when an event is delivered.",

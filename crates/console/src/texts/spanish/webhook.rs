@@ -125,6 +125,10 @@ pub const ENDPOINT_FORM: EndpointForm = EndpointForm {
              vez y los de cada contacto siguen en orden. Hasta {lanes_max}."
         )
     },
+    timeout: "Tiempo de espera",
+    timeout_hint: |default, max| {
+        format!("Segundos que esperamos tu respuesta, hasta {max}. Si lo dejas vacío, son {default}.")
+    },
     recover: "Volver a habilitar automáticamente",
     recover_hint: "Si deshabilitamos el webhook por demasiados fallos, lo probamos de nuevo cada cierto tiempo y lo \
                    habilitamos en cuanto se entrega un evento.",
