@@ -17,8 +17,9 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use axum::Router;
+use recadero_api::library::Api;
 use recadero_api::serve::{listen, serve};
-use recadero_api::{AdminTokens, Api, WorkspaceTokens, serve};
+use recadero_api::{AdminTokens, WorkspaceTokens, serve};
 use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};

@@ -36,8 +36,9 @@ pub use recadero_sender::dns;
 
 /// The [HTTP API](recadero_api).
 pub mod api {
+    pub use recadero_api::library::Api;
     pub use recadero_api::{
-        AccentColor, AdminTokens, Api, CODE_TTL, Caller, Code, ConsoleOptions, Grant, INVALID_TOKENS_MAX, Problem,
+        AccentColor, AdminTokens, CODE_TTL, Caller, Code, ConsoleOptions, Grant, INVALID_TOKENS_MAX, Problem,
         SignedGrant, Spanish, Theme, WorkspaceTokens, demo, openapi, operations, scopes, serve, verify,
     };
 }

@@ -9,8 +9,9 @@ use std::time::Duration;
 
 use anyhow::Context;
 use recadero_amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
+use recadero_api::library::Api;
 use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
-use recadero_api::{AdminTokens, Api, WorkspaceTokens, serve, swagger_ui};
+use recadero_api::{AdminTokens, WorkspaceTokens, serve, swagger_ui};
 use recadero_core::backoff::Backoff;
 use recadero_core::clock::Clock;
 use recadero_core::decide::policy::{OnExhausted, Policy};

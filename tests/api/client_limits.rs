@@ -35,24 +35,20 @@ async fn a_workspace_publishes_a_burst_of_copies_and_then_their_rate() {
 
 #[tokio::test]
 async fn a_workspace_enables_and_disables_a_burst_and_then_ten_times_per_second() {
-    const BURST: u64 = 2_000;
+    const BURST: usize = 2_000;
     let service = Service::start(StoreKind::Memory).await;
-    // The limit belongs to the process and follows the real time, so no other test may use this workspace.
     let workspace = "/v1/workspaces/restless";
     service.put(workspace, r#"{"plan": "advanced"}"#).await;
     let endpoints = format!("{workspace}/endpoints");
     let created = service.post(&endpoints, r#"{"url": "https://r.example/", "events": ["*"]}"#).await;
     let endpoint = format!("{endpoints}/{}", created.body["id"].as_str().unwrap());
 
-    let started = Instant::now();
-    for (accepted, action) in (0..).zip(["disable", "enable"].iter().cycle()) {
-        let response = service.post(&format!("{endpoint}/{action}"), "").await;
-        if response.status != 200 {
-            assert!(accepted >= BURST, "refused after {accepted}: {response:?}");
-            assert_rate_limited(&response);
-            break;
+    for (waited_s, allowed) in [(0, BURST), (1, 10)] {
+        service.pass(Duration::from_secs(waited_s));
+        for action in ["disable", "enable"].iter().cycle().take(allowed) {
+            assert_eq!(service.post(&format!("{endpoint}/{action}"), "").await.status, 200);
         }
-        assert!(accepted < BURST + 10 * (started.elapsed().as_secs() + 1), "{accepted} were accepted");
+        assert_rate_limited(&service.post(&format!("{endpoint}/disable"), "").await);
     }
     assert_eq!(service.post(&format!("{}/disable", service.endpoint().await), "").await.status, 200);
 }

@@ -149,13 +149,9 @@ impl Admission {
 }
 
 /// Middleware that applies the limits to a request before the routes behind it.
-pub async fn admit(
-    State((api, admission)): State<(Arc<Api>, Arc<Admission>)>,
-    request: Request,
-    next: Next,
-) -> Response {
+pub async fn admit(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
     let client = Client::of(&api, &request);
-    admission.admit(client, request, next).await
+    api.limiters.admission.admit(client, request, next).await
 }
 
 fn timed_out() -> Problem {

@@ -9,7 +9,7 @@ use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::policy::Policy;
-use recadero_core::failures::Explanation;
+use recadero_core::failures::{Explanation, recent_failures};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::records::Attempt;
@@ -209,7 +209,7 @@ pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params)
     let policy = endpoint.config.policy_under(&api.policy);
     let view = |row| AttemptView::new(row, &policy);
     let Page { data, next_cursor, .. } = Page::of(rows, limit, |row| row.number.to_string(), view);
-    let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?.into();
+    let reach = api.log_reach(&at.workspace, &at.endpoint).await?.into();
     Ok(Json(AttemptPage { data, next_cursor, reach }))
 }
 
@@ -237,5 +237,20 @@ impl Api {
         }
         rows.truncate(limit);
         Ok(rows)
+    }
+
+    /// How far back an endpoint's log is complete.
+    pub async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach, Problem> {
+        Ok(self.store.log_reach(workspace, endpoint).await?)
+    }
+
+    /// The failed attempts of an endpoint in the window of the error quota that ends at `at_ms`.
+    pub async fn recent_failures(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        at_ms: u64,
+    ) -> Result<Vec<Attempt>, Problem> {
+        Ok(recent_failures(&*self.store, &self.policy, workspace, endpoint, at_ms).await?)
     }
 }

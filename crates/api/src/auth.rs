@@ -13,7 +13,7 @@ use recadero_core::sensitive::Sensitive;
 use recadero_core::sha256;
 use subtle::ConstantTimeEq;
 
-use crate::auth_rate_limiter::AuthRateLimiter;
+use crate::console_session::Session;
 use crate::grant::Grant;
 use crate::operations::Operation;
 use crate::scopes::Scopes;
@@ -70,6 +70,15 @@ impl Api {
         let grant = self.tokens.verify(token, self.clock.unix())?;
         (!self.tokens.generations.is_revoked(&grant)).then_some(Caller::Workspace(grant))
     }
+
+    /// The error for an invalid token or one-time code. Counts it against the client's address.
+    pub fn invalid_token(&self, address: IpAddr) -> Problem {
+        if self.limiters.invalid_tokens.count(address, self.clock.monotonic()) {
+            let detail = "too many invalid tokens from this address; try again in a minute";
+            return Problem::new(Code::RateLimited, detail);
+        }
+        Problem::new(Code::Unauthorized, "this token is invalid or has expired")
+    }
 }
 
 /// The admin tokens, as digests. Digests all have the same length, and comparing them reveals nothing about the tokens.
@@ -109,51 +118,57 @@ fn digest(token: &str) -> [u8; 32] {
     sha256::digest(&[token.as_bytes()])
 }
 
-/// The state of [`authenticate`].
-#[derive(Clone)]
-pub struct Gate {
-    pub api: Arc<Api>,
-    pub auth_rate_limiter: Arc<AuthRateLimiter>,
+/// How a request has proved who sends it.
+#[derive(Clone, Copy)]
+pub enum Proof<'a> {
+    Token(&'a Caller),
+    Session(&'a Session),
 }
 
-/// Adds the [`Caller`] to a request and records what it does, or responds with an error: 401 without a valid token, and
-/// 403 if the token may not use the operation. This is done here, and not in the handlers, so that no route can forget
-/// it.
-pub async fn authenticate(
-    State(Gate { api, auth_rate_limiter }): State<Gate>,
-    path: MatchedPath,
+/// Runs an operation for a request of the API or the console: checks access, adds the [`Caller`] to the request, and
+/// records what it does. This is done here, and not in the handlers, so that no route can forget it.
+pub async fn perform(
+    api: &Arc<Api>,
+    operation: &Operation,
+    proof: Proof<'_>,
     mut request: Request,
+    next: Next,
+) -> Result<Response, Problem> {
+    // An administrator who sees the console as a customer has the customer's access, and is recorded as an administrator.
+    let (access, actor) = match proof {
+        Proof::Token(caller) => (caller, caller),
+        Proof::Session(session) => (session.access(), &session.caller),
+    };
+    operation.check(access)?;
+    request.extensions_mut().insert(access.clone());
+    let is_console = matches!(proof, Proof::Session(_));
+    Ok(audit::record(api, operation, actor, is_console, request, next).await)
+}
+
+/// The middleware before every route of the API. Responds with 401 without a valid token.
+pub(crate) async fn authenticate(
+    State(api): State<Arc<Api>>,
+    path: MatchedPath,
+    request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
     let Some(token) = bearer(request.headers()) else {
         return Err(Problem::new(Code::Unauthorized, "there is no token; send `Authorization: Bearer TOKEN`"));
     };
-    let Some(caller) = api.caller(token) else {
-        return Err(invalid_token(&auth_rate_limiter, request.extensions(), &api));
-    };
+    let address = client_address(request.extensions());
+    let caller = api.caller(token).ok_or_else(|| api.invalid_token(address))?;
     if let Caller::Workspace(grant) = &caller
         && api.is_revoked(grant).await?
     {
-        return Err(invalid_token(&auth_rate_limiter, request.extensions(), &api));
+        return Err(api.invalid_token(address));
     }
     let operation = Operation::find(request.method(), path.as_str()).ok_or_else(unknown_operation)?;
-    operation.check(&caller)?;
-    request.extensions_mut().insert(caller.clone());
-    Ok(audit::record(&api, operation, &caller, false, request, next).await)
+    perform(&api, operation, Proof::Token(&caller), request, next).await
 }
 
 /// The error for an operation without access rules. A test checks that all have some.
 fn unknown_operation() -> Problem {
     Problem::new(Code::NotFound, "there is no such operation")
-}
-
-/// The error for an invalid token or one-time code. Counts it against the client's address.
-pub fn invalid_token(auth_rate_limiter: &AuthRateLimiter, extensions: &Extensions, api: &Api) -> Problem {
-    if auth_rate_limiter.count(client_address(extensions), api.clock.monotonic()) {
-        let detail = "too many invalid tokens from this address; try again in a minute";
-        return Problem::new(Code::RateLimited, detail);
-    }
-    Problem::new(Code::Unauthorized, "this token is invalid or has expired")
 }
 
 /// The address against which the invalid tokens of a request are counted.

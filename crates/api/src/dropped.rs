@@ -11,7 +11,7 @@ use recadero_core::decide::ids::{ContactHash, EndpointId, EventId, EventType, Wo
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::records::ResendFrom;
+use recadero_core::store::records::{Endpoint, ResendFrom};
 use recadero_core::store::replays::ResendableEvent;
 use serde::{Deserialize, Serialize};
 use utoipa::openapi::{RefOr, Schema};
@@ -165,15 +165,9 @@ impl<'a> DroppedFilter<'a> {
     responses((status = 200, body = Resent)),
 )]
 pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<Resent>, Problem> {
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
-    match api.resend_dropped(&at.workspace, &at.endpoint, &[at.event]).await? {
-        0 => Err(Problem::new(
-            Code::NotFound,
-            "the event is not in the list of dropped events; it may have been resent already",
-        )),
-        resent => Ok(Json(Resent { resent })),
-    }
+    let detail = "the event is not in the list of dropped events; it may have been resent already";
+    api.resend_if_dropped(&at).await?.ok_or_else(|| Problem::new(Code::NotFound, detail))?;
+    Ok(Json(Resent { resent: 1 }))
 }
 
 /// Recover dropped events
@@ -199,8 +193,7 @@ pub async fn recover(
     }
     let since_ms = recover.since.map(|since| time::unix_ms("since", &since)).transpose()?;
     let until_ms = recover.until.map(|until| time::unix_ms("until", &until)).transpose()?;
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
+    api.entitled_endpoint(&at.workspace, &at.endpoint).await?;
     let span_ms = since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX);
     let resent = api.recover(&at.workspace, &at.endpoint, span_ms).await?;
     if resent == 0 {
@@ -272,5 +265,16 @@ impl Api {
             self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id });
         }
         Ok(count)
+    }
+
+    /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint, or `None` if the event is not in
+    /// its list of dropped events.
+    pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
+        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        if self.resend_dropped(&at.workspace, &at.endpoint, std::slice::from_ref(&at.event)).await? == 0 {
+            audit::describe_void();
+            return Ok(None);
+        }
+        Ok(Some(endpoint))
     }
 }

@@ -6,8 +6,9 @@ use std::sync::Arc;
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::input::typed::clean;
+use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::StoreError;
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::store::seek::Seek;
@@ -40,6 +41,7 @@ mod verification;
 
 pub use shown::EndpointView;
 pub use switch::Enabled;
+pub(crate) use switch::SWITCHES;
 
 /// How often an update is tried if other updates get in between.
 const UPDATE_ATTEMPTS_MAX: usize = 4;
@@ -99,7 +101,7 @@ pub async fn list(
         None => api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?,
         Some(external_id) => {
             let id = api.resolve_external_id(&workspace, external_id).await?;
-            api.store.endpoints_among(&workspace, id.as_slice()).await?
+            api.endpoints_among(&workspace, id.as_slice()).await?
         }
     };
     Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
@@ -318,8 +320,7 @@ impl Api {
         seek: &Seek<(u64, EndpointId)>,
         limit: usize,
     ) -> Result<Vec<Endpoint>, Problem> {
-        let ids: Vec<EndpointId> =
-            self.store.routing(workspace).await?.routes.into_iter().map(|route| route.endpoint).collect();
+        let ids = self.endpoint_ids(workspace).await?;
         if let Some(seek) = seek.as_ref().try_map(|(_, id)| ids.iter().position(|other| other == id)) {
             let page = seek.select(ids.into_iter().enumerate(), limit, |(index, _), position| index.cmp(position));
             let page: Vec<_> = page.into_iter().map(|(_, id)| id).collect();
@@ -339,6 +340,42 @@ impl Api {
         self.store.endpoint(workspace, id).await?.ok_or_else(Problem::no_endpoint)
     }
 
+    /// Returns an endpoint, or an error unless the plan of its workspace includes webhooks.
+    pub async fn entitled_endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
+        let endpoint = self.endpoint(workspace, id).await?;
+        self.require_plan(workspace).await?;
+        Ok(endpoint)
+    }
+
+    /// All endpoints of a workspace, in the order of their creation.
+    pub async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>, Problem> {
+        Ok(self.store.endpoints(workspace).await?)
+    }
+
+    /// Those of the endpoints that exist.
+    pub async fn endpoints_among(&self, workspace: &WorkspaceId, ids: &[EndpointId]) -> Result<Vec<Endpoint>, Problem> {
+        if ids.is_empty() {
+            return Ok(Vec::new());
+        }
+        Ok(self.store.endpoints_among(workspace, ids).await?)
+    }
+
+    /// The ids of a workspace's endpoints, in the order of their creation. The endpoints are not read for this.
+    pub async fn endpoint_ids(&self, workspace: &WorkspaceId) -> Result<Vec<EndpointId>, StoreError> {
+        Ok(self.store.routing(workspace).await?.routes.into_iter().map(|route| route.endpoint).collect())
+    }
+
+    /// The ids of the endpoints that subscribe to an event type.
+    pub async fn subscribers(
+        &self,
+        workspace: &WorkspaceId,
+        event_type: &EventType,
+    ) -> Result<Vec<EndpointId>, Problem> {
+        let routes = self.store.routing(workspace).await?.routes.into_iter();
+        Ok(routes.filter(|route| is_subscribed(&route.events, event_type)).map(|route| route.endpoint).collect())
+    }
+
+    /// The current time, in Unix milliseconds.
     pub fn now_ms(&self) -> u64 {
         self.clock.unix_ms()
     }

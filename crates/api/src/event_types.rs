@@ -138,7 +138,6 @@ impl Api {
 
     /// The plan of a workspace, or the default one if it was never set.
     pub async fn plan(&self, workspace: &WorkspaceId) -> Result<String, Problem> {
-        let record = self.store.workspace(workspace).await?;
-        Ok(record.map_or_else(|| self.policy.plans.default.clone(), |record| record.plan))
+        Ok(self.workspace(workspace).await?.record.plan)
     }
 }

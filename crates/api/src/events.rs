@@ -15,7 +15,7 @@ use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Attempt, Config, ResendFrom};
+use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
 use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 use recadero_core::webhook::reconstructed_headers;
 use serde::Serialize;
@@ -24,7 +24,7 @@ use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
 use crate::attempts::{AttemptView, Filter};
-use crate::path::EventPath;
+use crate::path::{EndpointPath, EventPath};
 use crate::scopes::Scopes;
 use crate::{Api, Caller, Code, Problem, ProblemReason, audit, problem};
 
@@ -106,9 +106,7 @@ pub async fn get(
     ),
 )]
 pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<Resent>, Problem> {
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
-    api.resend_event(&at.workspace, &at.endpoint, at.event).await?;
+    api.resend(&at).await?;
     Ok(Json(Resent { resent: 1 }))
 }
 
@@ -171,10 +169,37 @@ impl Api {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<(Option<LocatedEvent>, Vec<Attempt>)>, Problem> {
-        let located = self.store.locate_event(workspace, endpoint, event).await?;
+        let located = self.locate_event(workspace, endpoint, event).await?;
         let filter = Filter { event_id: Some(event.as_str()), ..Filter::default() };
         let attempts = self.attempts(workspace, endpoint, &filter, None, ATTEMPTS_MAX).await?;
         Ok((located.is_some() || !attempts.is_empty()).then_some((located, attempts)))
+    }
+
+    /// Returns an event whose payload is kept, with its place in the queue if it waits.
+    pub async fn locate_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<LocatedEvent>, Problem> {
+        Ok(self.store.locate_event(workspace, endpoint, event).await?)
+    }
+
+    /// Returns an event with its payload, or the error `not_found`.
+    pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
+        self.store.payload(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)
+    }
+
+    /// Returns at most `limit` finished events whose payloads are kept, newest first.
+    pub async fn kept_payloads(&self, at: &EndpointPath, limit: usize) -> Result<Vec<QueuedEvent>, Problem> {
+        Ok(self.store.kept_payloads(&at.workspace, &at.endpoint, limit).await?)
+    }
+
+    /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint.
+    pub async fn resend(&self, at: &EventPath) -> Result<Endpoint, Problem> {
+        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        self.resend_event(&at.workspace, &at.endpoint, at.event.clone()).await?;
+        Ok(endpoint)
     }
 
     /// Adds an event whose payload is kept to the end of its lane again.

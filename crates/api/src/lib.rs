@@ -4,7 +4,7 @@
 //!   error is a [`Problem`].
 //! - A handler decides nothing about limits, entitlement or enabling. The store and the policy do.
 //! - Routes are built from the handlers' `utoipa` annotations, so the OpenAPI document ([`openapi`]) has every route.
-//! - What a handler does beyond HTTP is a method of [`Api`], which the console calls too.
+//! - What a handler does beyond HTTP is a method of [`Service`], which the console calls too.
 //!
 //! Rejected: a validation crate that derives the checks of fields. Each error must name the field, say what to do and
 //! carry the contract's code.
@@ -14,17 +14,7 @@
 use std::sync::Arc;
 
 use axum::extract::DefaultBodyLimit;
-use axum::{Extension, Router, middleware};
-use recadero_core::clock::Clock;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::policy::Policy;
-use recadero_core::observe::telemetry::Telemetry;
-use recadero_core::publisher::Publisher;
-use recadero_core::rejects::RejectedMessages;
-use recadero_core::store::Store;
-use recadero_core::webhook::Sender;
-use recadero_core::webhook::guard::Guard;
-use url::Url;
+use axum::{Router, middleware};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
@@ -33,13 +23,17 @@ mod console_options;
 pub mod demo;
 mod event_types;
 mod grant;
+pub mod library;
 pub mod openapi;
 pub mod operations;
+mod platform;
 mod publish;
+mod queue;
 mod schemas;
 pub mod scopes;
 mod sequence;
 pub mod serve;
+mod service;
 mod sessions;
 mod stats;
 pub mod swagger_ui;
@@ -67,6 +61,8 @@ pub mod client_certificate;
 #[doc(hidden)]
 pub mod conditional;
 pub mod console_page;
+#[doc(hidden)]
+pub mod console_session;
 #[doc(hidden)]
 pub mod dropped;
 #[doc(hidden)]
@@ -113,52 +109,17 @@ pub use auth_rate_limiter::INVALID_TOKENS_MAX;
 pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme};
 pub use grant::Grant;
 pub use problem::{Code, Errors, Problem, ProblemReason};
+pub use service::{Service, Service as Api};
 pub use sessions::CODE_TTL;
 pub use tokens::{SignedGrant, WorkspaceTokens};
-
-/// The state that the API's handlers and the console share.
-pub struct Api {
-    /// Stores workspaces, endpoints, events and attempts.
-    pub store: Arc<dyn Store>,
-    /// Sends test events to endpoints.
-    pub sender: Arc<dyn Sender>,
-    /// Publishes events to RabbitMQ.
-    pub publisher: Arc<dyn Publisher>,
-    /// Lists and replays rejected messages.
-    pub rejected_messages: Arc<dyn RejectedMessages>,
-    /// The exchange that events are published to.
-    pub exchange: String,
-    /// The plans that include webhooks, the limits and the error quota.
-    pub policy: Policy,
-    /// The event types that an endpoint can subscribe to.
-    pub event_types: EventTypes,
-    /// The largest event, in bytes.
-    pub event_bytes_max: usize,
-    /// Checks the URLs of endpoints.
-    pub guard: Guard,
-    /// The tokens that give access to everything.
-    pub admin_tokens: AdminTokens,
-    /// Signs and verifies workspace tokens.
-    pub tokens: WorkspaceTokens,
-    /// The base of links to the console. If it is `None`, the links are relative.
-    pub public_url: Option<Url>,
-    /// How the console looks, and which sites may embed it.
-    pub console: Arc<ConsoleOptions>,
-    /// The demo that the API belongs to, in `recadero dev`.
-    pub demo: Option<Arc<dyn demo::Demo>>,
-    /// Gives the time for timestamps, expiry and rate limits.
-    pub clock: Clock,
-    /// Receives an event for each change that a user makes.
-    pub telemetry: Telemetry,
-}
+pub use workspaces::WorkspaceState;
 
 /// The routes of the API and of its OpenAPI document. `explorer` is a page to try it.
-pub fn routes(gate: auth::Gate, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
-    let api = &gate.api;
+pub fn routes(api: &Arc<Api>, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
     let installation = openapi::Installation { event_types: &api.event_types, allow_http: api.guard.allow_http };
     let pages = openapi::pages(&installation, explorer);
     let (routes, _) = documented_routes(api.event_bytes_max).split_for_parts();
-    routes.route_layer(middleware::from_fn_with_state(gate, auth::authenticate)).merge(pages)
+    routes.route_layer(middleware::from_fn_with_state(Arc::clone(api), auth::authenticate)).merge(pages)
 }
 
 /// The routes of section 5 of the contract, each with its part of the OpenAPI document.
@@ -177,11 +138,7 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Api>> {
         .routes(routes!(sessions::create))
         .routes(routes!(sessions::revoke_all))
         // An event may be larger than any other request body.
-        .merge(
-            publish
-                .layer(DefaultBodyLimit::max(event_bytes_max))
-                .layer(Extension(Arc::<publish::PublishLimiter>::default())),
-        )
+        .merge(publish.layer(DefaultBodyLimit::max(event_bytes_max)))
         .routes(routes!(endpoints::across::list))
         .routes(routes!(endpoints::check::check))
         .routes(routes!(endpoints::create::create, endpoints::list))

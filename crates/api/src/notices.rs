@@ -10,7 +10,9 @@ use axum::http::StatusCode;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::notice::Channel;
+use recadero_core::store::notice_status::{self, NoticeStatus};
 use recadero_core::store::notice_urls::NoticeUrl;
+use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::notice_post::{NoticePost, PostFailure};
 use recadero_core::wording::Locale;
 use serde::{Deserialize, Serialize};
@@ -22,7 +24,7 @@ use crate::body::Body;
 use crate::endpoints::create::new_secret;
 use crate::page::Page;
 use crate::path::{NoticePath, WorkspacePath};
-use crate::{Api, Code, Problem, ProblemReason, audit, fields, sample, schemas};
+use crate::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
 
 /// The URL to set.
 #[derive(Deserialize, ToSchema)]
@@ -184,7 +186,7 @@ impl Api {
                 .with_reason(ProblemReason::PageNotFound)
         };
         let target = urls.get(&channel).ok_or_else(no_url)?;
-        let _permit = sample::test_permit(workspace, self.policy.timeout)?;
+        let _permit = self.test_permit(workspace)?;
         let record = self.store.workspace(workspace).await?.unwrap_or_default();
         let name = if record.name.is_empty() { workspace.as_str() } else { &record.name };
         let (title, text) = Locale::of(&record.locale).test_notice(name);
@@ -199,5 +201,20 @@ impl Api {
             document: document.to_string().into(),
         };
         Ok(post.send(&*self.sender, &self.clock, workspace, channel, target).await)
+    }
+
+    /// What became of the notice that an endpoint is disabled, on each channel of its workspace, if that is known.
+    pub async fn disabling_notices(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+    ) -> Result<Vec<(Channel, Option<NoticeStatus>)>, Problem> {
+        let urls = self.store.notice_urls(workspace).await?;
+        let mut notices = Vec::new();
+        for channel in [Channel::Mail].into_iter().chain(urls.into_keys()) {
+            let status = notice_status::find(&*self.store, &endpoint.id, endpoint.enable_epoch, channel).await?;
+            notices.push((channel, status));
+        }
+        Ok(notices)
     }
 }

@@ -13,11 +13,11 @@ use std::borrow::Cow;
 use std::sync::Arc;
 use std::time::Duration;
 
+use axum::Json;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
-use axum::{Extension, Json};
 use recadero_core::decide::event::{
     Header, PublishedMessage, RejectReason, Rejection, check_ids_of_format_3, decode, reject_invalid_json,
     reject_non_object,
@@ -94,7 +94,6 @@ pub struct PublishedEvent {
 pub async fn publish(
     State(api): State<Arc<Api>>,
     WorkspacePath(workspace): WorkspacePath,
-    Extension(limiter): Extension<Arc<PublishLimiter>>,
     key: IdempotencyKey,
     headers: HeaderMap,
     request: Request,
@@ -110,7 +109,8 @@ pub async fn publish(
     };
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let (encoding, traceparent) = (text(CONTENT_ENCODING.as_str()), text(TRACEPARENT_HEADER));
-    let event_id = api.publish(&limiter, &workspace, body, encoding, key.event_id(&workspace), traceparent).await?;
+    let event_id =
+        api.publish(&api.limiters.published, &workspace, body, encoding, key.event_id(&workspace), traceparent).await?;
     Ok((StatusCode::ACCEPTED, Json(PublishedEvent { event_id })))
 }
 

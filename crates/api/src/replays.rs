@@ -245,8 +245,13 @@ impl Api {
     /// Returns the last replay of an endpoint, or the error `not_found`.
     pub async fn last_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Replay, Problem> {
         self.endpoint(workspace, endpoint).await?;
-        let replay = self.store.replay(workspace, endpoint).await?;
+        let replay = self.find_replay(workspace, endpoint).await?;
         replay.ok_or_else(|| Problem::new(Code::NotFound, "this endpoint never had a replay"))
+    }
+
+    /// Returns the last replay of an endpoint, if it had one.
+    pub async fn find_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Replay>, Problem> {
+        Ok(self.store.replay(workspace, endpoint).await?)
     }
 
     /// Returns how many events match a filter, and the highest number of an event that can be resent.

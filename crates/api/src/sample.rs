@@ -1,6 +1,6 @@
 //! Test events: sends a sample event to an endpoint immediately.
 
-use std::sync::{Arc, LazyLock};
+use std::sync::Arc;
 use std::time::Duration;
 
 use axum::Json;
@@ -9,7 +9,7 @@ use bytes::Bytes;
 use recadero_core::decide::attempt::Postponed;
 use recadero_core::decide::event_types::Description;
 use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::keyed_permits::{Exhausted, KeyedPermits, Permit};
+use recadero_core::keyed_permits::{Exhausted, Permit};
 use recadero_core::store::format::FORMAT_TEST_ROWS;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow};
@@ -30,9 +30,6 @@ pub const TEST_EVENTS_MAX: usize = 32;
 
 /// The maximum number of test events of one workspace in progress at once.
 pub const TEST_EVENTS_PER_WORKSPACE_MAX: usize = 4;
-
-static PERMITS: LazyLock<KeyedPermits<WorkspaceId>> =
-    LazyLock::new(|| KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX));
 
 /// The test event to send.
 #[derive(Deserialize, ToSchema)]
@@ -102,7 +99,7 @@ impl Api {
             return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EndpointUnverified));
         }
         self.require_plan(workspace).await?;
-        let _permit = test_permit(workspace, self.policy.timeout)?;
+        let _permit = self.test_permit(workspace)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: id.clone(), generation: 0, index: 0 };
         let (endpoints, now) = (self.unprepared_endpoints(), self.clock.unix());
         let event = sample_event(description, edited, self.now_ms());
@@ -112,6 +109,11 @@ impl Api {
         let row = row.map_err(|postponed| not_sent(postponed, self.policy.timeout))?;
         let number = self.log_test_event(workspace, id, &row).await.unwrap_or_default();
         Ok((event, Attempt { number, seq: 0, at_ms: self.now_ms(), next_attempt_ms: None, row }))
+    }
+
+    /// Takes a permit for a test event, a test notice or a challenge.
+    pub(crate) fn test_permit(&self, workspace: &WorkspaceId) -> Result<Permit<WorkspaceId>, Problem> {
+        self.limiters.tests.try_acquire(workspace.clone()).map_err(|exhausted| too_many(exhausted, self.policy.timeout))
     }
 
     /// Sends a request outside the lanes. The endpoint is prepared for that request only.
@@ -129,11 +131,6 @@ impl Api {
             .inspect_err(|error| tracing::warn!(%workspace, %endpoint, %error, "could not log a test event"))
             .ok()?
     }
-}
-
-/// Takes a permit for a test event or a test notice. `timeout` is the time limit of an attempt.
-pub(super) fn test_permit(workspace: &WorkspaceId, timeout: Duration) -> Result<Permit<WorkspaceId>, Problem> {
-    PERMITS.try_acquire(workspace.clone()).map_err(|exhausted| too_many(exhausted, timeout))
 }
 
 /// The error if this process could not send a test event or a challenge.

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EventId, EventType};
-use recadero_core::store::history::PastEvent;
+use recadero_core::store::history::{History, PastEvent};
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -83,8 +83,15 @@ pub async fn list(
         text.parse().ok().filter(|after| *after <= SEQUENCE_MAX).ok_or_else(invalid)
     })?;
     let after = params.cursor(|text| text.parse().ok())?.unwrap_or(after);
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    let history = api.store.history(&at.workspace, &at.endpoint, after, limit).await?;
+    let history = api.history(&at, after, limit).await?;
     let data = history.events.into_iter().map(SequenceEntryView::from).collect();
     Ok(Json(Page::with_cursor(data, history.next.map(|next| next.to_string()))))
+}
+
+impl Api {
+    /// Returns at most `limit` events of an endpoint with numbers above `after`.
+    async fn history(&self, at: &EndpointPath, after: u64, limit: usize) -> Result<History, Problem> {
+        self.endpoint(&at.workspace, &at.endpoint).await?;
+        Ok(self.store.history(&at.workspace, &at.endpoint, after, limit).await?)
+    }
 }

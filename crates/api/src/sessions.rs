@@ -1,5 +1,6 @@
 //! Creates and revokes workspace tokens, and the one-time codes that open the console.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -104,42 +105,7 @@ pub async fn create(
     WorkspacePath(workspace): WorkspacePath,
     Body(settings): Body<NewToken>,
 ) -> Result<(StatusCode, Json<CreatedToken>), Problem> {
-    let ttl_s = settings.ttl_seconds.unwrap_or(TTL_DEFAULT_S);
-    if !(1..=TOKEN_TTL_MAX_S).contains(&ttl_s) {
-        let sentence = format!("must be 1 to {TOKEN_TTL_MAX_S}");
-        return Err(Problem::with_field(Code::InvalidBody, "ttl_seconds", sentence));
-    }
-    let name = fields::text("name", settings.name, TOKEN_NAME_CHARS_MAX)?;
-    let scopes = match (settings.scopes, settings.read_only.unwrap_or_default()) {
-        (None, false) => Scopes::ALL,
-        (None, true) => Scopes::READ_ONLY,
-        (Some(names), false) => Scopes::parse(&names)?,
-        (Some(_), true) => {
-            return Err(Problem::with_field(Code::InvalidBody, "scopes", "cannot be combined with read_only"));
-        }
-    };
-    let page = settings.page.map(|page| check_page(&page, &workspace, scopes)).transpose()?;
-    audit::describe(|details| details.token = Some(name.clone()).filter(|name| !name.is_empty()));
-    let until_s = api.clock.unix().as_secs() + ttl_s;
-    let generation = api.store.token_generation(&workspace).await?;
-    let grant = Grant { workspace, scopes, name, until_s, generation };
-    let no_key = || {
-        let detail = "there is no key to sign tokens; set RECADERO_TOKEN_KEYS to a key of at least 32 characters";
-        Problem::new(Code::Conflict, detail)
-    };
-    let token = api.tokens.sign(&grant).ok_or_else(no_key)?;
-    let console_url = match scopes.include(Scopes::ENDPOINTS_READ) {
-        true => {
-            let code = api.create_code(&grant).await?.ok_or_else(no_key)?;
-            if let Some(page) = page {
-                api.store.put_if_absent(&page_name(&code), &page.to_string(), CODE_TTL).await?;
-            }
-            Some(console_url(api.public_url.as_ref(), &code))
-        }
-        false => None,
-    };
-    let created = CreatedToken { token: token.reveal().to_owned(), expires_at: rfc3339(until_s * 1000), console_url };
-    Ok((StatusCode::CREATED, Json(created)))
+    Ok((StatusCode::CREATED, Json(api.create_token(workspace, settings).await?)))
 }
 
 fn check_page(text: &str, workspace: &WorkspaceId, scopes: Scopes) -> Result<ConsolePage, Problem> {
@@ -178,6 +144,45 @@ pub async fn revoke_all(
 }
 
 impl Api {
+    /// Creates a workspace token, with a link to the console if it may read there.
+    async fn create_token(&self, workspace: WorkspaceId, settings: NewToken) -> Result<CreatedToken, Problem> {
+        let ttl_s = settings.ttl_seconds.unwrap_or(TTL_DEFAULT_S);
+        if !(1..=TOKEN_TTL_MAX_S).contains(&ttl_s) {
+            let sentence = format!("must be 1 to {TOKEN_TTL_MAX_S}");
+            return Err(Problem::with_field(Code::InvalidBody, "ttl_seconds", sentence));
+        }
+        let name = fields::text("name", settings.name, TOKEN_NAME_CHARS_MAX)?;
+        let scopes = match (settings.scopes, settings.read_only.unwrap_or_default()) {
+            (None, false) => Scopes::ALL,
+            (None, true) => Scopes::READ_ONLY,
+            (Some(names), false) => Scopes::parse(&names)?,
+            (Some(_), true) => {
+                return Err(Problem::with_field(Code::InvalidBody, "scopes", "cannot be combined with read_only"));
+            }
+        };
+        let page = settings.page.map(|page| check_page(&page, &workspace, scopes)).transpose()?;
+        audit::describe(|details| details.token = Some(name.clone()).filter(|name| !name.is_empty()));
+        let until_s = self.clock.unix().as_secs() + ttl_s;
+        let generation = self.store.token_generation(&workspace).await?;
+        let grant = Grant { workspace, scopes, name, until_s, generation };
+        let no_key = || {
+            let detail = "there is no key to sign tokens; set RECADERO_TOKEN_KEYS to a key of at least 32 characters";
+            Problem::new(Code::Conflict, detail)
+        };
+        let token = self.tokens.sign(&grant).ok_or_else(no_key)?;
+        let console_url = match scopes.include(Scopes::ENDPOINTS_READ) {
+            true => {
+                let code = self.create_code(&grant).await?.ok_or_else(no_key)?;
+                if let Some(page) = page {
+                    self.store.put_if_absent(&page_name(&code), &page.to_string(), CODE_TTL).await?;
+                }
+                Some(console_url(self.public_url.as_ref(), &code))
+            }
+            false => None,
+        };
+        Ok(CreatedToken { token: token.reveal().to_owned(), expires_at: rfc3339(until_s * 1000), console_url })
+    }
+
     /// Creates a code that opens the console once. The store only has its digest. `None` if there is no key to sign
     /// with.
     pub async fn create_code(&self, grant: &Grant) -> Result<Option<String>, Problem> {
@@ -195,6 +200,12 @@ impl Api {
     pub fn is_code_authentic(&self, code: &str) -> bool {
         let until_s = self.tokens.keys.verify(LINK, code).and_then(|code| code.bytes.first_chunk().copied());
         until_s.is_some_and(|until_s| self.clock.unix().as_secs() <= u64::from_be_bytes(until_s))
+    }
+
+    /// Whether to look for a code in the store. From an address at its limit, only authentic codes are looked up: guesses
+    /// cost the store nothing, and valid links still work.
+    pub fn may_look_up(&self, code: &str, address: IpAddr) -> bool {
+        !self.limiters.invalid_tokens.is_at_limit(address, self.clock.monotonic()) || self.is_code_authentic(code)
     }
 
     /// The grant of a one-time code. The code cannot be used again.

@@ -75,17 +75,22 @@ impl HourView {
     responses((status = 200, body = Page<HourView>)),
 )]
 pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<Page<HourView>>, Problem> {
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    let hours = api.hours(&at.workspace, &at.endpoint).await?;
-    let conditions = api.store.condition_hours(&at.workspace, &at.endpoint).await?;
-    let view = |stats: &HourStats| {
-        let hour = conditions.iter().find(|hour| hour.hour_ms == stats.hour_ms);
-        HourView::new(stats, hour.map(|hour| hour.counts).unwrap_or_default())
-    };
-    Ok(Json(Page::whole(hours.iter().map(view).collect())))
+    Ok(Json(Page::whole(api.hour_views(&at).await?)))
 }
 
 impl Api {
+    /// The statistics of an endpoint with the counts of its conditions, for each of the last 24 hours.
+    async fn hour_views(&self, at: &EndpointPath) -> Result<Vec<HourView>, Problem> {
+        self.endpoint(&at.workspace, &at.endpoint).await?;
+        let hours = self.hours(&at.workspace, &at.endpoint).await?;
+        let conditions = self.store.condition_hours(&at.workspace, &at.endpoint).await?;
+        let view = |stats: &HourStats| {
+            let hour = conditions.iter().find(|hour| hour.hour_ms == stats.hour_ms);
+            HourView::new(stats, hour.map(|hour| hour.counts).unwrap_or_default())
+        };
+        Ok(hours.iter().map(view).collect())
+    }
+
     /// How many events the conditions of an endpoint have let through and excluded in the last 24 hours.
     pub async fn condition_counts(
         &self,

@@ -18,7 +18,7 @@ use flate2::bufread::DeflateDecoder;
 use rawzip::{CompressionMethod, ZipArchive};
 use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
-use crate::Api;
+use crate::library::Api;
 use crate::openapi::DOCUMENT;
 
 const PAGE: &str = "index.html";

@@ -13,8 +13,9 @@ use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::pace::Rate;
 use recadero_core::decide::policy::Plans;
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::records::{Retention, Workspace};
+use recadero_core::store::StoreError;
+use recadero_core::store::damage::StorePart;
+use recadero_core::store::records::{QuotaUse, Retention, Workspace};
 use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -74,6 +75,16 @@ impl Settings {
         };
         errors.finish().map(|()| record)
     }
+}
+
+/// A workspace with the settings that apply to it.
+pub struct WorkspaceState {
+    /// Its settings, or the defaults.
+    pub record: Workspace,
+    /// Whether it has settings of its own.
+    pub is_set: bool,
+    /// Whether its plan includes webhooks.
+    pub is_entitled: bool,
 }
 
 /// A workspace.
@@ -158,12 +169,12 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
     let limit = params.limit()?;
     let after = params.cursor(WorkspaceId::parse)?;
     let query = params.get("query");
-    let omissions = Omissions::new(&api.telemetry, "search");
-    let ids = omissions.take(api.store.readable_workspaces(Seek::after(after.as_ref()), query, limit + 1).await?);
+    let omissions = api.omissions();
+    let ids = api.workspace_ids(Seek::after(after.as_ref()), query, limit + 1, &omissions).await?;
     let ids = Page::of(ids, limit, |id| id.to_string(), |id| id);
     let view = async |id: WorkspaceId| {
-        let record = omissions.unless_damaged(api.store.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
-        Ok::<_, Problem>(record.map(|record| api.workspace_view(id, record)))
+        let found = omissions.unless_damaged(api.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
+        Ok::<_, Problem>(found.map(|found| WorkspaceView::new(id, found)))
     };
     let views: Vec<_> = stream::iter(ids.data).map(view).buffered(RECORDS_AT_ONCE).try_collect().await?;
     // Programs take the list without a query for all workspaces that exist.
@@ -193,11 +204,8 @@ pub async fn put(
     WorkspacePath(workspace): WorkspacePath,
     Body(settings): Body<Settings>,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let record = settings.check(&api.policy.plans)?;
-    let before = api.store.workspace(&workspace).await?.unwrap_or_default();
-    audit::describe_workspace_change(&before, &record);
-    api.store.put_workspace(&workspace, &record).await?;
-    Ok(Json(api.workspace_view(workspace, Some(record))))
+    let state = api.set_workspace(&workspace, settings).await?;
+    Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
 /// Retrieve a workspace
@@ -213,12 +221,8 @@ pub async fn get(
     State(api): State<Arc<Api>>,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let record = api.store.workspace(&workspace).await?;
-    // A workspace that has endpoints but was never set exists too, on the default plan.
-    if record.is_none() && api.store.endpoints(&workspace).await?.is_empty() {
-        return Err(no_workspace());
-    }
-    Ok(Json(api.workspace_view(workspace, record)))
+    let state = api.find_workspace(&workspace).await?.ok_or_else(no_workspace)?;
+    Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
 /// Delete a workspace
@@ -242,26 +246,7 @@ pub async fn delete(
     WorkspacePath(workspace): WorkspacePath,
     prefer: Prefer,
 ) -> Result<Response, Problem> {
-    let started_ms = api.now_ms();
-    let endpoints = api.store.routing(&workspace).await?.routes.len();
-    let count = api.store.delete_workspace(&workspace).await?.ok_or_else(no_workspace)?;
-    api.refresh_token_generation(&workspace).await;
-    if count > 0 {
-        api.telemetry.emit(&TelemetryEvent::Dropped {
-            reason: DropReason::EndpointDeleted,
-            count,
-            workspace: &workspace,
-            endpoint: None,
-            event_id: None,
-            traceparent: None,
-        });
-    }
-    Ok(prefer.respond(DeletionReceipt {
-        started_at: rfc3339(started_ms),
-        ended_at: rfc3339(api.now_ms()),
-        endpoints,
-        waiting_events: count,
-    }))
+    Ok(prefer.respond(api.delete_workspace(&workspace).await?))
 }
 
 /// Retrieve the error quota of a workspace
@@ -277,7 +262,7 @@ pub async fn quota(
     State(api): State<Arc<Api>>,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<Json<Quota>, Problem> {
-    let used = api.store.quota(&workspace).await?;
+    let used = api.quota(&workspace).await?;
     Ok(Json(Quota {
         used: used.used,
         limit: api.policy.quota.limit,
@@ -292,6 +277,66 @@ pub(super) fn no_workspace() -> Problem {
 }
 
 impl Api {
+    /// Returns any workspace, also one that does not exist.
+    pub async fn workspace(&self, workspace: &WorkspaceId) -> Result<WorkspaceState, StoreError> {
+        Ok(self.state_of(self.store.workspace(workspace).await?))
+    }
+
+    /// Returns a workspace if it exists: if it was set or has endpoints.
+    pub async fn find_workspace(&self, workspace: &WorkspaceId) -> Result<Option<WorkspaceState>, StoreError> {
+        let state = self.workspace(workspace).await?;
+        let exists = state.is_set || !self.endpoint_ids(workspace).await?.is_empty();
+        Ok(exists.then_some(state))
+    }
+
+    fn state_of(&self, record: Option<Workspace>) -> WorkspaceState {
+        let plans = &self.policy.plans;
+        let defaults = || Workspace { plan: plans.default.clone(), locale: default_locale(), ..Workspace::default() };
+        WorkspaceState {
+            is_set: record.is_some(),
+            is_entitled: plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str())),
+            record: record.unwrap_or_else(defaults),
+        }
+    }
+
+    /// Replaces the settings of a workspace.
+    async fn set_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
+        let record = settings.check(&self.policy.plans)?;
+        let before = self.store.workspace(workspace).await?.unwrap_or_default();
+        audit::describe_workspace_change(&before, &record);
+        self.store.put_workspace(workspace, &record).await?;
+        Ok(self.state_of(Some(record)))
+    }
+
+    /// Deletes a workspace with everything in it, and revokes its tokens.
+    async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<DeletionReceipt, Problem> {
+        let started_ms = self.now_ms();
+        let endpoints = self.endpoint_ids(workspace).await?.len();
+        let count = self.store.delete_workspace(workspace).await?.ok_or_else(no_workspace)?;
+        self.refresh_token_generation(workspace).await;
+        if count > 0 {
+            self.telemetry.emit(&TelemetryEvent::Dropped {
+                reason: DropReason::EndpointDeleted,
+                count,
+                workspace,
+                endpoint: None,
+                event_id: None,
+                traceparent: None,
+            });
+        }
+        Ok(DeletionReceipt {
+            started_at: rfc3339(started_ms),
+            ended_at: rfc3339(self.now_ms()),
+            endpoints,
+            waiting_events: count,
+        })
+    }
+
+    /// How much of its error quota a workspace has used.
+    pub async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse, Problem> {
+        Ok(self.store.quota(workspace).await?)
+    }
+
     /// Returns the settings of a workspace, or the error `not_found`.
     pub async fn existing_workspace(&self, workspace: &WorkspaceId) -> Result<Workspace, Problem> {
         self.store.workspace(workspace).await?.ok_or_else(no_workspace)
@@ -324,16 +369,12 @@ impl Api {
         Err(Problem::new(Code::PlanRequired, detail)
             .with_reason(ProblemReason::PlanRequired { plan: plan.to_owned(), entitled: plans.entitled.clone() }))
     }
+}
 
-    fn workspace_view(&self, id: WorkspaceId, record: Option<Workspace>) -> WorkspaceView {
-        let entitled = self.policy.plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str()));
-        let record = record.unwrap_or_else(|| Workspace {
-            plan: self.policy.plans.default.clone(),
-            locale: default_locale(),
-            ..Workspace::default()
-        });
-        let Workspace { plan, name, notify, locale, rate, retention } = record;
-        WorkspaceView {
+impl WorkspaceView {
+    fn new(id: WorkspaceId, state: WorkspaceState) -> Self {
+        let Workspace { plan, name, notify, locale, rate, retention } = state.record;
+        Self {
             id,
             plan,
             name,
@@ -342,7 +383,7 @@ impl Api {
             rate: rate.map(RateView::from),
             keep_payloads: !retention.deletes_payloads,
             log_days: retention.log_days,
-            entitled,
+            entitled: state.is_entitled,
         }
     }
 }

@@ -4,6 +4,5 @@ pub(crate) mod customer_view;
 pub(crate) mod form;
 pub(crate) mod gate;
 mod platform_sign_in;
-pub(crate) mod session;
 pub(crate) mod sign_in;
 pub(crate) mod view_as_customer;

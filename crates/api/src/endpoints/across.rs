@@ -86,43 +86,45 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
         Some("paused") => Some(EndpointStatus::Paused),
         Some(_) => return Err(invalid("status", "must be enabled, disabled or paused")),
     };
-    let omissions = Omissions::new(&api.telemetry, "search");
-    let found = match params.get("query") {
-        Some(query) => omissions.take(api.store.find_readable_endpoints(query, PAGE_ROWS_MAX).await?),
-        None => {
-            let overview = api.store.overview(PAGE_ROWS_MAX).await?;
-            omissions.include(overview.is_incomplete);
-            match order {
-                Order::Failing => [overview.suspect, overview.disabled].concat(),
-                Order::Backlog => overview.largest,
-                Order::Oldest => overview.oldest,
-            }
-        }
-    };
-    let mut endpoints = api.readable_endpoints(&found, &omissions).await;
-    endpoints.retain(|(_, endpoint)| status.is_none_or(|status| endpoint.status() == status));
-    match order {
-        Order::Failing => {}
-        Order::Backlog => endpoints.sort_by_key(|(_, endpoint)| Reverse(endpoint.backlog_events)),
-        Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| endpoint.oldest_ms.unwrap_or(u64::MAX)),
-    }
+    let omissions = api.omissions();
+    let endpoints = api.find_endpoints(params.get("query"), status, order, &omissions).await?;
     let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &api) };
     let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
     Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
 }
 
 impl Api {
-    /// Reads endpoints, those of a workspace together, and keeps their order. Deleted and repeated ones are left out.
-    pub async fn read_endpoints(
+    /// The endpoints of all workspaces that match a query. Without one, those that come first in the order.
+    async fn find_endpoints(
         &self,
-        wanted: &[(WorkspaceId, EndpointId)],
+        query: Option<&str>,
+        status: Option<EndpointStatus>,
+        order: Order,
+        omissions: &Omissions,
     ) -> Result<Vec<(WorkspaceId, Endpoint)>, Problem> {
-        let omissions = Omissions::new(&self.telemetry, "search");
-        let endpoints = self.readable_endpoints(wanted, &omissions).await;
-        Ok(omissions.finish(endpoints).require_complete()?)
+        let found = match query {
+            Some(query) => omissions.take(self.store.find_readable_endpoints(query, PAGE_ROWS_MAX).await?),
+            None => {
+                let overview = self.overview(PAGE_ROWS_MAX, omissions).await?;
+                match order {
+                    Order::Failing => [overview.suspect, overview.disabled].concat(),
+                    Order::Backlog => overview.largest,
+                    Order::Oldest => overview.oldest,
+                }
+            }
+        };
+        let mut endpoints = self.readable_endpoints(&found, omissions).await;
+        endpoints.retain(|(_, endpoint)| status.is_none_or(|status| endpoint.status() == status));
+        match order {
+            Order::Failing => {}
+            Order::Backlog => endpoints.sort_by_key(|(_, endpoint)| Reverse(endpoint.backlog_events)),
+            Order::Oldest => endpoints.sort_by_key(|(_, endpoint)| endpoint.oldest_ms.unwrap_or(u64::MAX)),
+        }
+        Ok(endpoints)
     }
 
-    /// Like [`Self::read_endpoints`], but passes over those that cannot be read.
+    /// Reads endpoints, those of a workspace together, and keeps their order. Deleted and repeated ones are left out, and
+    /// those that cannot be read are passed over.
     pub async fn readable_endpoints(
         &self,
         wanted: &[(WorkspaceId, EndpointId)],

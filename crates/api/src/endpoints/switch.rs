@@ -1,13 +1,11 @@
 //! Enables, disables and deletes endpoints, for the API and the console.
 
-use std::sync::LazyLock;
 use std::time::Duration;
 
-use recadero_core::clock::Clock;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::observe::telemetry::TelemetryEvent;
-use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::rate_limiter::Rate;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::try_hand_over;
 use recadero_core::store::records::{StatusChange, Switch};
@@ -20,11 +18,7 @@ use crate::{Api, Code, Problem, ProblemReason, audit};
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail
 /// too. The notices of all workspaces of a partition are sent one after the other. The burst is large enough to disable
 /// as many endpoints as a workspace may have by default, and to enable them again.
-const CHANGES: Rate = Rate { per_second: 10, burst: 2_000 };
-
-/// All APIs of a process share it, and their clocks may differ, so it has its own.
-static CHANGE_LIMITER: LazyLock<(RateLimiter<WorkspaceId>, Clock)> =
-    LazyLock::new(|| (RateLimiter::new(CHANGES), Clock::system()));
+pub(crate) const SWITCHES: Rate = Rate { per_second: 10, burst: 2_000 };
 
 /// What enabling an endpoint did to its events.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
@@ -58,10 +52,9 @@ impl Api {
         endpoint: &EndpointId,
         backlog: Backlog,
     ) -> Result<Enabled, Problem> {
-        let before = self.endpoint(workspace, endpoint).await?;
-        self.require_plan(workspace).await?;
+        let before = self.entitled_endpoint(workspace, endpoint).await?;
         if before.disabled.is_some() {
-            Self::limit_change_rate(workspace)?;
+            self.limit_change_rate(workspace)?;
         }
         if before.config.unverified {
             self.verify_endpoint(workspace, &before).await?;
@@ -99,8 +92,7 @@ impl Api {
         endpoint: &EndpointId,
         after: &EventId,
     ) -> Result<u64, Problem> {
-        let before = self.endpoint(workspace, endpoint).await?;
-        self.require_plan(workspace).await?;
+        let before = self.entitled_endpoint(workspace, endpoint).await?;
         let enabled_already = || {
             let detail = "the endpoint is enabled already, so nothing was removed; after is for a disabled endpoint";
             Problem::new(Code::Conflict, detail)
@@ -109,7 +101,7 @@ impl Api {
             return Err(enabled_already());
         }
         // This comes first because it also limits the searches, which read the backlog.
-        Self::limit_change_rate(workspace)?;
+        self.limit_change_rate(workspace)?;
         let Some(last_seq) = self.store.waiting_seq(workspace, endpoint, after).await? else {
             let detail = format!(
                 "the event {after} does not wait for this endpoint, so nothing was changed; try again if it is still in \
@@ -149,7 +141,7 @@ impl Api {
     pub async fn disable_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<(), Problem> {
         let before = self.endpoint(workspace, endpoint).await?;
         match before.disabled {
-            None => Self::limit_change_rate(workspace)?,
+            None => self.limit_change_rate(workspace)?,
             Some(disabled) if matches!(disabled.reason, DisableReason::Manual | DisableReason::Unverified) => {
                 audit::describe_void();
                 return Ok(());
@@ -185,9 +177,8 @@ impl Api {
     }
 
     /// Returns an error if the workspace has enabled and disabled endpoints too often.
-    fn limit_change_rate(workspace: &WorkspaceId) -> Result<(), Problem> {
-        let (limiter, clock) = &*CHANGE_LIMITER;
-        limiter.try_consume(workspace.clone(), 1, clock.monotonic()).map_err(|wait| {
+    fn limit_change_rate(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
+        self.limiters.switches.try_consume(workspace.clone(), 1, self.clock.monotonic()).map_err(|wait| {
             let detail = "this workspace enables and disables endpoints too often; try again in a few seconds";
             let wait = Duration::from_secs(wait.as_secs() + 1);
             Problem::new(Code::RateLimited, detail).with_reason(ProblemReason::SwitchLimit).retry_after(wait)

@@ -15,7 +15,7 @@ use recadero_core::webhook::{BEGIN_WITHIN, challenge};
 
 use crate::conditional::IfMatch;
 use crate::endpoints::concurrent_change;
-use crate::sample::{not_sent, test_permit};
+use crate::sample::not_sent;
 use crate::{Api, Code, Problem, ProblemReason};
 
 impl Api {
@@ -39,7 +39,7 @@ impl Api {
             return Ok(());
         }
         let timeout = endpoint.config.timeout_under(&self.policy);
-        let _permit = test_permit(workspace, timeout)?;
+        let _permit = self.test_permit(workspace)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: endpoint.id.clone(), generation: 0, index: 0 };
         let success = endpoint.config.success_under(&self.policy);
         let (endpoints, begin_by) = (self.unprepared_endpoints(), self.clock.monotonic() + BEGIN_WITHIN);

@@ -70,8 +70,7 @@ pub async fn skip(
 impl Api {
     /// Retries an event now, or skips it. Fails if the event waits for something else, or does not wait.
     pub async fn unblock(&self, at: &EventPath, how: Unblock) -> Result<(), Problem> {
-        let endpoint = self.endpoint(&at.workspace, &at.endpoint).await?;
-        self.require_plan(&at.workspace).await?;
+        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
         let retrying = self.store.retrying(&at.workspace, &at.endpoint, PAGE_ROWS_MAX).await?;
         let mut lane =
             retrying.iter().find(|retrying| retrying.event == at.event).map(|retrying| retrying.lane.clone());

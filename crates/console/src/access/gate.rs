@@ -7,8 +7,9 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
+use recadero_api::auth::{Proof, perform};
 use recadero_api::operations::Operation;
-use recadero_api::{Api, Code, Problem, ProblemReason, audit};
+use recadero_api::{Api, Code, Problem, ProblemReason};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};
 use super::platform_sign_in;
@@ -34,11 +35,7 @@ pub async fn admit(State(api): State<Arc<Api>>, path: MatchedPath, mut request: 
             Err(problem) => return problem.into_response(),
         };
     }
-    if let Err(problem) = operation.check(session.access()) {
-        return problem.into_response();
-    }
-    request.extensions_mut().insert(session.access().clone());
-    audit::record(&api, operation, &session.caller, true, request, next).await
+    perform(&api, operation, Proof::Session(session), request, next).await.into_response()
 }
 
 async fn read_form(context: &RequestContext, request: Request) -> Result<Request, Problem> {

@@ -2,16 +2,18 @@
 //!
 //! Neither stays in the browser's history: the token is posted, and the code is valid once and followed by a redirect.
 
+use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
 use askama::Template;
 use axum::extract::{Request, State};
-use axum::http::{Extensions, Method, StatusCode};
+use axum::http::{Method, StatusCode};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Router, middleware};
-use recadero_api::auth::{Gate, client_address, invalid_token};
+use recadero_api::auth::client_address;
+use recadero_api::console_session::{Credential, NewSession};
 use recadero_api::page::Params;
 use recadero_api::scopes::Scopes;
 use recadero_api::tokens::SignedGrant;
@@ -21,7 +23,6 @@ use url::Url;
 
 use super::form::{self, FormData};
 use super::platform_sign_in;
-use super::session::{Credential, NewSession};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Page, show, show_as};
 use crate::frame::request_context::SESSION;
@@ -59,14 +60,13 @@ impl SignIn {
     }
 }
 
-pub fn routes(gate: Gate) -> Router<Arc<Api>> {
-    let admit = middleware::from_fn_with_state(Arc::clone(&gate.api), super::gate::admit);
-    let sign_in = Router::new()
-        .route("/console/sign-in", post(with_token))
-        .route("/console/enter", get(with_code).post(with_confirmed_code))
-        .with_state(gate);
+pub fn routes(api: &Arc<Api>) -> Router<Arc<Api>> {
+    let admit = middleware::from_fn_with_state(Arc::clone(api), super::gate::admit);
     let sign_out = Router::new().route("/console/sign-out", post(sign_out)).route_layer(admit);
-    Router::new().route("/console/sign-in", get(show_form)).merge(sign_in).merge(sign_out)
+    Router::new()
+        .route("/console/sign-in", get(show_form).post(with_token))
+        .route("/console/enter", get(with_code).post(with_confirmed_code))
+        .merge(sign_out)
 }
 
 async fn show_form(page: Page, params: Params) -> Response {
@@ -75,17 +75,13 @@ async fn show_form(page: Page, params: Params) -> Response {
     show(&SignIn { page, texts, next, error: None, is_token_invalid: false })
 }
 
-async fn with_token(
-    page: Page,
-    State(Gate { api, auth_rate_limiter }): State<Gate>,
-    mut request: Request,
-) -> Result<Response, Problem> {
+async fn with_token(page: Page, State(api): State<Arc<Api>>, mut request: Request) -> Result<Response, Problem> {
     form::require_same_origin(request.headers())?;
     let body = std::mem::take(request.body_mut());
     let form = FormData::read(body).await?;
     let (token, next) = (form.get("token"), form.get("next").to_owned());
     let Some(credential) = Credential::of_token(&api, token).await? else {
-        let problem = invalid_token(&auth_rate_limiter, request.extensions(), &api);
+        let problem = api.invalid_token(client_address(request.extensions()));
         let texts = page.texts;
         let is_limited = problem.code() == Code::RateLimited;
         let error = Some(if is_limited { texts.sign_in.rate_limited } else { texts.sign_in.invalid_token });
@@ -114,7 +110,7 @@ async fn sign_in(page: &Page, api: &Api, credential: &Credential, mut response: 
 /// from someone else must not switch the workspace unnoticed.
 async fn with_code(
     page: Page,
-    State(gate): State<Gate>,
+    State(api): State<Arc<Api>>,
     params: Params,
     request: Request,
 ) -> Result<Response, Problem> {
@@ -123,9 +119,10 @@ async fn with_code(
         return Ok(StatusCode::NO_CONTENT.into_response());
     }
     let code = params.get("code").unwrap_or_default().to_owned();
+    let address = client_address(request.extensions());
     if let Some(session) = page.context.own_session()
-        && may_look_up(&gate, &code, request.extensions())
-        && let Some(SignedGrant { grant, .. }) = gate.api.peek_code(&code).await?
+        && api.may_look_up(&code, address)
+        && let Some(SignedGrant { grant, .. }) = api.peek_code(&code).await?
         && session.caller.workspace() != Some(&grant.workspace)
     {
         let texts = page.texts;
@@ -135,29 +132,26 @@ async fn with_code(
         };
         return Ok(show(&SwitchWorkspace { page, texts, current, workspace: grant.workspace, code }));
     }
-    redeem_code(page, &gate, &code, request.extensions()).await
+    redeem_code(page, &api, &code, address).await
 }
 
-async fn with_confirmed_code(page: Page, State(gate): State<Gate>, mut request: Request) -> Result<Response, Problem> {
+async fn with_confirmed_code(
+    page: Page,
+    State(api): State<Arc<Api>>,
+    mut request: Request,
+) -> Result<Response, Problem> {
     form::require_same_origin(request.headers())?;
     let form = FormData::read(std::mem::take(request.body_mut())).await?;
     if page.context.own_session().is_some_and(|session| !session.verify_csrf_token(form.get(form::CSRF))) {
         return Err(form::wrong_session());
     }
-    redeem_code(page, &gate, form.get("code"), request.extensions()).await
+    redeem_code(page, &api, form.get("code"), client_address(request.extensions())).await
 }
 
-/// Whether to look for a code in the store. From an address at its limit, only authentic codes are looked up: guesses
-/// cost the store nothing, and valid links still work.
-fn may_look_up(gate: &Gate, code: &str, extensions: &Extensions) -> bool {
-    !gate.auth_rate_limiter.is_at_limit(client_address(extensions), gate.api.clock.monotonic())
-        || gate.api.is_code_authentic(code)
-}
-
-async fn redeem_code(page: Page, gate: &Gate, code: &str, extensions: &Extensions) -> Result<Response, Problem> {
-    let signed = if may_look_up(gate, code, extensions) { gate.api.redeem_code(code).await? } else { None };
+async fn redeem_code(page: Page, api: &Api, code: &str, address: IpAddr) -> Result<Response, Problem> {
+    let signed = if api.may_look_up(code, address) { api.redeem_code(code).await? } else { None };
     let Some(signed) = signed else {
-        let problem = invalid_token(&gate.auth_rate_limiter, extensions, &gate.api);
+        let problem = api.invalid_token(address);
         let texts = page.texts;
         let is_limited = problem.code() == Code::RateLimited;
         // Usually the same person has already used the link, so it still leads to their page.
@@ -169,11 +163,11 @@ async fn redeem_code(page: Page, gate: &Gate, code: &str, extensions: &Extension
         let form = SignIn { page, texts, next: String::new(), error, is_token_invalid: false };
         return Ok(show_as(problem.status(), &form));
     };
-    let first_page = gate.api.take_page_of_code(code, &signed.grant.workspace).await?;
+    let first_page = api.take_page_of_code(code, &signed.grant.workspace).await?;
     let credential = Credential::Workspace(signed);
     let path = first_page.map_or_else(|| home::start_path(&credential.caller()), |first| first.below_console());
     let response = page.context.redirect(&path);
-    sign_in(&page, &gate.api, &credential, response).await
+    sign_in(&page, api, &credential, response).await
 }
 
 async fn sign_out(page: Page, State(api): State<Arc<Api>>) -> Result<Response, Problem> {

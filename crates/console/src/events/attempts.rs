@@ -226,7 +226,7 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
         _ => None,
     };
     let limits = &api.policy.limits;
-    let reach = api.store.log_reach(&at.workspace, &at.endpoint).await?;
+    let reach = api.log_reach(&at.workspace, &at.endpoint).await?;
     let expired_ms = api.clock.unix_ms().saturating_sub(millis(limits.log_age));
     Ok(show(&Attempts {
         texts,

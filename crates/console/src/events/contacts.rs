@@ -78,7 +78,7 @@ pub async fn complete(
     if !may_read(page) || rows.iter().all(|row| row.latest.contact.is_none()) {
         return Ok(());
     }
-    let kept = api.store.kept_payloads(&at.workspace, &at.endpoint, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
+    let kept = api.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
     let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
     for event in failed.iter().map(|found| &found.event).chain(&kept) {
         if let Some(contact) = event.contact {
@@ -98,7 +98,7 @@ fn may_read(page: &Page) -> bool {
 async fn locate(api: &Api, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {
     let deadline = api.clock.monotonic() + LOOKUP_TIME_MAX;
     let in_time = stream::iter(events).take_while(|_| future::ready(api.clock.monotonic() < deadline));
-    let find = async |event: EventId| api.store.locate_event(&at.workspace, &at.endpoint, &event).await;
+    let find = async |event: EventId| api.locate_event(&at.workspace, &at.endpoint, &event).await;
     let found: Vec<_> = in_time.map(find).buffered(CONCURRENT_READS).try_collect().await?;
     Ok(found.into_iter().flatten().collect())
 }

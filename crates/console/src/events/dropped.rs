@@ -13,7 +13,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
-use recadero_api::{Api, Problem, audit};
+use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::EventId;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::store::replays::ResendableEvent;
@@ -161,22 +161,11 @@ fn row(api: &Api, texts: &Texts, event: ResendableEvent, contacts: &HashMap<Even
 }
 
 async fn resend(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
-    let flash = match api.resend_dropped(&at.workspace, &at.endpoint, &[at.event]).await? {
-        0 => {
-            audit::describe_void();
-            Flash::failure(page.texts.dropped.gone)
-        }
-        resent => queued(page.texts, resent, endpoint.disabled.is_some()),
+    let texts = &page.texts.dropped;
+    let flash = match api.resend_if_dropped(&at).await? {
+        Some(endpoint) if endpoint.disabled.is_some() => Flash::warning((texts.queued_while_disabled)(1)),
+        Some(_) => Flash::success((texts.queued)(1)),
+        None => Flash::failure(texts.gone),
     };
     Ok(flash.redirect(&page, &format!("/workspaces/{}/endpoints/{}/dropped", at.workspace, at.endpoint)))
-}
-
-/// The message after events were added to the queue again.
-fn queued(texts: &Texts, events: u64, is_disabled: bool) -> Flash {
-    match is_disabled {
-        false => Flash::success((texts.dropped.queued)(events)),
-        true => Flash::warning((texts.dropped.queued_while_disabled)(events)),
-    }
 }

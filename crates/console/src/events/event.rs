@@ -183,7 +183,7 @@ fn received(texts: &Texts, event: &QueuedEvent, attempts: &[Attempt]) -> (Text, 
 /// The body as a file, byte for byte. It is an attachment, so that no browser shows it as a page. With `sequence`, it is
 /// the body of a batch that has only this event.
 async fn download_body(at: EventPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
-    let event = api.store.payload(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
+    let event = api.payload(&at).await?;
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         (header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment; filename=\"event.json\"")),
@@ -193,10 +193,8 @@ async fn download_body(at: EventPath, State(api): State<Arc<Api>>, params: Param
 }
 
 async fn resend(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
+    let endpoint = api.resend(&at).await?;
     let path = event_path(&at);
-    api.resend_event(&at.workspace, &at.endpoint, at.event).await?;
     let texts = &page.texts.event;
     let flash = match endpoint.disabled {
         None => Flash::success(texts.queued_again),

@@ -114,7 +114,7 @@ impl EventLog {
         let mut before = newest.map(|newest| newest.saturating_add(1));
         // The log is bounded, so the loop ends.
         loop {
-            let step = api.store.attempts(&at.workspace, &at.endpoint, before, PAGE_ROWS_MAX).await?;
+            let step = api.attempts(&at.workspace, &at.endpoint, &Filter::default(), before, PAGE_ROWS_MAX).await?;
             let is_last = step.len() < PAGE_ROWS_MAX;
             before = step.last().map(|attempt| attempt.number);
             attempts.extend(step.into_iter().map(|mut attempt| {

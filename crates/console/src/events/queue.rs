@@ -11,10 +11,8 @@ use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::EventId;
-use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::history::PastEvent;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
@@ -32,9 +30,6 @@ use crate::widgets::{event_names, list_page};
 
 /// Events per page.
 const PAGE_ROWS: usize = 50;
-
-/// How many parts of the history are searched for them. It also has the delivered events of the attempts log.
-const PARTS_MAX: usize = 20;
 
 #[derive(Template)]
 #[template(path = "console/queue.html")]
@@ -75,7 +70,7 @@ async fn queue(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params
     let tab = EndpointTab::find(&api, &page, &at, &endpoint, Tab::Queue).await?;
     let href = |cursor: &str| format!("{}/queue?{}", tab.path, url_query([("cursor", cursor)]));
     let seek = list_page::seek(&params, |text| text.parse().ok())?;
-    let events = waiting_events(&api, &at, &endpoint, &seek, PAGE_ROWS + 1).await?;
+    let events = api.waiting_events(&at, &endpoint, &seek, PAGE_ROWS + 1).await?;
     let Some(list) = ListPage::new(&seek, events, PAGE_ROWS, |event| event.seq.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
@@ -111,49 +106,4 @@ pub fn held(texts: &Texts, endpoint: &Endpoint) -> Option<Text> {
         (_, true) => Some(texts.queue.held_by_disabling),
         _ => None,
     }
-}
-
-/// Reads at most `limit` waiting events at a position, in the order of their numbers.
-async fn waiting_events(
-    api: &Api,
-    at: &EndpointPath,
-    endpoint: &Endpoint,
-    seek: &Seek<u64>,
-    limit: usize,
-) -> Result<Vec<PastEvent>, Problem> {
-    if endpoint.backlog_events == 0 {
-        return Ok(Vec::new());
-    }
-    match seek {
-        Seek::First => events_after(api, at, 0, limit).await,
-        Seek::After(seq) => events_after(api, at, *seq, limit).await,
-        Seek::Before(seq) => events_before(api, at, *seq, limit).await,
-    }
-}
-
-async fn events_after(api: &Api, at: &EndpointPath, seq: u64, limit: usize) -> Result<Vec<PastEvent>, Problem> {
-    let (mut events, mut after) = (Vec::new(), Some(seq));
-    for _ in 0..PARTS_MAX {
-        let Some(seq) = after.filter(|_| events.len() < limit) else { break };
-        let part = api.store.history(&at.workspace, &at.endpoint, seq, PAGE_ROWS_MAX).await?;
-        events.extend(part.events.into_iter().filter(|event| event.state == EventState::Waiting));
-        after = part.next;
-    }
-    events.truncate(limit);
-    Ok(events)
-}
-
-async fn events_before(api: &Api, at: &EndpointPath, seq: u64, limit: usize) -> Result<Vec<PastEvent>, Problem> {
-    let (mut events, mut end) = (Vec::new(), seq);
-    for _ in 0..PARTS_MAX {
-        if end <= 1 || events.len() >= limit {
-            break;
-        }
-        // A part has the events with this many numbers.
-        let after = end.saturating_sub(1 + PAGE_ROWS_MAX as u64);
-        let part = api.store.history(&at.workspace, &at.endpoint, after, PAGE_ROWS_MAX).await?.events.into_iter();
-        events.splice(0..0, part.filter(|event| event.seq < end && event.state == EventState::Waiting));
-        end = after + 1;
-    }
-    Ok(events.split_off(events.len().saturating_sub(limit)))
 }

@@ -45,7 +45,7 @@ pub async fn retries(
     if endpoint.paused || endpoint.disabled.is_some() || endpoint.backlog_events == 0 {
         return Ok(Retries::default());
     }
-    let mut retrying = api.store.retrying(workspace, &endpoint.id, LANES_SHOWN_MAX + 1).await?;
+    let mut retrying = api.retrying(workspace, &endpoint.id, LANES_SHOWN_MAX + 1).await?;
     let count = retrying.len();
     retrying.truncate(LANES_SHOWN_MAX);
     // Lanes of an earlier generation may be among them, so there can be more than the endpoint has now.

@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use crate::access::session::Session;
+use recadero_api::console_session::Session;
 
 pub const COOKIE: &str = "recadero_flash";
 

@@ -6,7 +6,8 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use recadero_api::{Api, Caller, Problem};
+use recadero_api::console_session::Session;
+use recadero_api::{Api, Caller, Problem, WorkspaceState};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::text::{escape_invisible, is_invisible};
 use recadero_core::wording::Locale;
@@ -15,7 +16,6 @@ use super::assets;
 use super::flash::{self, Flash};
 use super::request_context::RequestContext;
 use crate::access::form;
-use crate::access::session::Session;
 use crate::texts::Texts;
 
 /// What the templates know as `page`.
@@ -57,13 +57,11 @@ impl Page {
 
     /// The page as one of a workspace.
     pub async fn in_workspace(mut self, api: &Api, id: &WorkspaceId) -> Result<Self, Problem> {
-        let record = api.store.workspace(id).await?;
-        let has_webhooks = api.policy.plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str()));
-        let record = record.unwrap_or_default();
+        let WorkspaceState { record, is_entitled, .. } = api.workspace(id).await?;
         self.workspace = Some(WorkspaceName {
             name: if record.name.is_empty() { id.to_string() } else { record.name },
-            plan: if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan },
-            has_webhooks,
+            plan: record.plan,
+            has_webhooks: is_entitled,
             id: id.clone(),
         });
         Ok(self)

@@ -8,6 +8,7 @@ use axum::http::Uri;
 use axum::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
+use recadero_api::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Api, Caller, ConsoleOptions, Problem};
 use recadero_core::decide::input::typed;
@@ -18,7 +19,6 @@ use super::accept_language::preferred_locale;
 use super::flash::{self, Flash};
 use crate::CONSOLE_PATH;
 use crate::access::customer_view;
-use crate::access::session::{Credential, NewSession, Session};
 
 /// The session's cookie. Over https it has another name, see [`RequestContext::cookie_name`].
 pub const SESSION: &str = "recadero_session";

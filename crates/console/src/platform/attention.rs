@@ -13,6 +13,7 @@ use axum::extract::State as Shared;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, stream};
+use recadero_api::attempts::Filter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::{Api, Problem};
@@ -118,9 +119,8 @@ async fn needs_attention(
 ) -> Result<Response, Problem> {
     let (texts, selection) = (page.texts, Selection::of(&params));
     let path = format!("{}/trouble", page.base());
-    let overview = api.store.overview(LIST_MAX).await?;
-    let omissions = Omissions::new(&api.telemetry, "search");
-    omissions.include(overview.is_incomplete);
+    let omissions = api.omissions();
+    let overview = api.overview(LIST_MAX, &omissions).await?;
     let mut disabled = api.readable_endpoints(&overview.disabled, &omissions).await;
     disabled.retain(|(_, endpoint)| endpoint.disabled.is_some());
     let mut failing = api.readable_endpoints(&overview.suspect, &omissions).await;
@@ -261,7 +261,7 @@ async fn failing_since(
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
 ) -> Result<Option<(Text, Timestamp)>, Problem> {
-    let attempts = api.store.attempts(workspace, &endpoint.id, None, ATTEMPTS_MAX).await?;
+    let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS_MAX).await?;
     let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
     let is_older = attempts.len() == ATTEMPTS_MAX && !attempts.iter().any(|attempt| is_delivered(&attempt));
     let label = if is_older { texts.attention.failing_since_before } else { texts.attention.failing_since };

@@ -59,7 +59,7 @@ async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response
     let texts = page.texts;
     let receivers = demo.receivers();
     let ids: Vec<_> = receivers.iter().map(|receiver| receiver.endpoint.clone()).collect();
-    let endpoints = api.store.endpoints_among(&workspace, &ids).await?;
+    let endpoints = api.endpoints_among(&workspace, &ids).await?;
     let mut rows = Vec::new();
     for receiver in receivers {
         // The user may have deleted the endpoint.
@@ -73,7 +73,7 @@ async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response
             receiver,
         });
     }
-    let (used, rule) = (api.store.quota(&workspace).await?.used, api.policy.quota);
+    let (used, rule) = (api.quota(&workspace).await?.used, api.policy.quota);
     Ok(show(&DemoPage {
         breadcrumbs: vec![Breadcrumb::current(texts.demo.title)],
         texts,

@@ -63,8 +63,9 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let rows: Vec<_> = messages.into_iter().take(PAGE_ROWS).map(RejectedView::from).collect();
     let mut workspaces = BTreeMap::new();
     for id in rows.iter().filter_map(|row| WorkspaceId::parse(row.workspace.as_deref()?)) {
-        if let Some(record) = api.store.workspace(&id).await? {
-            workspaces.insert(id.to_string(), WorkspaceLink::new(&page, &id, &record));
+        let state = api.workspace(&id).await?;
+        if state.is_set {
+            workspaces.insert(id.to_string(), WorkspaceLink::new(&page, &id, &state.record));
         }
     }
     let breadcrumbs = vec![Breadcrumb::current(texts.rejected.title)];

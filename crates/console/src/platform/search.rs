@@ -18,7 +18,6 @@ use recadero_api::{Api, Problem};
 use recadero_core::decide::batch::BatchId;
 use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::decide::search_text::SearchText;
-use recadero_core::store::StoreError;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::search::{Found, Search};
@@ -88,19 +87,19 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
     let query = params.get("query").unwrap_or_default().trim().to_owned();
     let (texts, after) = (page.texts, params.get("after").and_then(WorkspaceId::parse));
-    let omissions = Omissions::new(&api.telemetry, "search");
+    let omissions = api.omissions();
     // Any word can be the id of a workspace whose partition fails.
     if let Some(id) = WorkspaceId::parse(&query)
-        && omissions.unless_failed(exists(&api, &id).await, || StorePart::Workspace(id.clone())) == Some(true)
+        && let Some(Some(_)) =
+            omissions.unless_failed(api.find_workspace(&id).await, || StorePart::Workspace(id.clone()))
     {
         return Ok(page.context.redirect(&format!("/workspaces/{id}")));
     }
     let is_first_step = after.is_none();
     let found = match SearchText::new(&query) {
-        Some(text) => api.store.search(&Search { after, ..Search::new(text, RESULTS_MAX) }).await?,
+        Some(text) => api.search(&Search { after, ..Search::new(text, RESULTS_MAX) }, &omissions).await?,
         None => Found::default(),
     };
-    omissions.include(found.is_incomplete);
     let LogResults { mut webhooks, searched } =
         if is_first_step { find_event(&api, texts, &query, &omissions).await? } else { LogResults::default() };
     let endpoints = api.readable_endpoints(&found.endpoints, &omissions).await;
@@ -143,16 +142,11 @@ async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Param
     }))
 }
 
-/// Whether a workspace was set or has endpoints.
-async fn exists(api: &Api, workspace: &WorkspaceId) -> Result<bool, StoreError> {
-    Ok(api.store.workspace(workspace).await?.is_some() || !api.store.routing(workspace).await?.routes.is_empty())
-}
-
 /// The pages of an event at each webhook that has a record of it.
 async fn find_event(api: &Api, texts: &Texts, query: &str, omissions: &Omissions) -> Result<LogResults, Problem> {
     let mut found = LogResults::default();
     let Some(event) = EventId::parse(query) else { return Ok(found) };
-    for workspace in omissions.take(api.store.find_readable_event(&event).await?).into_iter().take(WORKSPACES_MAX) {
+    for workspace in api.workspaces_of_event(&event, omissions).await?.into_iter().take(WORKSPACES_MAX) {
         let LogResults { webhooks, searched } = search_logs(api, texts, &workspace, query, omissions).await;
         found.webhooks.extend(webhooks);
         found.searched = found.searched.or(searched);
@@ -165,14 +159,13 @@ async fn path_within_workspace(api: &Api, query: &str, omissions: &Omissions) ->
     let (workspace, id) = query.split_once(' ')?;
     let workspace = WorkspaceId::parse(workspace)?;
     let query = url_query([("query", id.trim())]);
-    let record =
-        omissions.unless_failed(api.store.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
-    record.map(|_| format!("/workspaces/{workspace}?{query}"))
+    let state = omissions.unless_failed(api.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
+    state.is_set.then(|| format!("/workspaces/{workspace}?{query}"))
 }
 
 /// Searches the logs of a workspace for the id of an event or a contact.
 pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str) -> LogResults {
-    let omissions = Omissions::new(&api.telemetry, "search");
+    let omissions = api.omissions();
     let mut results = search_logs(api, texts, workspace, id, &omissions).await;
     if omissions.is_incomplete() {
         results.searched = Some(texts.search.is_incomplete.to_owned());
@@ -181,12 +174,10 @@ pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id:
 }
 
 async fn search_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str, omissions: &Omissions) -> LogResults {
-    let routing =
-        omissions.unless_failed(api.store.routing(workspace).await, || StorePart::Workspace(workspace.clone()));
-    let Some(routing) = routing else { return LogResults::default() };
-    let count = routing.routes.len();
-    let routes = routing.routes.iter().take(ENDPOINTS_MAX);
-    let wanted: Vec<_> = routes.map(|route| (workspace.clone(), route.endpoint.clone())).collect();
+    let ids = omissions.unless_failed(api.endpoint_ids(workspace).await, || StorePart::Workspace(workspace.clone()));
+    let Some(ids) = ids else { return LogResults::default() };
+    let count = ids.len();
+    let wanted: Vec<_> = ids.into_iter().take(ENDPOINTS_MAX).map(|id| (workspace.clone(), id)).collect();
     let find = async |(_, endpoint): (WorkspaceId, Endpoint)| {
         // The log has the cause of a problem.
         let page = find_in_log(api, workspace, &endpoint, id).await.inspect_err(|_| omissions.include(true)).ok()??;

@@ -33,8 +33,8 @@ impl WorkspaceLink {
     }
 }
 
-/// The record of a workspace. It is empty if it was never set or cannot be read.
+/// The record of a workspace. It is empty if it cannot be read.
 pub async fn readable_record(api: &Api, id: &WorkspaceId, omissions: &Omissions) -> Workspace {
-    let record = omissions.unless_failed(api.store.workspace(id).await, || StorePart::Workspace(id.clone()));
-    record.flatten().unwrap_or_default()
+    let state = omissions.unless_failed(api.workspace(id).await, || StorePart::Workspace(id.clone()));
+    state.map(|state| state.record).unwrap_or_default()
 }

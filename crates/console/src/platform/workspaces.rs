@@ -1,6 +1,5 @@
 //! All workspaces, for administrators.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use askama::Template;
@@ -12,13 +11,10 @@ use futures_util::{StreamExt, stream};
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Api, Problem, WorkspaceState};
 use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::search_text::SearchText;
 use recadero_core::store::StoreError;
-use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::search::Search;
-use recadero_core::store::seek::Seek;
+use recadero_core::store::damage::StorePart;
 
 use super::workspace_link::WorkspaceLink;
 use crate::frame::flash::Flash;
@@ -71,8 +67,8 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let href =
         |cursor: &str| format!("{}/workspaces?{}", page.base(), url_query([("query", &*query), ("cursor", cursor)]));
     let seek = list_page::seek(&params, WorkspaceId::parse)?;
-    let omissions = Omissions::new(&api.telemetry, "search");
-    let ids = matching(&api, seek.as_ref(), query.trim(), &omissions).await?;
+    let omissions = api.omissions();
+    let ids = api.matching_workspaces(seek.as_ref(), query.trim(), PAGE_ROWS + 1, &omissions).await?;
     let Some(list) = ListPage::new(&seek, ids, PAGE_ROWS, ToString::to_string) else {
         return Ok(page.context.redirect_back(&href("")));
     };
@@ -111,33 +107,9 @@ async fn revoke(
     Ok(Flash::success((page.texts.workspaces.revoked)(workspace.as_str())).redirect(&page, "/workspaces"))
 }
 
-/// The workspaces of a page, and one more. Names and addresses are matched in one step of a search, ids in all workspaces.
-async fn matching(
-    api: &Api,
-    seek: Seek<&WorkspaceId>,
-    query: &str,
-    omissions: &Omissions,
-) -> Result<Vec<WorkspaceId>, Problem> {
-    let Some(text) = SearchText::new(query) else {
-        return Ok(omissions.take(api.store.readable_workspaces(seek, None, PAGE_ROWS + 1).await?));
-    };
-    let found = api.store.search(&Search { has_endpoints: false, ..Search::new(text, usize::MAX) }).await?;
-    omissions.include(found.is_incomplete);
-    let mut ids = BTreeSet::from_iter(found.workspaces);
-    if found.next.is_some() {
-        ids.extend(omissions.take(api.store.readable_workspaces(seek, Some(query), PAGE_ROWS + 1).await?));
-    }
-    Ok(seek.select(ids.iter(), PAGE_ROWS + 1, Ord::cmp).into_iter().cloned().collect())
-}
-
 async fn row(api: &Api, page: &Page, id: &WorkspaceId) -> Result<Row, StoreError> {
-    let record = api.store.workspace(id).await?;
-    // The routing table lists the endpoints, so they need not be read to count them.
-    let endpoints = api.store.routing(id).await?.routes.len();
-    let is_entitled = api.policy.plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str()));
-    let is_set = record.is_some();
-    let record = record.unwrap_or_default();
+    let WorkspaceState { record, is_set, is_entitled } = api.workspace(id).await?;
+    let endpoints = api.endpoint_ids(id).await?.len();
     let link = WorkspaceLink::new(page, id, &record);
-    let plan = if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan };
-    Ok(Row { link, plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
+    Ok(Row { link, plan: record.plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
 }

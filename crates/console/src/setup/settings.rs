@@ -74,7 +74,7 @@ async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> 
     let page = page.in_workspace(&api, &at.workspace).await?;
     let rate = match endpoint.config.rate {
         Some(rate) => Some(rate),
-        None => api.store.workspace(&at.workspace).await?.and_then(|workspace| workspace.rate),
+        None => api.workspace(&at.workspace).await?.record.rate,
     };
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();
     Ok(show(&SettingsPage {

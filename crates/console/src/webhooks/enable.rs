@@ -10,6 +10,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use recadero_api::attempts::Filter;
 use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
@@ -148,7 +149,8 @@ async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> R
         let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
         if let Some(last) = endpoint.last_attempt.filter(is_new) {
             // Other attempts may have followed the first one since the last poll.
-            let earlier = api.store.attempts(&at.workspace, &at.endpoint, Some(last.number), PAGE_ROWS_MAX).await?;
+            let earlier =
+                api.attempts(&at.workspace, &at.endpoint, &Filter::default(), Some(last.number), PAGE_ROWS_MAX).await?;
             let counts = |it: &Attempt| is_new(it) && !it.is_test() && !it.row.outcome.is_skip() && !it.row.is_split();
             if let Some(first) = std::iter::once(last).chain(earlier).rfind(counts) {
                 return Ok(FirstEvent::Attempted(Box::new(first.row)));

@@ -108,7 +108,7 @@ async fn list(
     let selection = Selection::of(&params);
     let path = format!("{}/workspaces/{workspace}", page.base());
     let href = |sort, cursor: &str| format!("{path}?{}", selection.to_query(sort, cursor));
-    let total = api.store.routing(&workspace).await?.routes.len();
+    let total = api.endpoint_ids(&workspace).await?.len();
     let (endpoints, matches) = selection.read(&api, &workspace, &seek, PAGE_ROWS + 1, total).await?;
     let Some(list) = ListPage::new(&seek, endpoints, PAGE_ROWS, |(position, _)| position.to_text()) else {
         return Ok(page.context.redirect_back(&href(selection.sort, "")));

@@ -8,7 +8,6 @@ use std::cmp::Reverse;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::failures::recent_failures;
 use recadero_core::store::records::Endpoint;
 
 use crate::frame::page::Page;
@@ -28,10 +27,10 @@ pub async fn describe(
     at_ms: u64,
     (own, total): (u32, u32),
 ) -> Result<String, Problem> {
-    let routes = api.store.routing(workspace).await?.routes.into_iter();
-    let others = routes.map(|route| route.endpoint).filter(|other| *other != endpoint.id).take(ENDPOINTS_MAX);
+    let ids = api.endpoint_ids(workspace).await?;
+    let others = ids.into_iter().filter(|other| *other != endpoint.id).take(ENDPOINTS_MAX);
     let count = async |other: EndpointId| {
-        let failures = recent_failures(&*api.store, &api.policy, workspace, &other, at_ms).await?;
+        let failures = api.recent_failures(workspace, &other, at_ms).await?;
         Ok::<_, Problem>((other, u32::try_from(failures.len()).unwrap_or(total)))
     };
     let others: Vec<_> = others.collect();
@@ -39,7 +38,7 @@ pub async fn describe(
     counts.retain(|(_, count)| *count > 0);
     counts.sort_by_key(|(_, count)| Reverse(*count));
     let ids: Vec<_> = counts.iter().map(|(id, _)| id.clone()).collect();
-    let endpoints = if ids.is_empty() { Vec::new() } else { api.store.endpoints_among(workspace, &ids).await? };
+    let endpoints = api.endpoints_among(workspace, &ids).await?;
     let texts = &page.texts.quota;
     let name = WebhookName::of(&endpoint.config);
     let mut shares = vec![format!("{} {own}", texts.this_webhook)];

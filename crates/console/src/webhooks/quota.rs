@@ -60,7 +60,7 @@ impl Quota {
         if endpoint.disabled.is_some() || endpoint.paused {
             return Ok(None);
         }
-        let mut quota = api.store.quota(workspace).await?;
+        let mut quota = api.quota(workspace).await?;
         if api.policy.quota.scope == QuotaScope::Endpoint {
             quota.by_endpoint.retain(|(id, _)| *id == endpoint.id);
             quota.used = quota.by_endpoint.iter().map(|(_, count)| count).sum();
@@ -75,7 +75,7 @@ impl Quota {
         if api.policy.quota.scope == QuotaScope::Endpoint {
             return Ok(None);
         }
-        let quota = api.store.quota(workspace).await?;
+        let quota = api.quota(workspace).await?;
         Self::new(api, page, workspace, quota, None).await
     }
 
@@ -116,7 +116,7 @@ async fn shares(
 ) -> Result<Vec<Share>, Problem> {
     let is_current = |id: &EndpointId| current.is_some_and(|current| current.id == *id);
     let others: Vec<_> = counts.iter().map(|(id, _)| id.clone()).filter(|id| !is_current(id)).collect();
-    let others = if others.is_empty() { Vec::new() } else { api.store.endpoints_among(workspace, &others).await? };
+    let others = api.endpoints_among(workspace, &others).await?;
     let current_name = current.map(|current| WebhookName::of(&current.config));
     let share = |(id, count): (EndpointId, u32)| {
         if is_current(&id) {

@@ -57,10 +57,7 @@ impl State {
         let state = Self::of(endpoint);
         // The last attempt says nothing about the other lanes.
         let has_other_lanes = endpoint.config.lanes > 1 && endpoint.backlog_events > 0;
-        if state == Self::Healthy
-            && has_other_lanes
-            && !api.store.retrying(workspace, &endpoint.id, 1).await?.is_empty()
-        {
+        if state == Self::Healthy && has_other_lanes && !api.retrying(workspace, &endpoint.id, 1).await?.is_empty() {
             return Ok(Self::Retrying);
         }
         let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.missed() > 0;

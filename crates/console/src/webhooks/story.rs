@@ -2,12 +2,13 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::audit_log::AuditFilter;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::audit::{AuditAction, AuditEntry};
 use recadero_core::decide::ids::{EventId, WorkspaceId};
 use recadero_core::decide::notice::DisableReason;
 use recadero_core::decide::policy::QuotaScope;
-use recadero_core::failures::{Explanation, count_causes, recent_failures};
+use recadero_core::failures::{Explanation, count_causes};
 use recadero_core::store::records::{Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
 
@@ -218,7 +219,7 @@ impl ExceededQuota {
         at_ms: u64,
     ) -> Result<Self, Problem> {
         let (texts, rule) = (&page.texts.overview, api.policy.quota);
-        let failures = recent_failures(&*api.store, &api.policy, workspace, &endpoint.id, at_ms).await?;
+        let failures = api.recent_failures(workspace, &endpoint.id, at_ms).await?;
         let total = rule.limit + 1;
         // Attempts that overlap are in the log, but count only once.
         let own = u32::try_from(failures.len()).unwrap_or(total).min(total);
@@ -243,11 +244,11 @@ async fn held_event(
     endpoint: &Endpoint,
     at_ms: u64,
 ) -> Result<Option<EventId>, Problem> {
-    let failures = recent_failures(&*api.store, &api.policy, workspace, &endpoint.id, at_ms).await?;
+    let failures = api.recent_failures(workspace, &endpoint.id, at_ms).await?;
     // Other lanes may have failed in the same millisecond, at an earlier attempt.
     let last = failures.into_iter().max_by_key(|failure| (failure.at_ms, failure.row.attempt));
     let Some(event) = last.map(|failure| failure.row.event_id) else { return Ok(None) };
-    let located = api.store.locate_event(workspace, &endpoint.id, &event).await?;
+    let located = api.locate_event(workspace, &endpoint.id, &event).await?;
     Ok(located.and_then(|located| located.place).map(|_| event))
 }
 
@@ -258,7 +259,7 @@ async fn disabled_by(
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
 ) -> Result<Option<String>, Problem> {
-    let rows = api.store.audit_log(Some(workspace), Seek::First, AUDIT_ENTRIES).await?;
+    let rows = api.audit_log(Some(workspace), &AuditFilter::default(), Seek::First, AUDIT_ENTRIES).await?;
     let mut entries = rows.into_iter().map(|row| row.entry);
     let entry = entries
         .find(|entry| entry.action == AuditAction::EndpointDisabled && entry.endpoint.as_ref() == Some(&endpoint.id));

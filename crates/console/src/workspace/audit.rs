@@ -157,7 +157,7 @@ async fn webhook_names(
     rows: &[AuditRow],
 ) -> Result<BTreeMap<EndpointId, WebhookName>, Problem> {
     let ids: BTreeSet<_> = rows.iter().filter_map(|row| row.entry.endpoint.clone()).collect();
-    let endpoints = api.store.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
+    let endpoints = api.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
     Ok(endpoints.into_iter().map(|endpoint| (endpoint.id, WebhookName::of(&endpoint.config))).collect())
 }
 

@@ -104,7 +104,7 @@ fn notices_path(workspace: &WorkspaceId) -> String {
 
 async fn show(page: Page, api: &Api, workspace: &WorkspaceId, change: Change) -> Result<Response, Problem> {
     let urls = api.notice_urls(workspace).await?;
-    let addresses = api.store.workspace(workspace).await?.map(|record| record.notify).unwrap_or_default();
+    let addresses = api.workspace(workspace).await?.record.notify;
     let page = page.in_workspace(api, workspace).await?;
     let texts = page.texts;
     let form = |channel: Channel| {

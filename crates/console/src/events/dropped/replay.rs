@@ -97,7 +97,7 @@ pub struct Progress {
 impl Progress {
     /// The progress of the last replay. `None` if it ended some time ago.
     pub async fn find(api: &Api, page: &Page, at: &EndpointPath) -> Result<Option<Self>, Problem> {
-        let last = api.store.replay(&at.workspace, &at.endpoint).await?;
+        let last = api.find_replay(&at.workspace, &at.endpoint).await?;
         let is_recent = |replay: &Replay| api.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
         let shown = last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay));
         Ok(shown.map(|Replay { state, resent, matched, .. }| {
@@ -124,8 +124,7 @@ async fn replay(
     State(api): State<Arc<Api>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    api.require_plan(&at.workspace).await?;
+    let endpoint = api.entitled_endpoint(&at.workspace, &at.endpoint).await?;
     let (texts, values) = (page.texts, ReplayForm::of(&form));
     let refuse = async |page, field: &str, error| {
         audit::describe_void();

@@ -9,7 +9,6 @@ use recadero_api::attempts::Filter;
 use recadero_api::path::EventPath;
 use recadero_api::{Api, Problem};
 use recadero_core::decide::ids::{EndpointId, EventType};
-use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::records::Endpoint;
 
 use crate::events::attempt_summary::AttemptSummary;
@@ -34,9 +33,8 @@ pub struct Delivery {
 
 /// Finds the event in the logs of other webhooks.
 pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType) -> Result<Elsewhere, Problem> {
-    let routes = api.store.routing(&at.workspace).await?.routes.into_iter();
-    let others = routes.filter(|route| route.endpoint != at.endpoint && is_subscribed(&route.events, event_type));
-    let mut others: Vec<EndpointId> = others.map(|route| route.endpoint).collect();
+    let mut others = api.subscribers(&at.workspace, event_type).await?;
+    others.retain(|other| *other != at.endpoint);
     let count = others.len();
     others.truncate(ENDPOINTS_MAX);
     let filter = Filter { event_id: Some(at.event.as_str()), ..Filter::default() };
@@ -53,7 +51,7 @@ pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType
         Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
     };
     let mut deliveries: Vec<_> =
-        api.store.endpoints_among(&at.workspace, &ids).await?.into_iter().filter_map(delivery).collect();
+        api.endpoints_among(&at.workspace, &ids).await?.into_iter().filter_map(delivery).collect();
     deliveries.sort_by_key(|delivery| delivery.webhook.text());
     let searched = (count > ENDPOINTS_MAX).then(|| (page.texts.event.elsewhere_searched)(ENDPOINTS_MAX, count));
     Ok(Elsewhere { deliveries, searched })

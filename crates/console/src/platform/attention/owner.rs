@@ -5,8 +5,7 @@ use std::time::Duration;
 use recadero_api::{Api, Problem};
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::notice::{Channel, DisableReason};
-use recadero_core::store::notice_status;
+use recadero_core::decide::notice::DisableReason;
 use recadero_core::store::records::Endpoint;
 
 use crate::texts::Texts;
@@ -26,10 +25,8 @@ pub async fn notices(
         return Ok(Vec::new());
     };
     let is_recent = api.now_ms().saturating_sub(disabled.at_ms) < millis(WAITING_MAX);
-    let urls = api.store.notice_urls(workspace).await?;
     let mut notices = Vec::new();
-    for channel in [Channel::Mail].into_iter().chain(urls.into_keys()) {
-        let status = notice_status::find(&*api.store, &endpoint.id, endpoint.enable_epoch, channel).await?;
+    for (channel, status) in api.disabling_notices(workspace, endpoint).await? {
         if status.is_some() || is_recent {
             notices.push((texts.attention.notice)(channel, status));
         }

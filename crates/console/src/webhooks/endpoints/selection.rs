@@ -179,7 +179,7 @@ impl Selection {
                 let seek = seek.as_ref().try_map(|position| Some((position.value, position.id.clone())));
                 api.endpoints_at(workspace, &seek.unwrap_or(Seek::First), limit).await?
             }
-            false => api.store.endpoints(workspace).await?,
+            false => api.endpoints(workspace).await?,
         };
         let endpoints = endpoints.into_iter().filter(|endpoint| self.matches_text(endpoint));
         let selected: Vec<_> =

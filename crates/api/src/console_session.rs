@@ -1,5 +1,5 @@
-//! Sessions: a signed cookie that contains the access rights, and a record in the store that the cookie needs to be
-//! valid.
+//! The console's sessions: a signed cookie that contains the access rights, and a record in the store that the cookie
+//! needs to be valid.
 //!
 //! - The cookie is signed with the key of the token that was used to sign in. Removing that admin token or token key
 //!   ends the session.
@@ -17,14 +17,13 @@ use std::time::Duration;
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use recadero_api::signing_keys::{KeyIndex, Purpose};
-use recadero_api::tokens::SignedGrant;
-use recadero_api::{Api, Caller, Code, Grant, Problem, ProblemReason};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::sha256::HmacKey;
 use recadero_core::store::ephemeral::EphemeralKey;
 
-use crate::frame::problem;
+use crate::signing_keys::{KeyIndex, Purpose};
+use crate::tokens::SignedGrant;
+use crate::{Api, Caller, Code, Grant, Problem, ProblemReason};
 
 const SESSION_LIFETIME_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 
@@ -44,6 +43,9 @@ const WORKSPACE: Purpose = Purpose(b"recadero console session of a workspace, fi
 
 /// Separates the MACs of forms and messages from all other uses of the cookie's value.
 const FORM_DOMAIN: &[u8] = b"recadero console form, first form\0";
+
+/// How long a page that is shown once can be opened.
+const SINGLE_VIEW_LIFETIME: Duration = Duration::from_secs(5 * 60);
 
 const ID_BYTES: usize = 16;
 
@@ -106,6 +108,22 @@ impl Session {
     pub async fn end(&self, api: &Api) -> Result<(), Problem> {
         api.store.get_and_delete(&self.record).await?;
         Ok(())
+    }
+
+    /// Lets this session see the secret of the new endpoint at a path once.
+    pub async fn allow_single_view(&self, api: &Api, path: &str) -> Result<(), Problem> {
+        api.store.put_if_absent(&self.single_view(path), "unopened", SINGLE_VIEW_LIFETIME).await?;
+        Ok(())
+    }
+
+    /// Uses up the view that [`Self::allow_single_view`] has allowed. Returns whether there was one.
+    pub async fn take_single_view(&self, api: &Api, path: &str) -> Result<bool, Problem> {
+        Ok(api.store.get_and_delete(&self.single_view(path)).await?.is_some())
+    }
+
+    /// The key has a MAC of the session, so other sessions do not find it.
+    fn single_view(&self, path: &str) -> EphemeralKey {
+        EphemeralKey::of(&["console new endpoint", &self.mac(path.as_bytes())])
     }
 
     /// The token that proves that a form comes from a page of this session.
@@ -177,7 +195,8 @@ impl NewSession {
                 return Ok(Self { cookie: credential.sign(api, &claims.to_bytes()), lifetime });
             }
         }
-        Err(problem::new(Code::Overloaded, ProblemReason::TooManySignIns))
+        Err(Problem::new(Code::Overloaded, "too many sign-ins at once; try again")
+            .with_reason(ProblemReason::TooManySignIns))
     }
 }
 

@@ -1,0 +1,74 @@
+//! The queries of administrators, which cover all workspaces. They pass over the parts of the store that fail, and add
+//! these to the caller's [`Omissions`].
+
+use std::collections::BTreeSet;
+
+use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::decide::search_text::SearchText;
+use recadero_core::store::damage::Omissions;
+use recadero_core::store::overview::Overview;
+use recadero_core::store::search::{Found, Search};
+use recadero_core::store::seek::Seek;
+
+use crate::{Api, Problem};
+
+impl Api {
+    /// Begins a query that passes over the parts that fail.
+    pub fn omissions(&self) -> Omissions {
+        Omissions::new(&self.telemetry, "search")
+    }
+
+    /// The totals, and at most `limit` endpoints of each kind that needs attention.
+    pub async fn overview(&self, limit: usize, omissions: &Omissions) -> Result<Overview, Problem> {
+        let overview = self.store.overview(limit).await?;
+        omissions.include(overview.is_incomplete);
+        Ok(overview)
+    }
+
+    /// One step of a search for workspaces and endpoints.
+    pub async fn search(&self, search: &Search, omissions: &Omissions) -> Result<Found, Problem> {
+        let found = self.store.search(search).await?;
+        omissions.include(found.is_incomplete);
+        Ok(found)
+    }
+
+    /// The workspaces that have a record of an event.
+    pub async fn workspaces_of_event(
+        &self,
+        event: &EventId,
+        omissions: &Omissions,
+    ) -> Result<Vec<WorkspaceId>, Problem> {
+        Ok(omissions.take(self.store.find_readable_event(event).await?))
+    }
+
+    /// At most `limit` workspaces at a position. With a query, only those whose id contains it.
+    pub(crate) async fn workspace_ids(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: Option<&str>,
+        limit: usize,
+        omissions: &Omissions,
+    ) -> Result<Vec<WorkspaceId>, Problem> {
+        Ok(omissions.take(self.store.readable_workspaces(seek, query, limit).await?))
+    }
+
+    /// At most `limit` workspaces at a position. Names and addresses are matched in one step of a search, ids in all
+    /// workspaces.
+    pub async fn matching_workspaces(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: &str,
+        limit: usize,
+        omissions: &Omissions,
+    ) -> Result<Vec<WorkspaceId>, Problem> {
+        let Some(text) = SearchText::new(query) else {
+            return self.workspace_ids(seek, None, limit, omissions).await;
+        };
+        let found = self.search(&Search { has_endpoints: false, ..Search::new(text, usize::MAX) }, omissions).await?;
+        let mut ids = BTreeSet::from_iter(found.workspaces);
+        if found.next.is_some() {
+            ids.extend(self.workspace_ids(seek, Some(query), limit, omissions).await?);
+        }
+        Ok(seek.select(ids.iter(), limit, Ord::cmp).into_iter().cloned().collect())
+    }
+}

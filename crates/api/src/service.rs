@@ -1,0 +1,102 @@
+//! The service layer, which the API's handlers and the console's pages both call.
+//!
+//! The operations and queries are methods of [`Service`], in the file of their resource. Only the settings that pages
+//! show are public, so the console cannot reach the store, the sender, the broker or a key.
+
+use std::sync::Arc;
+
+use recadero_core::clock::Clock;
+use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::policy::Policy;
+use recadero_core::keyed_permits::KeyedPermits;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::publisher::Publisher;
+use recadero_core::rate_limiter::RateLimiter;
+use recadero_core::rejects::RejectedMessages;
+use recadero_core::store::Store;
+use recadero_core::webhook::Sender;
+use recadero_core::webhook::guard::Guard;
+use url::Url;
+
+use crate::admit::Admission;
+use crate::auth_rate_limiter::AuthRateLimiter;
+use crate::demo::Demo;
+use crate::endpoints::SWITCHES;
+use crate::library::Api;
+use crate::publish::PublishLimiter;
+use crate::sample::{TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX};
+use crate::{AdminTokens, ConsoleOptions, WorkspaceTokens};
+
+/// The operations and queries of one public port, with its limits.
+///
+/// Other crates cannot reach the store:
+///
+/// ```compile_fail,E0616
+/// fn page(service: &recadero_api::Service) {
+///     let _ = &service.store;
+/// }
+/// ```
+#[allow(missing_docs, reason = "the fields of `Api` describe them")]
+pub struct Service {
+    pub policy: Policy,
+    pub event_types: EventTypes,
+    pub guard: Guard,
+    pub public_url: Option<Url>,
+    pub console: Arc<ConsoleOptions>,
+    pub demo: Option<Arc<dyn Demo>>,
+    pub clock: Clock,
+    pub(crate) store: Arc<dyn Store>,
+    pub(crate) sender: Arc<dyn Sender>,
+    pub(crate) publisher: Arc<dyn Publisher>,
+    pub(crate) rejected_messages: Arc<dyn RejectedMessages>,
+    pub(crate) exchange: String,
+    pub(crate) event_bytes_max: usize,
+    pub(crate) admin_tokens: AdminTokens,
+    pub(crate) tokens: WorkspaceTokens,
+    pub(crate) telemetry: Telemetry,
+    pub(crate) limiters: Limiters,
+}
+
+/// What the clients of a service have used of its limits. The API and the console share them.
+pub(crate) struct Limiters {
+    pub admission: Arc<Admission>,
+    pub invalid_tokens: AuthRateLimiter,
+    pub published: PublishLimiter,
+    /// How often endpoints were enabled and disabled.
+    pub switches: RateLimiter<WorkspaceId>,
+    /// Test events, test notices and challenges that are in progress.
+    pub tests: KeyedPermits<WorkspaceId>,
+}
+
+impl Service {
+    /// A service on these parts, whose limits are unused.
+    pub fn new(api: &Api) -> Self {
+        let api = api.clone();
+        Self {
+            policy: api.policy,
+            event_types: api.event_types,
+            guard: api.guard,
+            public_url: api.public_url,
+            console: api.console,
+            demo: api.demo,
+            clock: api.clock,
+            store: api.store,
+            sender: api.sender,
+            publisher: api.publisher,
+            rejected_messages: api.rejected_messages,
+            exchange: api.exchange,
+            event_bytes_max: api.event_bytes_max,
+            admin_tokens: api.admin_tokens,
+            tokens: api.tokens,
+            telemetry: api.telemetry,
+            limiters: Limiters {
+                admission: Admission::new(api.event_bytes_max),
+                invalid_tokens: AuthRateLimiter::default(),
+                published: PublishLimiter::default(),
+                switches: RateLimiter::new(SWITCHES),
+                tests: KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX),
+            },
+        }
+    }
+}
