@@ -9,6 +9,7 @@
 
 mod rooms;
 
+use std::collections::HashSet;
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -120,6 +121,39 @@ fn impurity_is_found() {
     }
     let right = "//! Not redis.\nuse std::time::Duration;\nlet redistribute = 1; // not tokio";
     assert!(impure(&File::new("src/a.rs", right)).is_empty());
+}
+
+// The compiler reports no unused text, because the catalogue is public to other crates.
+
+/// The texts that a file of the catalogue declares, and whose names `users` never reads as a field.
+fn unused_texts(file: &File, users: &str) -> Vec<String> {
+    let in_word = |c: char| c.is_alphanumeric() || c == '_';
+    let fields: HashSet<_> = users.split('.').skip(1).filter_map(|rest| rest.split(|c| !in_word(c)).next()).collect();
+    let declarations = file.code().skip_while(|(_, line)| *line != "texts! {").take_while(|(_, line)| *line != "}");
+    let mut unused = Vec::new();
+    for (n, line) in declarations {
+        let name =
+            line.strip_prefix("        ").and_then(|line| line.split(|c| !in_word(c)).next()).unwrap_or_default();
+        if !name.is_empty() && !fields.contains(name) {
+            unused.push(format!("line {n}: nothing shows the text {name}"));
+        }
+    }
+    unused
+}
+
+#[test]
+fn every_text_is_shown() {
+    const USERS: [&str; 3] = ["crates/console/", "crates/notify/", "crates/texts/"];
+    let users = files().into_iter().filter(|file| USERS.iter().any(|user| file.path.starts_with(user)));
+    let users: String = users.map(|file| file.text).collect();
+    check(|file| file.path.starts_with("crates/texts/"), |file| unused_texts(file, &users));
+}
+
+#[test]
+fn an_unused_text_is_found() {
+    let text = "texts! {\n    Page {\n        title { en: A, es: B }\n        hint(n: u8) {\n            en: A,\n}";
+    let unused = |users| unused_texts(&File::new("crates/texts/src/a.rs", text), users).len();
+    assert_eq!(["page.title (page.hint)(1)", "page.title page.hints", "title hint"].map(unused), [0, 1, 2]);
 }
 
 // lapin is compiled without its own TLS, so its functions that connect do not encrypt, even for `amqps`.

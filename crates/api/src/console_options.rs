@@ -2,6 +2,7 @@
 
 use std::str::FromStr;
 
+pub use recadero_texts::Spanish;
 use url::Url;
 
 /// The lowest contrast of text with its background (WCAG 2.2, level AA).
@@ -66,15 +67,6 @@ impl Theme {
             Self::Dark => Some("dark"),
         }
     }
-}
-
-/// The Spanish of a region.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Spanish {
-    /// `es-ES`
-    Spain,
-    /// `es-419`
-    LatinAmerica,
 }
 
 /// A colour in sRGB.

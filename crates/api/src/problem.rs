@@ -13,11 +13,10 @@ use crate::auth_rate_limiter;
 
 mod code;
 mod errors;
-mod reason;
 
 pub use code::Code;
 pub use errors::Errors;
-pub use reason::ProblemReason;
+pub use recadero_texts::ProblemReason;
 
 /// An error response.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@
 //! Pages are rendered on the server from the templates in `templates/console` and work without scripts. Why, and what
 //! was rejected: `docs/design.md#console`.
 //!
-//! Each page has a module, which defines its routes, and a template. All texts are in `texts`. `gate` and the
+//! Each page has a module, which defines its routes, and a template. All texts are in [`texts`]. `gate` and the
 //! extractors of `api::path` check access before a handler runs. Handlers call methods of [`Api`], which hides the
 //! store. If they fail with a [`Problem`], `error_page` explains it.
 
@@ -16,13 +16,13 @@ use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::any;
 use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_texts as texts;
 
 mod access;
 mod events;
 mod frame;
 mod platform;
 mod setup;
-mod texts;
 mod webhooks;
 mod widgets;
 mod workspace;

@@ -6,8 +6,6 @@
 
 mod email_body;
 mod facts;
-mod occasion;
-mod texts;
 
 use std::sync::Arc;
 

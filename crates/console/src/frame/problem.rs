@@ -16,7 +16,7 @@ pub fn with_field(code: Code, field: &str, reason: ProblemReason) -> Problem {
 }
 
 fn english(reason: &ProblemReason) -> String {
-    (Texts::of(Locale::En).problem)(reason)
+    (Texts::of(Locale::En).problems.problem)(reason)
 }
 
 /// A sentence for a person.
@@ -29,7 +29,7 @@ pub struct Explanation {
 /// Explains a problem in the page's language, or in English if the problem has no reason that is translated.
 pub fn explain(texts: &Texts, problem: &Problem) -> Explanation {
     match problem.reason() {
-        Some(reason) => Explanation { text: (texts.problem)(reason), language: texts.language },
+        Some(reason) => Explanation { text: (texts.problems.problem)(reason), language: texts.language },
         None => Explanation { text: sentence_case(problem.sentence()), language: Texts::of(Locale::En).language },
     }
 }

@@ -43,7 +43,7 @@ impl RejectedEvents {
     /// The label of a reason. RabbitMQ's own reasons have none and are shown as they are.
     fn reason_label<'a>(&self, reason: &'a str) -> &'a str {
         let known = RejectReason::ALL.into_iter().find(|known| known.as_str() == reason);
-        known.map_or(reason, self.texts.rejection)
+        known.map_or(reason, self.texts.problems.rejection)
     }
 }
 

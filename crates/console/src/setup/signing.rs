@@ -92,7 +92,7 @@ impl CheckResult {
             Ok(_) => texts.check.valid_with_earlier.to_owned(),
             // People often paste only some headers, so this says nothing about the request.
             Err(Mistake::MissingHeader(name)) => (texts.setup.missing_header)(name.as_str()),
-            Err(mistake) => (texts.mistake)(mistake),
+            Err(mistake) => (texts.mistakes.mistake)(mistake),
         };
         Self { header: Some(header.to_owned()), is_valid: verdict.is_ok(), text }
     }

@@ -22,5 +22,5 @@ pub fn label(texts: &Texts, row: &AttemptRow, timeout: Duration) -> String {
 
 /// Why an attempt failed.
 pub fn failure(texts: &Texts, cause: FailureCause, timeout: Duration) -> String {
-    (texts.failure)(cause, &duration(timeout))
+    (texts.problems.failure)(cause, &duration(timeout))
 }

@@ -4,7 +4,8 @@ use std::fmt;
 use std::time::Duration;
 
 use askama::filters::{HtmlSafe, Safe};
-use recadero_core::clock::{TimeUnit, in_whole_unit, rfc3339};
+use recadero_core::clock::rfc3339;
+pub use recadero_texts::short_duration as duration;
 
 /// A point in time in Unix milliseconds, shown to the second.
 #[derive(Clone, Copy)]
@@ -66,19 +67,7 @@ impl fmt::Display for Age {
     }
 }
 
-/// A duration in its largest whole unit, such as `30 min`. The symbols are the same in all languages. Days begin at four:
-/// people say 72 hours.
-pub fn duration(duration: Duration) -> String {
-    match in_whole_unit(duration, TimeUnit::Hour) {
-        (hours, TimeUnit::Hour) if hours.is_multiple_of(24) && hours >= 4 * 24 => format!("{} d", hours / 24),
-        (count, TimeUnit::Hour) => format!("{count} h"),
-        (count, TimeUnit::Minute) => format!("{count} min"),
-        (count, TimeUnit::Second) => format!("{count} s"),
-        (count, TimeUnit::Millisecond) => format!("{count} ms"),
-    }
-}
-
-/// The same for milliseconds.
+/// A [`duration`] of milliseconds.
 pub fn duration_ms(ms: u64) -> String {
     duration(Duration::from_millis(ms))
 }
@@ -108,14 +97,5 @@ mod tests {
         }
         let html = "<time datetime=\"2027-01-15T08:00:00.000Z\" title=\"2027-01-15 08:00:00 UTC\">2 min</time>";
         assert_eq!(Age::new(1_800_000_000_000, 1_800_000_130_000).to_string(), html);
-    }
-
-    #[test]
-    fn a_duration_is_shown_in_its_largest_whole_unit() {
-        for (ms, shown) in
-            [(1_500, "1500 ms"), (5_000, "5 s"), (1_800_000, "30 min"), (259_200_000, "72 h"), (604_800_000, "7 d")]
-        {
-            assert_eq!(duration(Duration::from_millis(ms)), shown);
-        }
     }
 }

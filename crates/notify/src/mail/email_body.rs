@@ -1,6 +1,6 @@
 //! Writes the text of an e-mail in English or Spanish, as plain text and as HTML.
 //!
-//! - The sentences are in [`texts`](super::texts), and the two layouts in `templates/mail`.
+//! - The sentences are in [`Mail`], and the two layouts in `templates/mail`.
 //! - This module chooses the sentences and prepares the values. Each is one line of limited length without control
 //!   characters. The HTML template escapes them.
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
@@ -11,12 +11,10 @@ use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::decide::text::{escape_invisible, one_line};
 use recadero_core::failures::{Explanation, FailureCause};
 use recadero_core::store::records::Endpoint;
-use recadero_core::wording::Locale;
+use recadero_texts::{Locale, Mail, Occasion, Texts, fill};
 use url::Url;
 
 use super::facts::Facts;
-use super::occasion::Occasion;
-use super::texts::{Texts, fill};
 
 /// The maximum length of a response excerpt, in characters and in lines.
 const EXCERPT_CHARS_MAX: usize = 300;
@@ -67,7 +65,8 @@ struct Html<'a> {
 
 /// What the templates show, in this order.
 struct View {
-    texts: &'static Texts,
+    language: &'static str,
+    texts: &'static Mail,
     platform: String,
     workspace: String,
     /// The name of the endpoint, or its id if it has been deleted since.
@@ -115,7 +114,7 @@ struct Last {
 impl View {
     fn of(notice: &Notice, facts: &Facts, policy: &Policy, public_url: Option<&Url>) -> Self {
         let locale = Locale::of(facts.workspace.as_ref().map_or("", |workspace| &workspace.locale));
-        let (texts, occasion, endpoint) = (Texts::of(locale), Occasion::of(notice), facts.endpoint.as_ref());
+        let (texts, occasion, endpoint) = (&Texts::of(locale).mail, Occasion::of(notice), facts.endpoint.as_ref());
         let own_policy = endpoint.map(|endpoint| endpoint.config.policy_under(policy));
         let policy = own_policy.as_deref().unwrap_or(policy);
         let values = values(locale, notice, facts, policy);
@@ -144,11 +143,12 @@ impl View {
             note: (count > 0).then(|| fill(note)),
         };
         Self {
+            language: Texts::of(locale).language,
             texts,
             platform: short(&facts.platform),
             workspace: workspace_name(notice, facts),
             name: endpoint.map_or_else(|| notice.endpoint.to_string(), name),
-            title: (texts.opening)(occasion).0,
+            title: (texts.title)(occasion),
             opening: opening(texts, occasion, facts, policy).into_iter().map(fill).collect(),
             url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url_without_query),
             description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
@@ -181,10 +181,6 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
     let endpoint = facts.endpoint.as_ref();
     let time = |at_ms: Option<u64>| at_ms.map(|at_ms| locale.date_and_time(at_ms)).unwrap_or_default();
     let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
-    let or = match locale {
-        Locale::En => "or",
-        Locale::Es => "o",
-    };
     vec![
         ("platform", short(&facts.platform)),
         ("workspace", workspace_name(notice, facts)),
@@ -195,7 +191,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("failures", facts.quota_used.map(u64::from).or(notice.count).unwrap_or_default().to_string()),
         ("limit", policy.quota.limit.to_string()),
         ("window", locale.duration(policy.quota.window)),
-        ("success", policy.success.in_words("2xx", or)),
+        ("success", policy.success.in_words("2xx", Texts::of(locale).mail.or)),
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
@@ -206,7 +202,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
 }
 
 /// The paragraphs in front of the endpoint's URL.
-fn opening(texts: &Texts, occasion: Occasion, facts: &Facts, policy: &Policy) -> Vec<&'static str> {
+fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> Vec<&'static str> {
     let is_shared = policy.quota.scope == QuotaScope::Workspace;
     let has_certificate = facts.endpoint.as_ref().is_some_and(|endpoint| endpoint.config.client_certificate.is_some());
     match occasion {
@@ -214,13 +210,13 @@ fn opening(texts: &Texts, occasion: Occasion, facts: &Facts, policy: &Policy) ->
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
-        _ => vec![(texts.opening)(occasion).1],
+        _ => vec![(texts.opening)(occasion)],
     }
 }
 
 /// The sentences that say what to do, for the state that the endpoint is in when the e-mail is written.
 fn advice<'a>(
-    texts: &Texts,
+    texts: &Mail,
     occasion: Occasion,
     endpoint: &Endpoint,
     explanation: Option<&'a Explanation>,

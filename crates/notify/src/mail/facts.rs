@@ -12,8 +12,7 @@ use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::failures::{FailureCause, count_causes, recent_failures};
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
-
-use super::occasion::Occasion;
+use recadero_texts::Occasion;
 
 /// The maximum number of other endpoints that an e-mail lists.
 const OTHERS_MAX: usize = 5;

@@ -1,0 +1,119 @@
+//! All groups of texts, and the choice of a language.
+
+use recadero_core::store::records::Endpoint;
+
+use crate::console::audit::Audit;
+use crate::console::batches::Batches;
+use crate::console::enable::Enable;
+use crate::console::erasure::Erasure;
+use crate::console::event_list::EventList;
+use crate::console::frame::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms};
+use crate::console::history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
+use crate::console::lists::Lists;
+use crate::console::mistakes::Mistakes;
+use crate::console::notices::Notices;
+use crate::console::overview::{Figures, Overview};
+use crate::console::pace::{Delay, Rate};
+use crate::console::platform::{Attention, Demo, Rejected, Search, Workspaces};
+use crate::console::problems::Problems;
+use crate::console::receiver::{Auth, Certificate, Signing};
+use crate::console::remarks;
+use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
+use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
+use crate::{Locale, Mail, Text};
+
+texts! {
+    /// All texts in one language.
+    Texts {
+        /// The language's tag, for the attribute `lang`.
+        language { en: "en", es: "es" }
+        language_name { en: "English", es: "Español" }
+        /// The remarks that the log has on an attempt, in English.
+        remarks(text: &str) { en: text, es: remarks::remarks(text) }
+        problems: Problems,
+        mistakes: Mistakes,
+        actions: Actions,
+        terms: Terms,
+        outcome: Outcome,
+        lists: Lists,
+        shell: Shell,
+        error_page: ErrorPage,
+        sign_in: SignIn,
+        workspaces: Workspaces,
+        attention: Attention,
+        rejected: Rejected,
+        demo: Demo,
+        state: State,
+        webhooks: Webhooks,
+        overview: Overview,
+        figures: Figures,
+        enable: Enable,
+        test: Test,
+        settings: Settings,
+        confirm: Confirm,
+        endpoint_form: EndpointForm,
+        secret: Secret,
+        queue: Queue,
+        delay: Delay,
+        rate: Rate,
+        batches: Batches,
+        auth: Auth,
+        certificate: Certificate,
+        signing: Signing,
+        quota: Quota,
+        log: Log,
+        event_list: EventList,
+        charts: Charts,
+        event: Event,
+        dropped: Dropped,
+        replay: Replay,
+        notices: Notices,
+        erasure: Erasure,
+        conditions: Conditions,
+        setup: Setup,
+        after_last_attempt: AfterLastAttempt,
+        exclusions: Exclusions,
+        help: Help,
+        check: Check,
+        search: Search,
+        audit: Audit,
+        mail: Mail,
+    }
+}
+
+static ENGLISH: Texts = Texts::ENGLISH;
+static SPANISH: Texts = Texts::SPANISH;
+static LATIN_AMERICAN: Texts =
+    Texts { webhooks: Webhooks { add: "Agregar webhook", ..Webhooks::SPANISH }, ..Texts::SPANISH };
+
+/// The Spanish of a region.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Spanish {
+    /// `es-ES`
+    Spain,
+    /// `es-419`
+    LatinAmerica,
+}
+
+impl Texts {
+    /// The texts in a language.
+    pub fn of(locale: Locale) -> &'static Self {
+        match locale {
+            Locale::En => &ENGLISH,
+            Locale::Es => &SPANISH,
+        }
+    }
+
+    /// The texts in the Spanish of a region, or in English.
+    pub fn in_region(locale: Locale, spanish: Spanish) -> &'static Self {
+        match (locale, spanish) {
+            (Locale::Es, Spanish::LatinAmerica) => &LATIN_AMERICAN,
+            _ => Self::of(locale),
+        }
+    }
+
+    /// The label of the button that enables an endpoint.
+    pub fn enable_label(&self, endpoint: &Endpoint) -> Text {
+        if endpoint.config.unverified { self.actions.verify } else { self.actions.enable }
+    }
+}

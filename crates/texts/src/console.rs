@@ -1,0 +1,20 @@
+//! The texts of the console, in a file for each page or subject.
+
+pub mod audit;
+pub mod batches;
+pub mod enable;
+pub mod erasure;
+pub mod event_list;
+pub mod frame;
+pub mod history;
+pub mod lists;
+pub mod mistakes;
+pub mod notices;
+pub mod overview;
+pub mod pace;
+pub mod platform;
+pub mod problems;
+pub mod receiver;
+pub mod remarks;
+pub mod setup;
+pub mod webhook;

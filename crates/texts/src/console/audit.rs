@@ -1,0 +1,66 @@
+//! The texts of the audit log.
+
+use recadero_core::decide::audit::{ActorKind, AuditAction};
+
+use crate::Text;
+
+texts! {
+    Audit {
+        title { en: "Audit log", es: "Registro de auditoría" }
+        /// The name of the page with the entries about one webhook.
+        activity { en: "Activity", es: "Actividad" }
+        action(action: AuditAction) -> Text {
+            match action {
+                AuditAction::SignedIn => { en: "Signed in", es: "Inicio de sesión" }
+                AuditAction::WorkspaceChanged => { en: "Workspace changed", es: "Espacio de trabajo modificado" }
+                AuditAction::WorkspaceDeleted => { en: "Workspace deleted", es: "Espacio de trabajo eliminado" }
+                AuditAction::TokenCreated => { en: "Token created", es: "Token creado" }
+                AuditAction::TokensRevoked => { en: "Tokens revoked", es: "Tokens revocados" }
+                AuditAction::EndpointCreated => { en: "Webhook added", es: "Webhook creado" }
+                AuditAction::EndpointChanged => { en: "Webhook changed", es: "Webhook modificado" }
+                AuditAction::EndpointEnabled => { en: "Webhook enabled", es: "Webhook habilitado" }
+                AuditAction::EndpointDisabled => { en: "Webhook disabled", es: "Webhook deshabilitado" }
+                AuditAction::EndpointDeleted => { en: "Webhook deleted", es: "Webhook eliminado" }
+                AuditAction::SecretRotated => { en: "Secret rotated", es: "Secreto rotado" }
+                AuditAction::SecretRotationFinished => {
+                    en: "Secret rotation finished",
+                    es: "Rotación del secreto finalizada",
+                }
+                AuditAction::SecretRevealed => { en: "Secret shown", es: "Secreto mostrado" }
+                AuditAction::TestSent => { en: "Test sent", es: "Prueba enviada" }
+                AuditAction::PayloadRead => { en: "Body viewed", es: "Cuerpo consultado" }
+                AuditAction::EventsResent => { en: "Events resent", es: "Eventos reenviados" }
+                AuditAction::EventRetried => { en: "Event retried", es: "Evento reintentado" }
+                AuditAction::EventSkipped => { en: "Event skipped", es: "Evento omitido" }
+                AuditAction::ReplayStarted => { en: "Replay started", es: "Reenvío iniciado" }
+                AuditAction::ReplayCancelled => { en: "Replay cancelled", es: "Reenvío detenido" }
+                AuditAction::ContactErased => { en: "Contact data erased", es: "Datos de un contacto borrados" }
+                AuditAction::RejectedReplayed => { en: "Rejected events replayed", es: "Eventos rechazados reenviados" }
+            }
+        }
+        actor(actor: ActorKind) -> Text {
+            match actor {
+                ActorKind::Admin => { en: "Administrator", es: "Administrador" }
+                ActorKind::Workspace => { en: "Workspace token", es: "Token del espacio de trabajo" }
+                ActorKind::Quota => { en: "Error quota", es: "Cuota de errores" }
+                ActorKind::Exhausted => { en: "Last attempt of an event", es: "Último intento de un evento" }
+                ActorKind::Gone => { en: "Receiver (HTTP 410)", es: "Receptor (HTTP 410)" }
+                ActorKind::Recovery => { en: "Automatic recovery", es: "Recuperación automática" }
+            }
+        }
+        in_console { en: "In the console", es: "En la consola" }
+        time { en: "Time", es: "Fecha y hora" }
+        who { en: "Done by", es: "Autor" }
+        /// What it was done to.
+        what { en: "Affected", es: "Elemento afectado" }
+        token { en: "Token name", es: "Nombre del token" }
+        webhook_id { en: "Webhook ID", es: "ID del webhook" }
+        empty { en: "No entries yet", es: "Aún no hay registros" }
+        no_matches { en: "No matching entries", es: "Ningún registro coincide" }
+        kept(entries: usize, age: &str) {
+            en: format!("Entries are kept for {age}, up to {entries} per workspace."),
+            es: format!("Los registros se conservan durante {age}, hasta un máximo de {entries} por espacio de \
+                         trabajo."),
+        }
+    }
+}

@@ -1,0 +1,90 @@
+//! The texts of the question before a webhook is enabled, and of its result.
+
+use crate::Locale::{En, Es};
+use crate::count;
+
+texts! {
+    /// Enabling a webhook.
+    Enable {
+        question(webhook: &str) { en: format!("Enable {webhook}?"), es: format!("¿Habilitar {webhook}?") }
+        effect {
+            en: "We start with the oldest event, and show you how it went.",
+            es: "Empezamos por el evento más antiguo y te mostramos cómo ha ido.",
+        }
+        effect_without_events {
+            en: "No events are waiting. New events are sent from now on.",
+            es: "No hay eventos en espera. Los eventos nuevos se enviarán a partir de ahora.",
+        }
+        verify(webhook: &str) { en: format!("Verify {webhook}?"), es: format!("¿Verificar {webhook}?") }
+        verify_effect {
+            en: "We send your endpoint a challenge. If it returns the challenge, we enable the webhook.",
+            es: "Enviamos a tu endpoint un texto aleatorio. Si lo devuelve, habilitamos el webhook.",
+        }
+        legend { en: "What should your server get?", es: "¿Qué quieres que reciba tu servidor?" }
+        all(total: u64) {
+            en: format!("Everything it missed: {}", En.events(total)),
+            es: format!("Todo lo que se perdió: {}", Es.events(total)),
+        }
+        /// The numbers of dropped and of waiting events.
+        all_hint(dropped: u64, waiting: u64) {
+            en: format!("{dropped} dropped and {waiting} waiting, in their original order."),
+            es: format!("{} y {waiting} en espera, en su orden original.", count(dropped, "descartado", "descartados")),
+        }
+        deliver(waiting: u64) {
+            en: format!("{}, in order", count(waiting, "waiting event", "waiting events")),
+            es: format!("{} en espera, en orden", Es.events(waiting)),
+        }
+        deliver_hint(dropped: u64) {
+            en: format!("Without {}.", count(dropped, "dropped event", "dropped events")),
+            es: format!("No incluye lo descartado: {}.", Es.events(dropped)),
+        }
+        only_new { en: "Only new events", es: "Solo los eventos nuevos" }
+        /// The number of waiting events, and how long dropped events are kept.
+        discard_hint(waiting: u64, retention: &str) {
+            en: {
+                let waiting = count(waiting, "waiting event", "waiting events");
+                format!("Discards {waiting}. You can recover dropped events within {retention}.")
+            },
+            es: format!("Descarta {} en espera. Tienes {retention} para recuperar lo descartado.", Es.events(waiting)),
+        }
+        /// Dropped events that enabling cannot restore.
+        not_restorable(dropped: u64) {
+            en: format!(
+                "Not included: {}, skipped, discarded, older than the last delivery, or beyond the limit of the queue. \
+                 You can recover dropped events afterwards.",
+                count(dropped, "dropped event", "dropped events"),
+            ),
+            es: format!(
+                "Queda fuera lo omitido, lo descartado a mano, lo anterior a la última entrega y lo que no cabe en la \
+                 cola: {}. Podrás recuperarlo después.",
+                Es.events(dropped),
+            ),
+        }
+        enabled { en: "Webhook enabled.", es: "Webhook habilitado." }
+        first_delivered { en: "The first event was delivered.", es: "El primer evento se ha entregado." }
+        first_failed(error: &str) {
+            en: format!("The first event failed: {error}."),
+            es: format!("El primer evento ha fallado: {error}."),
+        }
+        first_pending {
+            en: "The first event is on its way. Reload the page to see how it went.",
+            es: "El primer evento está en camino. Recarga la página para ver cómo ha ido.",
+        }
+        restored(restored: u64) {
+            en: format!("{} restored.", count(restored, "dropped event", "dropped events")),
+            es: format!("{}.", count(restored, "evento descartado recuperado", "eventos descartados recuperados")),
+        }
+        left(left: u64) {
+            en: format!("{} left in Dropped.", En.events(left)),
+            es: format!("{} en Descartados.", count(left, "evento sigue", "eventos siguen")),
+        }
+        gone(gone: u64) {
+            en: format!("{} no longer stored.", count(gone, "event is", "events are")),
+            es: format!("{}.", count(gone, "evento ya no se conserva", "eventos ya no se conservan")),
+        }
+        discarded(discarded: u64) {
+            en: format!("{} discarded.", En.events(discarded)),
+            es: format!("{}.", count(discarded, "evento descartado", "eventos descartados")),
+        }
+    }
+}

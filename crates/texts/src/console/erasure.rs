@@ -1,0 +1,46 @@
+//! The texts about erasing the data of a contact.
+
+texts! {
+    Erasure {
+        title { en: "Erase contact data", es: "Eliminar datos de un contacto" }
+        intro {
+            en: "Use this when a contact asks you to erase their personal data. It applies to all webhooks of this \
+                 workspace.",
+            es: "Úsalo cuando un contacto te pida que elimines sus datos personales. Se aplica a todos los webhooks de \
+                 este espacio de trabajo.",
+        }
+        no_contact { en: "Enter the ID of the contact.", es: "Introduce el ID del contacto." }
+        next { en: "Continue", es: "Continuar" }
+        /// With the id of the contact.
+        question(contact: &str) {
+            en: format!("Erase the data of contact {contact}?"),
+            es: format!("¿Eliminar los datos del contacto {contact}?"),
+        }
+        effect {
+            en: "We erase the contact's events and what identifies the contact in the log. Queued events are not sent \
+                 any more, and earlier events cannot be resent.",
+            es: "Eliminamos los eventos del contacto y lo que lo identifica en el registro. Los eventos en cola ya no \
+                 se enviarán y los anteriores no podrán reenviarse.",
+        }
+        /// What is not erased.
+        no_effect {
+            en: "Data that your endpoints have already received is not erased. New events of the contact are sent as \
+                 usual.",
+            es: "No se eliminan los datos que tus endpoints ya hayan recibido. Los eventos nuevos del contacto se \
+                 enviarán con normalidad.",
+        }
+        erase { en: "Erase data", es: "Eliminar datos" }
+        receipt { en: "Erasure receipt", es: "Comprobante de eliminación" }
+        complete { en: "The contact's data was erased.", es: "Se han eliminado los datos del contacto." }
+        incomplete {
+            en: "There is too much data for one step. This receipt covers only the part that was erased now.",
+            es: "Hay demasiados datos para eliminarlos de una vez. Este comprobante solo incluye los que se han \
+                 eliminado ahora.",
+        }
+        erase_rest { en: "Erase the rest", es: "Eliminar el resto" }
+        ended { en: "Erased at", es: "Fecha de eliminación" }
+        waiting_events { en: "Queued events", es: "Eventos en cola" }
+        payloads { en: "Delivered or skipped events", es: "Eventos entregados u omitidos" }
+        attempts { en: "Log entries", es: "Entradas del registro" }
+    }
+}

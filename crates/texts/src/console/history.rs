@@ -1,0 +1,361 @@
+//! The texts about what became of a webhook's events: queue, error quota, attempts and dropped events.
+
+use crate::Locale::{En, Es};
+use crate::count;
+
+texts! {
+    /// An endpoint's queued events.
+    Queue {
+        title { en: "Queued events", es: "Eventos en cola" }
+        /// The name of the page.
+        tab { en: "Queue", es: "Cola" }
+        /// The title of the list of events that have failed and that others wait for.
+        blocked { en: "Waiting for a retry", es: "A la espera de un reintento" }
+        next { en: "Next events", es: "Próximos eventos" }
+        order_in_lanes {
+            en: "Each lane sends its events in this order.",
+            es: "Cada carril envía sus eventos en este orden.",
+        }
+        empty { en: "No queued events", es: "Sin eventos en cola" }
+        queued(events: u64) {
+            en: count(events, "queued event", "queued events"),
+            es: count(events, "evento en cola", "eventos en cola"),
+        }
+        held_by_disabling {
+            en: "No events are sent while the webhook is disabled.",
+            es: "No se envían eventos mientras el webhook está deshabilitado.",
+        }
+        held_by_plan {
+            en: "No events are sent because the plan does not include webhooks.",
+            es: "No se envían eventos porque el plan no incluye webhooks.",
+        }
+        held_by_failure {
+            en: "The endpoint is not available. Events are sent when it has recovered.",
+            es: "El endpoint no está disponible. Los eventos se enviarán cuando se recupere.",
+        }
+        held_by_older_lanes {
+            en: "The number of lanes was changed. Events in the previous lanes are sent first.",
+            es: "Se ha cambiado el número de carriles. Primero se envían los eventos de los carriles anteriores.",
+        }
+        /// How many events are sent before another one.
+        ahead(events: u64) {
+            match events {
+                0 => { en: "This event is the next one.", es: "Este evento es el siguiente." }
+                1 => { en: "1 event is ahead of this one.", es: "Hay 1 evento por delante de este." }
+                _ => {
+                    en: format!("{events} events are ahead of this one."),
+                    es: format!("Hay {events} eventos por delante de este."),
+                }
+            }
+        }
+        /// Followed by the first event in the lane.
+        first_failed { en: "The first one has failed:", es: "El primero ha fallado:" }
+        lane(number: u16) { en: format!("Lane {number}"), es: format!("Carril {number}") }
+        attempt_at(number: u32) { en: format!("Attempt {number} at"), es: format!("Intento {number} a las") }
+        attempt_in_progress(number: u32) {
+            en: format!("Attempt {number} in progress"),
+            es: format!("Intento {number} en curso"),
+        }
+        attempt_after_recovery(number: u32) {
+            en: format!("Attempt {number} when the endpoint has recovered"),
+            es: format!("Intento {number} cuando el endpoint se recupere"),
+        }
+        later_events(events: u64) {
+            en: count(events, "later event waiting", "later events waiting"),
+            es: count(events, "evento posterior a la espera", "eventos posteriores a la espera"),
+        }
+        retrying(retrying: usize, lanes: usize) {
+            en: format!("Lanes waiting for a retry: {retrying} of {lanes}"),
+            es: format!("Carriles a la espera de un reintento: {retrying} de {lanes}"),
+        }
+        retrying_more_than(shown: usize) {
+            en: format!("More than {shown} lanes are waiting for a retry. Those with most events:"),
+            es: format!("Más de {shown} carriles esperan un reintento. Los que tienen más eventos son:"),
+        }
+    }
+
+    Quota {
+        used(used: u32, limit: u32, window: &str) {
+            en: format!("{used} of {limit} failures allowed per {window}"),
+            es: format!("{used} de {limit} fallos permitidos en {window}"),
+        }
+        shared {
+            en: "The enabled webhooks of this workspace share the quota. The one that exceeds it is disabled.",
+            es: "Los webhooks habilitados de este espacio de trabajo comparten la cuota. Se deshabilita el que la \
+                 supera.",
+        }
+        per_webhook {
+            en: "The webhook is disabled when it exceeds the quota.",
+            es: "El webhook se deshabilita cuando supera la cuota.",
+        }
+        next_expiry { en: "Oldest failure expires at", es: "El fallo más antiguo caduca a las" }
+        this_webhook { en: "This webhook", es: "Este webhook" }
+        other_webhooks { en: "Other webhooks", es: "Otros webhooks" }
+    }
+
+    /// The log of attempts.
+    Log {
+        empty { en: "No attempts yet", es: "Aún sin intentos" }
+        empty_hint {
+            en: "Attempts appear here when events are sent. Send a test event to check your endpoint.",
+            es: "Los intentos aparecerán aquí cuando se envíen eventos. Envía un evento de prueba para comprobar tu \
+                 endpoint.",
+        }
+        no_matches { en: "No attempts match these filters.", es: "Ningún intento coincide." }
+        /// A link to an event without attempts.
+        open_event {
+            en: "Open the event, which has no attempts here",
+            es: "Abrir el evento, que no tiene intentos aquí",
+        }
+        /// How many attempts are complete, and as many older failures, how many others have a summary, and for how long.
+        kept(attempts: u64, older: u64, age: &str) {
+            en: format!("The log keeps the last {attempts} attempts, and up to {attempts} older failures and {older} \
+                         summaries, for {age}."),
+            es: format!("El registro conserva durante {age} los últimos {attempts} intentos y, de los anteriores, \
+                         hasta {attempts} fallos y {older} resúmenes."),
+        }
+        /// Both are followed by a time.
+        complete_since { en: "It has every attempt since", es: "Contiene todos los intentos desde el" }
+        cut_at {
+            en: "Older entries were deleted early to make room for events, most recently on",
+            es: "Se eliminaron entradas antiguas antes de tiempo para dejar espacio a los eventos; la última vez, el",
+        }
+        time { en: "Time", es: "Hora" }
+        attempt { en: "Attempt", es: "Intento" }
+        /// The number of an attempt, and how many there can be.
+        attempt_of(number: u32, max: usize) { en: format!("{number} of {max}"), es: format!("{number} de {max}") }
+        retry_at { en: "Retry at", es: "Reintento a las" }
+        dropped { en: "Dropped", es: "Descartado" }
+        on_hold { en: "On hold", es: "En espera" }
+        /// In place of what followed an attempt, if the log no longer has it.
+        later_gone { en: "No longer in the log", es: "Ya no está en el registro" }
+        events(count: usize) { en: En.events(count as u64), es: Es.events(count as u64) }
+        /// How many earlier attempts an event has.
+        earlier(count: usize) {
+            en: format!("{count} earlier"),
+            es: if count == 1 { "1 anterior".to_owned() } else { format!("{count} anteriores") },
+        }
+        live_on { en: "Live updates", es: "Actualizar en directo" }
+        live_off { en: "Stop live updates", es: "Dejar de actualizar" }
+        new_attempts(count: usize, is_more: bool) {
+            en: match (count, is_more) {
+                (1, false) => "1 new attempt".to_owned(),
+                (_, false) => format!("{count} new attempts"),
+                (_, true) => format!("More than {count} new attempts"),
+            },
+            es: match (count, is_more) {
+                (1, false) => "1 intento nuevo".to_owned(),
+                (_, false) => format!("{count} intentos nuevos"),
+                (_, true) => format!("Más de {count} intentos nuevos"),
+            },
+        }
+        event_id { en: "Event ID", es: "ID del evento" }
+        contact_id { en: "Contact ID", es: "ID del contacto" }
+        http_status { en: "HTTP status", es: "Estado HTTP" }
+        since { en: "Since", es: "Desde" }
+        until { en: "Until", es: "Hasta" }
+        more_filters { en: "More filters", es: "Más filtros" }
+    }
+
+    Charts {
+        title { en: "Last 24 hours", es: "Últimas 24 horas" }
+        attempts_per_hour { en: "Attempts per hour", es: "Intentos por hora" }
+        response_times { en: "Attempts by response time (ms)", es: "Intentos por tiempo de respuesta (ms)" }
+        response_times_unit { en: "Response time", es: "Tiempo de respuesta" }
+        no_attempts { en: "No attempts", es: "Sin intentos" }
+        rate(percent: &str, attempts: u64) {
+            en: format!("{percent}% of {} delivered", count(attempts, "attempt", "attempts")),
+            es: format!("{} % de {}", decimal(percent), count(attempts, "intento entregado", "intentos entregados")),
+        }
+        /// The share of attempts that succeeded.
+        short_rate(percent: &str) {
+            en: format!("{percent}% successful"),
+            es: format!("{} % de éxito", decimal(percent)),
+        }
+        /// A response time below a bound, and one above it.
+        under(time: &str) { en: format!("under {time}"), es: format!("menos de {time}") }
+        over(time: &str) { en: format!("over {time}"), es: format!("más de {time}") }
+        hour(hour: &str, delivered: u64, failed: u64) {
+            en: format!("{hour} UTC: {delivered} delivered, {failed} failed"),
+            es: format!("{hour} UTC: {delivered} entregados, {failed} fallidos"),
+        }
+        percentiles(half: &str, most: &str) {
+            en: format!("Half of the attempts took {half}, and 95% took {most}."),
+            es: format!("La mitad de los intentos tardó {half}, y el 95 %, {most}."),
+        }
+        show_table { en: "Show as a table", es: "Ver como tabla" }
+        hour_column { en: "Hour from", es: "Hora desde" }
+    }
+
+    Event {
+        delivered { en: "Delivered", es: "Entregado" }
+        retrying { en: "Waiting for a retry", es: "A la espera de un reintento" }
+        dropped { en: "Dropped", es: "Descartado" }
+        on_hold { en: "On hold: webhook disabled", es: "En espera: webhook deshabilitado" }
+        queued { en: "Queued", es: "En cola" }
+        skipped { en: "Skipped", es: "Omitido" }
+        expired {
+            en: "The body is no longer stored, so the event cannot be resent.",
+            es: "El cuerpo ya no se conserva, por lo que el evento no se puede reenviar.",
+        }
+        truncated(bytes: usize) {
+            en: format!("Truncated. The full body has {bytes} bytes."),
+            es: format!("Contenido recortado. El cuerpo completo tiene {bytes} bytes."),
+        }
+        bytes(bytes: usize) { en: count(bytes as u64, "byte", "bytes"), es: count(bytes as u64, "byte", "bytes") }
+        download { en: "Download body", es: "Descargar el cuerpo" }
+        formatted { en: "Formatted", es: "Con formato" }
+        /// In front of a link to the event.
+        open { en: "Open event", es: "Abrir evento" }
+        raw { en: "Raw", es: "Original" }
+        resend_hint {
+            en: "Sends it after the waiting events, with the header X-Webhook-Resend: true.",
+            es: "Lo envía después de los eventos en espera, con el encabezado X-Webhook-Resend: true.",
+        }
+        queued_again { en: "Event queued for redelivery.", es: "El evento se volverá a enviar." }
+        queued_while_disabled {
+            en: "Event queued. It is sent when you enable the webhook.",
+            es: "Evento en cola. Se enviará cuando habilites el webhook.",
+        }
+        retry { en: "Retry now", es: "Reintentar ahora" }
+        retried { en: "The event is being retried.", es: "El evento se está reintentando." }
+        skip { en: "Skip", es: "Saltar" }
+        skip_question(event: &str) { en: format!("Skip event {event}?"), es: format!("¿Saltar el evento {event}?") }
+        skip_effect(retention: &str) {
+            en: format!("The events behind it are sent. You find it in Dropped and can resend it within {retention}."),
+            es: format!("Se envían los eventos posteriores. Lo encontrarás en Descartados y podrás reenviarlo durante \
+                         {retention}."),
+        }
+        was_skipped {
+            en: "Event skipped. Later events are being sent.",
+            es: "Evento descartado. Se envían los eventos posteriores.",
+        }
+        timeline { en: "Attempts", es: "Intentos" }
+        elsewhere { en: "Also sent to", es: "También enviado a" }
+        /// How many logs were searched, and how many there are.
+        elsewhere_searched(searched: usize, total: usize) {
+            en: format!("The logs of {searched} of {total} other webhooks were searched."),
+            es: format!("Se han consultado los registros de {searched} de otros {total} webhooks."),
+        }
+        newest(attempts: usize) {
+            en: format!("The {attempts} most recent attempts are shown."),
+            es: format!("Se muestran los {attempts} intentos más recientes."),
+        }
+        error { en: "Error", es: "Error" }
+        request { en: "Request", es: "Solicitud" }
+        /// In place of the URL, if it was changed too often since.
+        unknown_url { en: "(URL no longer stored)", es: "(la URL ya no se conserva)" }
+        response { en: "Response", es: "Respuesta" }
+        headers { en: "Headers", es: "Encabezados" }
+        no_response { en: "No response received", es: "No se ha recibido respuesta" }
+        empty_response { en: "Empty response body", es: "Cuerpo de respuesta vacío" }
+        excerpt {
+            en: "The log keeps the first KiB of a response.",
+            es: "El registro conserva el primer KiB de cada respuesta.",
+        }
+        summary {
+            en: "Only a summary of this attempt is still stored.",
+            es: "De este intento solo se conserva un resumen.",
+        }
+        curl { en: "Copy as cURL", es: "Copiar como cURL" }
+        curl_file {
+            en: "Download the body first. The command reads it from event.json.",
+            es: "Descarga antes el cuerpo. El comando lo lee de event.json.",
+        }
+    }
+
+    Dropped {
+        /// Followed by a time.
+        intro {
+            en: "These events were not delivered. Resend them before they expire. The oldest expires:",
+            es: "Estos eventos no se entregaron. Reenvíalos antes de que caduquen. El primero caduca:",
+        }
+        empty { en: "No dropped events.", es: "Sin eventos descartados." }
+        empty_hint(retention: &str) {
+            en: format!("Events that we could not deliver appear here for {retention}, and you can resend them."),
+            es: format!("Los eventos que no podamos entregar aparecerán aquí durante {retention}, y podrás \
+                         reenviarlos."),
+        }
+        no_matches { en: "No dropped events match these filters.", es: "Ningún evento descartado coincide." }
+        /// When the events were dropped.
+        since { en: "Dropped since", es: "Descartados desde" }
+        until { en: "Dropped until", es: "Descartados hasta" }
+        dropped { en: "Dropped", es: "Descartados" }
+        queued(queued: u64) {
+            en: format!("{} queued for redelivery.", En.events(queued)),
+            es: count(queued, "evento se volverá a enviar.", "eventos se volverán a enviar."),
+        }
+        queued_while_disabled(queued: u64) {
+            en: format!(
+                "{} queued. Enable the webhook to send {}.",
+                En.events(queued),
+                if queued == 1 { "it" } else { "them" },
+            ),
+            es: match queued {
+                1 => "1 evento en cola. Habilita el webhook para enviarlo.".to_owned(),
+                _ => format!("{queued} eventos en cola. Habilita el webhook para enviarlos."),
+            },
+        }
+        gone {
+            en: "The event is no longer in the list. It may have been resent already.",
+            es: "El evento ya no está en la lista. Es posible que ya se haya reenviado.",
+        }
+        by_retries { en: "All attempts failed", es: "Intentos agotados" }
+        by_backlog { en: "Queue limit reached", es: "Límite de la cola alcanzado" }
+        by_age { en: "Age limit reached", es: "Límite de antigüedad alcanzado" }
+        manually { en: "Discarded manually", es: "Descartado manualmente" }
+    }
+
+    /// Resending many events at once.
+    Replay {
+        title { en: "Resend events", es: "Reenviar eventos" }
+        hint {
+            en: "Resends all events that match, in their original order. You see how many they are before anything is \
+                 sent.",
+            es: "Reenvía todos los eventos que coincidan, en su orden original. Verás cuántos son antes de que se \
+                 envíe nada.",
+        }
+        dropped { en: "Dropped events", es: "Eventos descartados" }
+        delivered { en: "Delivered events that are still stored", es: "Eventos entregados que aún se conservan" }
+        dropped_and_delivered { en: "Both", es: "Ambos" }
+        since { en: "Received since", es: "Recibidos desde" }
+        until { en: "Received until", es: "Recibidos hasta" }
+        no_matches { en: "No stored events match.", es: "Ningún evento conservado coincide." }
+        question(matched: u64) {
+            en: format!("Resend {}?", En.events(matched)),
+            es: format!("¿Reenviar {}?", Es.events(matched)),
+        }
+        order {
+            en: "They are sent in their original order, but after newer events that are already delivered or queued.",
+            es: "Se envían en su orden original, pero después de eventos más recientes que ya se entregaron o están en \
+                 cola.",
+        }
+        while_disabled {
+            en: "This webhook is disabled. The events are sent when you enable it.",
+            es: "Este webhook está deshabilitado. Los eventos se enviarán cuando lo habilites.",
+        }
+        started(matched: u64) {
+            en: format!("Resending {}.", En.events(matched)),
+            es: count(matched, "evento se volverá a enviar.", "eventos se volverán a enviar."),
+        }
+        /// How many events were resent, and how many there are in total.
+        running(resent: u64, matched: u64) {
+            en: format!("Resending events: {resent} of {matched} queued"),
+            es: format!("Reenvío en curso: {resent} de {matched} eventos en cola"),
+        }
+        done(resent: u64, matched: u64) {
+            en: format!("Events resent: {resent} of {matched}"),
+            es: format!("Eventos reenviados: {resent} de {matched}"),
+        }
+        cancelled(resent: u64, matched: u64) {
+            en: format!("Resending cancelled: {resent} of {matched} were queued"),
+            es: format!("Reenvío detenido: {resent} de {matched} eventos en cola"),
+        }
+        cancel { en: "Stop resending", es: "Detener el reenvío" }
+    }
+}
+
+/// A number with a decimal comma.
+fn decimal(number: &str) -> String {
+    number.replace('.', ",")
+}

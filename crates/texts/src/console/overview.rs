@@ -1,0 +1,114 @@
+//! The texts of a webhook's first page.
+
+use crate::Locale::{En, Es};
+
+texts! {
+    /// The state of a webhook in one sentence, and what to do next.
+    Overview {
+        tabs { en: "Pages of this webhook", es: "Páginas de este webhook" }
+        title { en: "Overview", es: "Resumen" }
+        latest_attempts { en: "Latest events", es: "Últimos eventos" }
+        all_attempts { en: "See all", es: "Ver todos" }
+        new { en: "Waiting for the first event", es: "A la espera del primer evento" }
+        new_next {
+            en: "Events appear here as soon as something happens in this workspace.",
+            es: "Los eventos aparecerán aquí en cuanto ocurra algo en este espacio de trabajo.",
+        }
+        send_test { en: "Send a test", es: "Enviar una prueba" }
+        healthy { en: "Events are being delivered", es: "Los eventos se entregan con normalidad" }
+        /// The webhook works, but has dropped events.
+        missing(dropped: u64) {
+            en: format!("Your server is missing {}", En.events(dropped)),
+            es: format!("A tu servidor le {} {}", if dropped == 1 { "falta" } else { "faltan" }, Es.events(dropped)),
+        }
+        missing_next {
+            en: "New events are sent as usual. Dropped events are only sent if you recover them before they expire.",
+            es: "Los eventos nuevos se envían con normalidad. Los descartados solo se envían si los recuperas antes de \
+                 que caduquen.",
+        }
+        recover(dropped: u64) {
+            en: format!("Recover {}", En.events(dropped)),
+            es: format!("Recuperar {}", Es.events(dropped)),
+        }
+        retrying { en: "An event failed and will be retried", es: "Un evento ha fallado y se reintentará" }
+        /// Unfolds the lanes that wait for a retry.
+        retries { en: "Events that will be retried", es: "Eventos que se reintentarán" }
+        unavailable { en: "Your server is unavailable", es: "Tu servidor no está disponible" }
+        unavailable_next {
+            en: "We retry one event. The others wait until it is delivered.",
+            es: "Reintentamos un evento. Los demás esperan hasta que se entregue.",
+        }
+        dropped { en: "The last event could not be delivered", es: "No se ha podido entregar el último evento" }
+        failed { en: "The last attempt failed", es: "El último intento ha fallado" }
+        disabled_by_quota {
+            en: "We disabled this webhook after too many failed deliveries",
+            es: "Deshabilitamos este webhook por demasiadas entregas fallidas",
+        }
+        why_disabled { en: "Why it was disabled", es: "Por qué se deshabilitó" }
+        /// The number of failures that are allowed, and the time window.
+        quota_exceeded(limit: u32, window: &str) {
+            en: format!("More than {limit} attempts failed within {window}."),
+            es: format!("Fallaron más de {limit} intentos en {window}."),
+        }
+        /// Why the log has many more failures than that.
+        overlapping { en: "Failures at the same time count as one.", es: "Los fallos simultáneos cuentan como uno." }
+        disabled_by_gone {
+            en: "We disabled this webhook because your server answered 410 Gone",
+            es: "Deshabilitamos este webhook porque tu servidor respondió 410 Gone",
+        }
+        disabled_by_event {
+            en: "We disabled this webhook because an event failed every attempt",
+            es: "Deshabilitamos este webhook porque un evento falló en todos sus intentos",
+        }
+        disabled_by_event_next {
+            en: "The event is kept, and is sent first when you enable the webhook. If your server cannot accept it, it \
+                 stops the webhook until you skip it.",
+            es: "El evento se conserva y será el primero en enviarse cuando habilites el webhook. Si tu servidor no \
+                 puede aceptarlo, detendrá el webhook hasta que lo omitas.",
+        }
+        skip { en: "Skip this event", es: "Omitir este evento" }
+        disabled_manually { en: "This webhook is disabled", es: "Este webhook está deshabilitado" }
+        disabled_next {
+            en: "New events wait until you enable it.",
+            es: "Los eventos nuevos esperan hasta que lo habilites.",
+        }
+        unverified { en: "Your endpoint has not confirmed its URL yet", es: "Tu endpoint aún no ha confirmado su URL" }
+        unverified_next {
+            en: "To confirm it, your receiver must return the challenge in the event endpoint.verification. The \
+                 receivers below do that. Start yours, then select Verify. New events wait until then.",
+            es: "Para confirmarla, tu receptor debe devolver el campo challenge del evento endpoint.verification. Los \
+                 receptores de abajo ya lo hacen. Inicia el tuyo y selecciona Verificar. Hasta entonces, los eventos \
+                 nuevos esperan.",
+        }
+        receivers { en: "Receivers that confirm the URL", es: "Receptores que confirman la URL" }
+        recovers {
+            en: "We try it again automatically, and enable it when an event is delivered.",
+            es: "Lo probamos de nuevo automáticamente y lo habilitaremos en cuanto se entregue un evento.",
+        }
+        paused {
+            en: "This webhook is paused because your plan does not include webhooks",
+            es: "Este webhook está en pausa porque tu plan no incluye webhooks",
+        }
+        paused_next {
+            en: "Waiting events are delivered in order once your plan includes webhooks again.",
+            es: "Los eventos en espera se entregarán en orden cuando tu plan vuelva a incluir webhooks.",
+        }
+        response { en: "Your server's last answer", es: "Última respuesta de tu servidor" }
+        last_error { en: "Last error", es: "Último error" }
+        show_attempt { en: "Show the last attempt", es: "Ver el último intento" }
+    }
+
+    /// The labels of the numbers about a webhook, and the lines below them.
+    Figures {
+        waiting { en: "Waiting", es: "En espera" }
+        /// Followed by an age.
+        oldest { en: "Oldest:", es: "El más antiguo:" }
+        dropped { en: "Dropped", es: "Descartados" }
+        /// Followed by the time at which the first dropped event expires.
+        expires { en: "Recover by", es: "Recupéralos antes del" }
+        /// The same in a narrow column.
+        until { en: "until", es: "hasta el" }
+        delivered { en: "Delivered", es: "Entregados" }
+        failed { en: "Failed attempts", es: "Intentos fallidos" }
+    }
+}

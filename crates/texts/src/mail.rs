@@ -1,0 +1,226 @@
+//! The sentences of e-mails. A name in braces stands for a value, which [`fill`](crate::fill) inserts.
+
+mod occasion;
+
+pub use self::occasion::Occasion;
+
+use crate::Text;
+
+texts! {
+    /// The sentences of e-mails in one language.
+    Mail {
+        /// Begins the subject.
+        title(occasion: Occasion) -> Text {
+            match occasion {
+                Occasion::Quota => { en: "Webhook disabled", es: "Webhook deshabilitado" }
+                Occasion::Exhausted => { en: "Webhook disabled", es: "Webhook deshabilitado" }
+                Occasion::Gone => { en: "Webhook disabled", es: "Webhook deshabilitado" }
+                Occasion::Manual => { en: "Webhook disabled manually", es: "Webhook deshabilitado manualmente" }
+                Occasion::Recovered => { en: "Webhook enabled again", es: "Webhook habilitado de nuevo" }
+                Occasion::QuotaWarning => { en: "Webhook failing", es: "Webhook con fallos" }
+                Occasion::Certificate => {
+                    en: "Client certificate expires soon",
+                    es: "El certificado de cliente caduca pronto",
+                }
+                Occasion::Dropping => { en: "Webhook missing events", es: "Webhook con eventos descartados" }
+                Occasion::Expiring => { en: "Dropped events expire soon", es: "Los eventos descartados caducan pronto" }
+                Occasion::Behind => { en: "Webhook falling behind", es: "Webhook con retraso" }
+                Occasion::Evicted => { en: "Webhook missing events", es: "Webhook con eventos eliminados" }
+            }
+        }
+        /// The first paragraph.
+        opening(occasion: Occasion) -> Text {
+            match occasion {
+                Occasion::Quota => {
+                    en: "We disabled this webhook in {workspace} on {at}, because more than {limit} delivery attempts \
+                         failed within {window}.",
+                    es: "Deshabilitamos este webhook de {workspace} el {at}, porque en {window} fallaron más de \
+                         {limit} intentos de entrega.",
+                }
+                Occasion::Exhausted => {
+                    en: "We disabled this webhook in {workspace} on {at}, because the last attempt to deliver an event \
+                         failed. The webhook is set to keep such an event, so it is still first in line.",
+                    es: "Deshabilitamos este webhook de {workspace} el {at}, porque falló el último intento de \
+                         entregar un evento. El webhook está configurado para conservar ese evento, así que sigue \
+                         siendo el primero de la cola.",
+                }
+                Occasion::Gone => {
+                    en: "We disabled this webhook in {workspace} on {at}, because your server answered with status 410 \
+                         (Gone).",
+                    es: "Deshabilitamos este webhook de {workspace} el {at}, porque tu servidor respondió con el \
+                         código 410 (Gone).",
+                }
+                Occasion::Manual => {
+                    en: "This webhook in {workspace} was disabled manually on {at}.",
+                    es: "Este webhook de {workspace} se deshabilitó manualmente el {at}.",
+                }
+                Occasion::Recovered => {
+                    en: "This webhook in {workspace} works again. It was disabled after failed deliveries. We tried it \
+                         again, it accepted an event on {at}, and we have enabled it.",
+                    es: "Este webhook de {workspace} vuelve a funcionar. Estaba deshabilitado por fallos de entrega. \
+                         Lo probamos de nuevo, aceptó un evento el {at} y lo hemos habilitado.",
+                }
+                Occasion::QuotaWarning => {
+                    en: "{failures} delivery attempts to this webhook in {workspace} failed within {window}. If there \
+                         are more than {limit}, we disable it. Its events then wait until you enable it again.",
+                    es: "En {window} fallaron {failures} intentos de entrega a este webhook de {workspace}. Si superan \
+                         los {limit}, lo deshabilitaremos y sus eventos quedarán en espera hasta que vuelvas a \
+                         habilitarlo.",
+                }
+                Occasion::Certificate => {
+                    en: "The client certificate that we show the server of this webhook in {workspace} expires on \
+                         {certificate_expires}.",
+                    es: "El certificado de cliente que presentamos al servidor de este webhook de {workspace} caduca \
+                         el {certificate_expires}.",
+                }
+                Occasion::Dropping => {
+                    en: "This webhook in {workspace} has missed events. We drop an event when its last attempt fails, \
+                         or when it cannot wait any longer, and do not send it again unless you ask.",
+                    es: "Hay eventos que no han llegado a este webhook de {workspace}. Descartamos un evento cuando \
+                         falla su último intento o cuando no puede esperar más, y solo lo volvemos a enviar si lo \
+                         pides.",
+                }
+                Occasion::Expiring => {
+                    en: "This webhook in {workspace} has missed events that we will soon delete. After that, they \
+                         cannot be resent.",
+                    es: "Pronto eliminaremos eventos que no llegaron a este webhook de {workspace}. Después no podrás \
+                         reenviarlos.",
+                }
+                Occasion::Behind => {
+                    en: "This webhook in {workspace} gets events faster than its rate limit or your server takes them, \
+                         and we are running out of room for those that wait. If that continues, we delete the oldest \
+                         ones. They cannot be resent.",
+                    es: "Este webhook de {workspace} recibe más eventos de los que admiten su ritmo máximo o tu \
+                         servidor, y nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos \
+                         los más antiguos y no podrás reenviarlos.",
+                }
+                Occasion::Evicted => {
+                    en: "So many events were waiting for this webhook in {workspace} that we ran out of room. On {at}, \
+                         we began to delete the oldest ones. They cannot be resent, and more may follow while so many \
+                         wait.",
+                    es: "Había tantos eventos en espera para este webhook de {workspace} que nos quedamos sin espacio. \
+                         El {at} empezamos a eliminar los más antiguos. No se pueden reenviar, y podríamos eliminar \
+                         más mientras haya tantos en espera.",
+                }
+            }
+        }
+        /// The first paragraph if all webhooks of the workspace share the error quota.
+        shared_quota {
+            en: "We disabled this webhook in {workspace} on {at}, because more than {limit} delivery attempts in the \
+                 workspace failed within {window}.",
+            es: "Deshabilitamos este webhook de {workspace} el {at}, porque en {window} fallaron más de {limit} \
+                 intentos de entrega del espacio de trabajo.",
+        }
+        shared_quota_warning {
+            en: "{failures} delivery attempts to the webhooks of {workspace} failed within {window}. If there are more \
+                 than {limit}, we disable the webhook that failed last. Its events then wait until you enable it \
+                 again.",
+            es: "En {window} fallaron {failures} intentos de entrega a los webhooks de {workspace}. Si superan los \
+                 {limit}, deshabilitaremos el último webhook que haya fallado y sus eventos quedarán en espera hasta \
+                 que vuelvas a habilitarlo.",
+        }
+        /// The first paragraph if the certificate has been removed since.
+        certificate_removed {
+            en: "The client certificate that we show the server of this webhook in {workspace} expires soon.",
+            es: "El certificado de cliente que presentamos al servidor de este webhook de {workspace} caduca pronto.",
+        }
+        /// What introduces the webhook in a warning about a shared quota.
+        most_failures { en: "This webhook failed most often:", es: "Este es el webhook que más ha fallado:" }
+        last_failure_at {
+            en: "The last of these failures, on {at}, was at this webhook:",
+            es: "El último de esos fallos, el {at}, se produjo en este webhook:",
+        }
+        deleted { en: "deleted since", es: "eliminado después" }
+        waiting { en: "Waiting now", es: "En espera ahora" }
+        waiting_note {
+            en: "Kept in order for up to {kept_for}, as long as there is room.",
+            es: "Se conservan en orden hasta {kept_for}, mientras haya espacio.",
+        }
+        dropped { en: "Dropped", es: "Descartados" }
+        dropped_note {
+            en: "You can resend all until {dropped_expire}, when the oldest expires.",
+            es: "Puedes reenviarlos todos hasta el {dropped_expire}, cuando caduca el más antiguo.",
+        }
+        /// Dropped events that are no longer stored.
+        gone { en: "No longer stored", es: "Ya no se conservan" }
+        gone_note { en: "These cannot be resent.", es: "No se pueden reenviar." }
+        fetch_gone {
+            en: "Check whether your system lacks data, and get it from {platform} in another way.",
+            es: "Comprueba si a tu sistema le faltan datos y obtenlos de {platform} por otra vía.",
+        }
+        what_happened { en: "What happened", es: "Qué pasó" }
+        likely_cause { en: "Likely cause", es: "Causa probable" }
+        what_to_do { en: "What to do", es: "Qué hacer" }
+        answer_in_time {
+            en: "Make sure that your server answers with status {success} within {timeout}.",
+            es: "Asegúrate de que tu servidor responda con el código {success} en un máximo de {timeout}.",
+        }
+        catch_up {
+            en: "Help the webhook catch up: raise its rate limit if it has one, make your server answer faster, or \
+                 select fewer events.",
+            es: "Ayuda al webhook a ponerse al día: sube su ritmo máximo si lo tiene, haz que tu servidor responda más \
+                 rápido o selecciona menos eventos.",
+        }
+        then_enable {
+            en: "Nothing is sent to the webhook until you enable it. The waiting events then arrive in order.",
+            es: "No enviaremos nada al webhook hasta que lo habilites. Entonces llegarán en orden los eventos en \
+                 espera.",
+        }
+        enable_if_unintended {
+            en: "If this was intended, nothing. Otherwise, enable the webhook: the waiting events then arrive in \
+                 order.",
+            es: "Si fue intencional, nada. Si no, habilita el webhook y llegarán en orden los eventos en espera.",
+        }
+        with_dropped {
+            en: "When you enable it, you can also get the dropped events.",
+            es: "Al habilitarlo también puedes recuperar los eventos descartados.",
+        }
+        or_skip {
+            en: "If your server can never accept the first event, skip that event before you enable the webhook.",
+            es: "Si tu servidor nunca va a aceptar el primer evento, omítelo antes de habilitar el webhook.",
+        }
+        retried_at {
+            en: "We also try it again automatically, next on {retried_at}, and enable it when it works.",
+            es: "También lo probaremos de nuevo automáticamente, la próxima vez el {retried_at}, y lo habilitaremos \
+                 cuando funcione.",
+        }
+        resend_dropped {
+            en: "Resend the dropped events that you need before they expire.",
+            es: "Reenvía los eventos descartados que necesites antes de que caduquen.",
+        }
+        replace_certificate {
+            en: "Before that, enter a new certificate in the settings of the webhook. Afterwards, your server may \
+                 refuse its events.",
+            es: "Antes de esa fecha, introduce un certificado nuevo en la configuración del webhook. Después, tu \
+                 servidor podría rechazar los eventos.",
+        }
+        enabled_again { en: "It has been enabled again since.", es: "Ya se volvió a habilitar." }
+        disabled_again { en: "It has been disabled again since.", es: "Después se volvió a deshabilitar." }
+        nothing_to_do { en: "You don't need to do anything.", es: "No tienes que hacer nada." }
+        enable_button { en: "Enable the webhook", es: "Habilitar el webhook" }
+        dropped_button { en: "See the dropped events", es: "Ver los eventos descartados" }
+        open_button { en: "Open the webhook", es: "Abrir el webhook" }
+        /// Where the platform has its webhooks.
+        path {
+            en: "In {platform}, you find it under Settings → Integrations → Webhooks.",
+            es: "En {platform}, lo encuentras en Ajustes → Integraciones → Webhooks.",
+        }
+        path_to_enable {
+            en: "In {platform}, go to Settings → Integrations → Webhooks, and select Enable in the Action column.",
+            es: "En {platform}, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.",
+        }
+        signatures { en: "How to verify signatures", es: "Cómo verificar las firmas" }
+        failed_attempts {
+            en: "Latest failed attempts to this webhook",
+            es: "Últimos intentos fallidos de este webhook",
+        }
+        last_failure { en: "Last failure, on {failed_at}", es: "Último fallo, el {failed_at}" }
+        others { en: "Other webhooks with failed attempts", es: "Otros webhooks con intentos fallidos" }
+        footer {
+            en: "{platform} · workspace {workspace_id}, webhook {endpoint_id}, notice {notice_id}",
+            es: "{platform} · espacio de trabajo {workspace_id}, webhook {endpoint_id}, aviso {notice_id}",
+        }
+        /// Between the last two statuses that count as delivered.
+        or { en: "or", es: "o" }
+    }
+}
