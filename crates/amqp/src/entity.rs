@@ -9,7 +9,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use lapin::{Channel, Connection, ExchangeKind};
 use recadero_core::publisher::BrokerError;
 
-use crate::error::{AmqpError, with_timeout};
+use crate::error::{AmqpError, Refusal, with_timeout};
 
 /// The type of RabbitMQ's consistent-hash exchange, which is a plugin.
 pub(super) const HASH_TYPE: &str = "x-consistent-hash";
@@ -51,12 +51,12 @@ pub(super) enum Presence {
 
 impl Presence {
     /// Interprets the result of a passive declaration.
-    pub(super) fn of(result: Result<(), BrokerError>) -> Result<Self, BrokerError> {
+    pub(super) fn of(result: Result<(), AmqpError>) -> Result<Self, BrokerError> {
         match result {
             Ok(()) => Ok(Self::Present),
-            Err(BrokerError::Refused(text)) if text.contains("NOT_FOUND") => Ok(Self::Missing),
-            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(Self::Hidden),
-            Err(error) => Err(error),
+            Err(error) if error.is(Refusal::NotFound) => Ok(Self::Missing),
+            Err(error) if error.is(Refusal::AccessRefused) => Ok(Self::Hidden),
+            Err(error) => Err(error.into()),
         }
     }
 }
@@ -67,11 +67,11 @@ impl Entity {
     }
 
     /// Declares the entity. If it already exists with the same settings, nothing changes. Always returns `true`.
-    pub(super) async fn declare(&self, connection: &Connection) -> Result<bool, BrokerError> {
-        with_channel(connection, async |channel| self.declare_on(channel, false).await)
-            .await
-            .map_err(|e| self.explain(e))?;
-        Ok(true)
+    pub(super) async fn declare(&self, connection: &Connection) -> Result<bool, AmqpError> {
+        match with_channel(connection, async |channel| self.declare_on(channel, false).await).await {
+            Ok(()) => Ok(true),
+            Err(error) => Err(self.explain(connection, error).await),
+        }
     }
 
     /// Compares the entity with the existing one. Returns `false` if RabbitMQ does not show it.
@@ -87,8 +87,8 @@ impl Entity {
         // An active declaration of an existing entity changes nothing and compares all settings, unlike a passive one.
         // It requires the `configure` permission. Without that permission, it is enough that the entity exists.
         match self.declare(connection).await {
-            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(true),
-            result => result,
+            Err(error) if error.is(Refusal::AccessRefused) => Ok(true),
+            result => Ok(result?),
         }
     }
 
@@ -135,21 +135,38 @@ impl Entity {
         Ok(())
     }
 
-    fn explain(&self, error: BrokerError) -> BrokerError {
-        let BrokerError::Refused(text) = error else { return error };
-        BrokerError::Refused(if text.contains(HASH_TYPE) && text.contains("unknown exchange type") {
-            format!(
-                "more than one queue requires the consistent-hash exchange plugin, which is not enabled: run \
-                 `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on every node ({text})"
-            )
-        } else if text.contains("PRECONDITION_FAILED") {
-            format!(
-                "{self} exists with different settings: {text}. Delete it once it is empty, and Recadero will declare \
-                 it again"
-            )
-        } else {
-            format!("{self}: {text}")
+    /// Adds to the refusal of a declaration what it means.
+    async fn explain(&self, connection: &Connection, error: AmqpError) -> AmqpError {
+        let lacks_plugin = self.lacks_plugin(connection, error.refusal).await;
+        let is_different = error.is(Refusal::PreconditionFailed);
+        error.reword(|text| {
+            if lacks_plugin {
+                format!(
+                    "more than one queue requires the consistent-hash exchange plugin, which is not enabled: run \
+                     `rabbitmq-plugins enable rabbitmq_consistent_hash_exchange` on every node ({text})"
+                )
+            } else if is_different {
+                format!(
+                    "{self} exists with different settings: {text}. Delete it once it is empty, and Recadero will \
+                     declare it again"
+                )
+            } else {
+                format!("{self}: {text}")
+            }
         })
+    }
+
+    /// Whether RabbitMQ does not know the type of this exchange. Version 3.10 has a reply code for that. Version 4 uses
+    /// the code for different settings, which an exchange that does not exist cannot have.
+    async fn lacks_plugin(&self, connection: &Connection, refusal: Option<Refusal>) -> bool {
+        if !matches!(self, Self::Exchange { kind: ExchangeKind::Custom(_), .. }) {
+            return false;
+        }
+        match refusal {
+            Some(Refusal::CommandInvalid) => true,
+            Some(Refusal::PreconditionFailed) => self.presence(connection).await == Ok(Presence::Missing),
+            _ => false,
+        }
     }
 }
 
@@ -170,7 +187,7 @@ impl fmt::Display for Entity {
 
 /// Tries to consume with an invalid argument. RabbitMQ checks the permission and looks for the queue before it refuses
 /// that.
-pub(super) async fn try_consuming(connection: &Connection, queue: &str) -> Result<(), BrokerError> {
+pub(super) async fn try_consuming(connection: &Connection, queue: &str) -> Result<(), AmqpError> {
     let consumed = with_channel(connection, async |channel| {
         let mut arguments = FieldTable::default();
         arguments.insert("x-priority".into(), AMQPValue::LongString("invalid".into()));
@@ -178,7 +195,7 @@ pub(super) async fn try_consuming(connection: &Connection, queue: &str) -> Resul
         Ok(())
     });
     match consumed.await {
-        Err(BrokerError::Refused(text)) if text.contains("PRECONDITION_FAILED") => Ok(()),
+        Err(error) if error.is(Refusal::PreconditionFailed) => Ok(()),
         result => result,
     }
 }
@@ -187,7 +204,7 @@ pub(super) async fn try_consuming(connection: &Connection, queue: &str) -> Resul
 pub(super) async fn with_channel(
     connection: &Connection,
     operation: impl AsyncFnOnce(&Channel) -> Result<(), AmqpError>,
-) -> Result<(), BrokerError> {
+) -> Result<(), AmqpError> {
     with_timeout(async {
         let channel = connection.create_channel().await?;
         operation(&channel).await?;

@@ -22,6 +22,7 @@ use recadero_core::roles::Roles;
 
 use crate::AmqpUrl;
 use crate::entity::{try_consuming, with_channel};
+use crate::error::{AmqpError, Refusal};
 use crate::link::{Link, close_connection};
 use crate::topology::{EntityState, Topology};
 
@@ -39,7 +40,7 @@ pub async fn inspect(url: &AmqpUrl, topology: &Topology, roles: Roles, declare: 
     let link = Link::new(url, "doctor");
     let connection = match link.connect().await {
         Ok(connection) => connection,
-        Err(error) => return vec![problem(format!("{error}; {}", connection_advice(&error.to_string())))],
+        Err(AmqpError { error, refusal }) => return vec![problem(format!("{error}; {}", connection_advice(refusal)))],
     };
     let inspector = Inspector { connection: &connection, url, roles, declare };
     let mut findings = vec![Finding::new(Severity::Ok, SUBJECT, format!("connected to {url}"))];
@@ -55,14 +56,13 @@ fn problem(text: String) -> Finding {
 }
 
 /// What to do about a connection that cannot be opened.
-fn connection_advice(error: &str) -> &'static str {
-    let error = error.to_lowercase();
-    if error.contains("access_refused") || error.contains("access refused") || error.contains("accessrefused") {
-        "check the user and the password in RECADERO_AMQP_URL"
-    } else if error.contains("vhost") {
-        "create the virtual host (rabbitmqctl add_vhost) and give the user permissions, or correct RECADERO_AMQP_URL"
-    } else {
-        "check the host and the port in RECADERO_AMQP_URL, and that RabbitMQ is running"
+fn connection_advice(refusal: Option<Refusal>) -> &'static str {
+    match refusal {
+        Some(Refusal::AccessRefused) => "check the user and the password in RECADERO_AMQP_URL",
+        Some(Refusal::NotAllowed) => {
+            "create the virtual host (rabbitmqctl add_vhost) and give the user permissions, or correct RECADERO_AMQP_URL"
+        }
+        _ => "check the host and the port in RECADERO_AMQP_URL, and that RabbitMQ is running",
     }
 }
 
@@ -161,17 +161,12 @@ impl Inspector<'_> {
             let (exchange, other) = (exchange.into(), other.into());
             Ok(channel.exchange_unbind(exchange, other, NO_QUEUE.into(), options, FieldTable::default()).await?)
         });
-        is_refused(unbind.await, &format!("exchange '{exchange}'"))
+        unbind.await.is_err_and(|error| error.is(Refusal::AccessRefused) && error.names_exchange(exchange))
     }
 
     async fn may_not_read(&self, queue: &str) -> bool {
-        is_refused(try_consuming(self.connection, queue).await, &format!("queue '{queue}'"))
+        try_consuming(self.connection, queue).await.is_err_and(|error| error.is(Refusal::AccessRefused))
     }
-}
-
-/// Whether an operation failed because the user lacks a permission for this exchange or queue.
-fn is_refused(result: Result<(), BrokerError>, name: &str) -> bool {
-    matches!(result, Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") && text.contains(name))
 }
 
 /// During an alarm, RabbitMQ blocks a connection as soon as it publishes. The test message reaches no queue.

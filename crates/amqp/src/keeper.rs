@@ -19,7 +19,7 @@ use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 
 use crate::entity::{Entity, Presence};
-use crate::error::with_timeout;
+use crate::error::{AmqpError, Refusal, with_timeout};
 use crate::sources::{self, SourceStatus, Step};
 use crate::topology::Topology;
 
@@ -145,9 +145,7 @@ impl TopologyKeeper {
                 break;
             }
             match channel.declare(&binding, false).await {
-                Err(BrokerError::Refused(text)) if text.contains("NOT_FOUND") => {
-                    _ = state.lost.insert(binding.to_string())
-                }
+                Err(error) if error.is(Refusal::NotFound) => _ = state.lost.insert(binding.to_string()),
                 result => result?,
             }
         }
@@ -208,7 +206,7 @@ struct ReusedChannel<'a> {
 }
 
 impl ReusedChannel<'_> {
-    async fn declare(&mut self, entity: &Entity, passive: bool) -> Result<(), BrokerError> {
+    async fn declare(&mut self, entity: &Entity, passive: bool) -> Result<(), AmqpError> {
         with_timeout(async {
             let channel = match self.channel.take() {
                 Some(channel) => channel,

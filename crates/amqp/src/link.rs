@@ -10,7 +10,7 @@ use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 use tokio::time::Instant;
 
-use crate::error::with_timeout;
+use crate::error::{AmqpError, Refusal, with_timeout};
 use crate::inbox::{Inbox, Inboxes, MEMORY_BYTES_MAX};
 use crate::keeper::TopologyKeeper;
 use crate::{AmqpUrl, topology, transport};
@@ -80,15 +80,18 @@ impl Link {
     }
 
     /// Opens a separate connection, on which no messages are received.
-    pub(super) async fn connect(&self) -> Result<Connection, BrokerError> {
+    pub(super) async fn connect(&self) -> Result<Connection, AmqpError> {
         Ok(self.open().await?.connection)
     }
 
-    async fn open(&self) -> Result<Connected, BrokerError> {
+    async fn open(&self) -> Result<Connected, AmqpError> {
         let inboxes = Inboxes::new(self.memory_bytes_max);
         let connecting = transport::connect_with(&self.url, self.purpose, Some(Arc::clone(&inboxes)));
         let connection = with_timeout(async { Ok(connecting.await?) }).await;
-        Ok(Connected { connection: connection.map_err(|error| self.add_address(error))?, inboxes })
+        match connection {
+            Ok(connection) => Ok(Connected { connection, inboxes }),
+            Err(AmqpError { error, refusal }) => Err(AmqpError { error: self.add_address(error), refusal }),
+        }
     }
 
     /// Adds the server's address to an error and, for known causes, what to do about it.
@@ -128,7 +131,7 @@ impl Link {
 
     async fn channel_on(&self, connected: &Connected) -> Result<Channel, BrokerError> {
         let channel = with_timeout(async { Ok(connected.connection.create_channel().await?) }).await;
-        channel.map_err(|error| self.add_address(error))
+        channel.map_err(|error| self.add_address(error.into()))
     }
 
     /// The size of a queue. `None` if the user may not ask: RabbitMQ 4.2.6 and 4.3.0 require the permission `configure`.
@@ -149,8 +152,8 @@ impl Link {
             Ok(size)
         };
         match with_timeout(declaring).await {
-            Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => Ok(None),
-            size => size.map(Some),
+            Err(error) if error.is(Refusal::AccessRefused) => Ok(None),
+            size => Ok(Some(size?)),
         }
     }
 

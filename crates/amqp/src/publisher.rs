@@ -16,7 +16,7 @@ use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use crate::error::{AmqpError, timed_out, with_timeout};
+use crate::error::{AmqpError, Refusal, timed_out, with_timeout};
 use crate::fit::fit_headers;
 use crate::keeper::Unroutable;
 use crate::link::{Link, RequiredTopology};
@@ -116,7 +116,7 @@ impl Publisher for AmqpPublisher {
             let (chunk, next) = remaining.split_at(chunk_len(remaining));
             // After an error or timeout the channel is dropped, because confirms of this call may still arrive on it.
             let result = timeout(CONFIRM_WAIT_MAX, publish_chunk(&channel, chunk, frame_bytes_max)).await;
-            let result = result.unwrap_or_else(|_| Err(timed_out(CONFIRM_WAIT_MAX).into())).map_err(BrokerError::from);
+            let result = result.unwrap_or_else(|_| Err(timed_out(CONFIRM_WAIT_MAX).into())).map_err(with_advice);
             if matches!(result, Err(BrokerError::Refused(_))) {
                 self.topology_missing.store(true, Ordering::Relaxed);
             }
@@ -133,6 +133,14 @@ impl Publisher for AmqpPublisher {
         self.idle_channels.lock().unwrap_or_else(PoisonError::into_inner).push(channel);
         Ok(())
     }
+}
+
+/// Says what to do about an exchange that does not exist.
+fn with_advice(error: AmqpError) -> BrokerError {
+    if error.is(Refusal::NotFound) {
+        return error.reword(|text| format!("{text}; `recadero topology` declares it")).into();
+    }
+    error.into()
 }
 
 /// The number of messages in the next chunk, at least one.

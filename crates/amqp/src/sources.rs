@@ -17,7 +17,7 @@ use recadero_core::publisher::BrokerError;
 
 use crate::AmqpUrl;
 use crate::entity::with_channel;
-use crate::error::AmqpError;
+use crate::error::{AmqpError, Refusal};
 use crate::link::{Link, close_connection};
 use crate::topology::Topology;
 
@@ -106,8 +106,7 @@ pub(super) async fn visit(
         };
         let problem = match result {
             Ok(()) => None,
-            Err(BrokerError::Refused(text)) => Some(explain(&text, topology, exchange, step)),
-            Err(error) => return Err(error),
+            Err(error) => Some(explain(error, topology, exchange, step)?),
         };
         statuses.push(SourceStatus { exchange: exchange.to_owned(), problem });
     }
@@ -126,14 +125,14 @@ async fn bind(channel: &Channel, topology: &Topology, exchange: &str, keys: &BTr
     Ok(())
 }
 
-async fn check(connection: &Connection, topology: &Topology, exchange: &str, step: Step) -> Result<(), BrokerError> {
+async fn check(connection: &Connection, topology: &Topology, exchange: &str, step: Step) -> Result<(), AmqpError> {
     let asked = with_channel(connection, async |channel| {
         let passive = ExchangeDeclareOptions { passive: true, ..ExchangeDeclareOptions::default() };
         Ok(channel.exchange_declare(exchange.into(), ExchangeKind::Topic, passive, FieldTable::default()).await?)
     });
     match asked.await {
         // Some versions of RabbitMQ tell only a user who may configure it.
-        Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => {}
+        Err(error) if error.is(Refusal::AccessRefused) => {}
         result => result?,
     }
     if step != Step::CheckPermissions {
@@ -150,7 +149,7 @@ async fn check(connection: &Connection, topology: &Topology, exchange: &str, ste
     });
     match unbound.await {
         // Recadero's queues may not exist yet.
-        Err(BrokerError::Refused(text)) if !text.contains("ACCESS_REFUSED") => Ok(()),
+        Err(AmqpError { refusal: Some(refusal), .. }) if refusal != Refusal::AccessRefused => Ok(()),
         result => result,
     }
 }
@@ -160,14 +159,16 @@ fn entrance(topology: &Topology) -> String {
     if topology.queues == 1 { topology.queue(0) } else { topology.hash() }
 }
 
-fn explain(refusal: &str, topology: &Topology, exchange: &str, step: Step) -> String {
-    if refusal.contains("NOT_FOUND") && refusal.contains(&format!("exchange '{exchange}'")) {
+/// The problem of a source after a refusal. Any other error is returned.
+fn explain(error: AmqpError, topology: &Topology, exchange: &str, step: Step) -> Result<String, BrokerError> {
+    let BrokerError::Refused(refusal) = &error.error else { return Err(error.error) };
+    Ok(if error.is(Refusal::NotFound) && error.names_exchange(exchange) {
         let then = if step == Step::Check { ", and then run `recadero topology`" } else { "" };
         format!(
             "the exchange {exchange} of a source does not exist; correct RECADERO_SOURCES_FILE, or have its publisher \
              declare it{then}"
         )
-    } else if refusal.contains("ACCESS_REFUSED") {
+    } else if error.is(Refusal::AccessRefused) {
         format!(
             "the exchange {exchange} of a source cannot be bound; give the user the permissions to read it and to write \
              to {} ({refusal})",
@@ -175,5 +176,5 @@ fn explain(refusal: &str, topology: &Topology, exchange: &str, step: Step) -> St
         )
     } else {
         format!("the exchange {exchange} of a source cannot be bound: {refusal}")
-    }
+    })
 }

@@ -28,6 +28,7 @@ use recadero_core::publisher::{BrokerError, OUTCOMES};
 use recadero_core::rejects::REJECTED;
 
 use crate::entity::{Entity, HASH_TYPE, Presence, with_channel};
+use crate::error::{AmqpError, Refusal};
 
 /// How often a message may be redelivered. Each loss of a router that held it counts.
 const DELIVERY_LIMIT: i32 = 1_000_000;
@@ -59,8 +60,12 @@ impl fmt::Display for Report {
 /// The same as for [`Topology::prepare`].
 pub(super) async fn prepare_outcomes(connection: &Connection, declare: bool) -> Result<(), BrokerError> {
     let entity = Entity::exchange(OUTCOMES, ExchangeKind::Topic);
-    let checked = if declare { entity.declare(connection).await } else { entity.check(connection).await };
-    checked.map(drop)
+    if declare {
+        entity.declare(connection).await?;
+    } else {
+        entity.check(connection).await?;
+    }
+    Ok(())
 }
 
 /// How an exchange or queue in RabbitMQ compares with the one that is required.
@@ -99,8 +104,8 @@ impl Topology {
         self.check_queue_count(connection, was_complete).await?;
         let mut report = Vec::new();
         for entity in self.entities() {
-            let checked = if declare { entity.declare(connection).await } else { entity.check(connection).await };
-            let note = match checked? {
+            let checked = if declare { entity.declare(connection).await? } else { entity.check(connection).await? };
+            let note = match checked {
                 true => "",
                 false if entity.is_binding() => " (AMQP cannot check bindings)",
                 false => " (the user may not check it)",
@@ -111,8 +116,8 @@ impl Topology {
         for entity in if declare { Vec::from(self.canary()) } else { Vec::new() } {
             match entity.declare(connection).await {
                 Ok(_) => report.push(entity.to_string()),
-                Err(BrokerError::Refused(_)) => break,
-                Err(error) => return Err(error),
+                Err(error) if error.refusal.is_some() => break,
+                Err(error) => return Err(error.into()),
             }
         }
         Ok(Report(report))
@@ -134,9 +139,9 @@ impl Topology {
                 Presence::Hidden => EntityState::Hidden,
                 Presence::Present => match entity.declare(connection).await {
                     Ok(_) => EntityState::AsExpected,
-                    Err(BrokerError::Refused(text)) if text.contains("ACCESS_REFUSED") => EntityState::NotConfigurable,
-                    Err(BrokerError::Refused(text)) => EntityState::Different(text),
-                    Err(error) => return Err(error),
+                    Err(error) if error.is(Refusal::AccessRefused) => EntityState::NotConfigurable,
+                    Err(AmqpError { error: BrokerError::Refused(text), .. }) => EntityState::Different(text),
+                    Err(error) => return Err(error.into()),
                 },
             };
             states.push((entity.to_string(), state));

@@ -5,7 +5,7 @@ use std::time::Duration;
 use anyhow::{anyhow, bail};
 use recadero_amqp::AmqpPublisher;
 use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
+use recadero_core::publisher::{OutgoingMessage, Publisher};
 use reqwest::StatusCode;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use serde_json::Value;
@@ -64,12 +64,8 @@ impl Destination {
                 let messages: Vec<_> = events.into_iter().map(message).collect();
                 let count = messages.len();
                 if let Err(error) = publisher.publish(messages).await {
-                    let advice = match &error {
-                        BrokerError::Refused(text) if text.contains("NOT_FOUND") => "; `recadero topology` declares it",
-                        _ => "",
-                    };
                     let state = "were not confirmed, but some of them may have been published";
-                    bail!("{count} events {state}: {error}{advice}");
+                    bail!("{count} events {state}: {error}");
                 }
                 confirmed(count);
             }

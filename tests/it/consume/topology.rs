@@ -168,6 +168,22 @@ async fn an_error_names_the_setting_that_differs() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_missing_plugin_is_told_from_a_hash_exchange_with_different_settings() {
+    let (without_plugin, rabbit) = tokio::join!(Rabbit::start_with(&["no-plugins"]), Rabbit::shared());
+    let text = expect_refused(prepare(&url(&without_plugin), &topology_with(2), true).await.unwrap_err());
+    assert!(text.contains("`rabbitmq-plugins enable rabbitmq_consistent_hash_exchange`"), "{text}");
+
+    let connection = rabbit.connection().await;
+    let channel = connection.create_channel().await.unwrap();
+    let durable = lapin::options::ExchangeDeclareOptions { durable: true, ..Default::default() };
+    let name = "recadero.events.hash".into();
+    channel.exchange_declare(name, lapin::ExchangeKind::Fanout, durable, FieldTable::default()).await.unwrap();
+    let text = expect_refused(prepare(&url(&rabbit), &topology_with(2), true).await.unwrap_err());
+    assert!(text.starts_with("the exchange recadero.events.hash exists with different settings"), "{text}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_different_number_of_queues_is_refused() {
     for (first, then) in [(1, 3), (3, 1), (3, 2), (2, 3)] {
         let rabbit = Rabbit::shared().await;

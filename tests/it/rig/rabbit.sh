@@ -1,7 +1,7 @@
 #!/bin/sh
 # Runs an isolated RabbitMQ node in DIRECTORY that listens on 127.0.0.1:PORT.
 #
-#   rabbit.sh DIRECTORY PORT VHOSTS [LINE OF rabbitmq.conf | -ERLANG ARGUMENT | plugin:NAME]...
+#   rabbit.sh DIRECTORY PORT VHOSTS [LINE OF rabbitmq.conf | -ERLANG ARGUMENT | plugin:NAME | no-plugins]...
 #
 # - The node has the user guest, the plugin for consistent-hash exchanges, and the virtual hosts `/` and `t0`, `t1`, …
 #   (VHOSTS of them, for tests that share the node).
@@ -44,6 +44,7 @@ plugins=rabbitmq_consistent_hash_exchange
 for line in "$@"; do
     case "$line" in
         -*) arguments="$arguments $line" ;;
+        no-plugins) plugins= ;;
         plugin:*) plugins="$plugins,${line#plugin:}" ;;
         *) echo "$line" >>rabbitmq.conf ;;
     esac
