@@ -219,6 +219,7 @@ fn delivered(lease: &Lease) -> Commit {
         status: Some(200),
         excerpt: "{\"ok\":true}".repeat(20),
         detail: String::new(),
+        remarks: Vec::new(),
         response_headers: String::new(),
         reconnected: false,
         connect_times: ConnectTimes::default(),

@@ -388,6 +388,7 @@ impl Service {
                     status: Some(if outcome == Outcome::Delivered { 200 } else { failing_status }),
                     excerpt: "oh".to_owned(),
                     detail: String::new(),
+                    remarks: Vec::new(),
                     response_headers: String::new(),
                     reconnected: false,
                     connect_times: ConnectTimes::default(),

@@ -51,6 +51,7 @@ pub fn attempt_row(lease: &Lease, outcome: Outcome) -> AttemptRow {
         status: Some(if outcome == Outcome::Delivered { 200 } else { 500 }),
         excerpt: String::new(),
         detail: String::new(),
+        remarks: Vec::new(),
         response_headers: String::new(),
         reconnected: false,
         connect_times: ConnectTimes::default(),

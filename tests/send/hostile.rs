@@ -266,7 +266,8 @@ async fn a_certificate_for_another_name_or_from_an_unknown_issuer_fails_with_tls
         let attempts = attempt_all(Some(tls), receiver.https(HOST)).await;
         assert_all_failed(&attempts, FailureReason::Tls, "invalid server certificate");
         let cause = FailureCause { reason: FailureReason::Tls, status: None };
-        let explanation = Explanation::with_detail(Locale::En, cause, &attempts[0].detail(), &Policy::default());
+        let remark = attempts[0].transport.remarks.first();
+        let explanation = Explanation::with_remark(Locale::En, cause, remark, &Policy::default());
         assert!(explanation.what.contains(explained), "{explanation:?} for {}", attempts[0].detail());
     }
     assert_eq!(receiver.requests().len(), 0);

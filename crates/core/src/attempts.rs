@@ -7,5 +7,6 @@ pub mod batch;
 pub mod endpoint_status;
 pub mod health;
 pub mod quota;
+pub mod remark;
 pub mod retry;
 pub mod retry_after;

@@ -7,13 +7,14 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use base64::prelude::*;
+use recadero_core::attempts::remark::Remark;
 use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
 use recadero_core::decide::batch::{BatchId, BatchLabel};
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::signing::SignedBy;
 use recadero_core::store::Result;
 use recadero_core::store::records::{Attempt, AttemptRow};
-use serde::{Deserialize, Serialize};
+use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::encryption::{Encryption, Owner};
 use crate::event::{contact_text, parse_contact};
@@ -29,6 +30,8 @@ struct Details<'a> {
     excerpt: Cow<'a, str>,
     #[serde(default, skip_serializing_if = "str::is_empty", borrow)]
     detail: Cow<'a, str>,
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty", deserialize_with = "known_remarks")]
+    remarks: Cow<'a, [Remark]>,
     #[serde(default, skip_serializing_if = "str::is_empty", borrow)]
     response_headers: Cow<'a, str>,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -124,6 +127,11 @@ fn decode_encrypted(details: &str) -> Result<Option<Vec<u8>>> {
     BASE64_STANDARD.decode(details).map(Some).map_err(|_| corrupt("an attempt"))
 }
 
+/// Reads the remarks of a row, or none if a later release has written one that is unknown. The detail says the same.
+fn known_remarks<'de, 'a, D: Deserializer<'de>>(json: D) -> std::result::Result<Cow<'a, [Remark]>, D::Error> {
+    Ok(serde_json::from_value(serde_json::Value::deserialize(json)?).unwrap_or_default())
+}
+
 fn batch_of(summary: &str) -> Option<BatchLabel> {
     let (id, events) = summary.split(' ').nth(RowText::FORMAT.fields.len())?.split_once(':')?;
     Some(BatchLabel { id: BatchId::parse(id)?, events: events.parse().ok()? })
@@ -170,6 +178,7 @@ impl<'a> Details<'a> {
         Self {
             excerpt: Cow::Borrowed(&row.excerpt),
             detail: Cow::Borrowed(&row.detail),
+            remarks: Cow::Borrowed(&row.remarks),
             response_headers: Cow::Borrowed(&row.response_headers),
             reconnected: row.reconnected,
             connect_times: row.connect_times,
@@ -204,6 +213,7 @@ fn parse(
         event_id: EventId::trusted(summary.event_id),
         excerpt: details.excerpt.into_owned(),
         detail: details.detail.into_owned(),
+        remarks: details.remarks.into_owned(),
         response_headers: details.response_headers.into_owned(),
         reconnected: details.reconnected,
         connect_times: details.connect_times,
@@ -235,6 +245,7 @@ mod tests {
             resend: true,
             excerpt: "a \"quoted\"\nline".to_owned(),
             detail: String::new(),
+            remarks: Vec::new(),
             response_headers: "server: nginx".to_owned(),
             reconnected: false,
             connect_times: ConnectTimes { tcp_ms: Some(3), ..ConnectTimes::default() },
@@ -266,6 +277,22 @@ mod tests {
             let read = rows.decode(1, &format!("1000 0 {text}")).expect("a row").expect("a known outcome").row;
             assert_eq!((read.is_split(), read), (!kept_whole, row));
         }
+    }
+
+    #[test]
+    fn remarks_are_stored_beside_the_detail_and_an_unknown_one_leaves_only_the_detail() {
+        let (workspace, endpoint) = (WorkspaceId::trusted("w"), EndpointId::trusted("ep_a"));
+        let rows = LogRows { encryption: &Encryption::default(), workspace: &workspace, endpoint: &endpoint };
+        let remarks = vec![Remark::StatusTimeout { ms: 5_000 }, Remark::Reconnected];
+        let row = AttemptRow { detail: "text".to_owned(), remarks, ..row() };
+        let text = String::from_utf8(rows.encode(&row, 7)).expect("text");
+        assert!(
+            text.contains(r#""detail":"text","remarks":[{"status_timeout":{"ms":5000}},"reconnected"],"#),
+            "{text}"
+        );
+        let read = |text: &str| rows.decode(1, &format!("1000 0 {text}")).expect("a row").expect("a known outcome").row;
+        assert_eq!(read(&text), row);
+        assert_eq!(read(&text.replace("status_timeout", "later")), AttemptRow { remarks: Vec::new(), ..row });
     }
 
     #[test]

@@ -47,6 +47,7 @@ pub(super) fn decode(mut packed: &[u8], event_types: &[EventType]) -> Option<Att
         excerpt: String::new(),
         response_headers: String::new(),
         detail: String::new(),
+        remarks: Vec::new(),
         reconnected: false,
         connect_times: ConnectTimes::default(),
         signed_ms: 0,

@@ -15,9 +15,10 @@ use http::header::AUTHORIZATION;
 use http::{HeaderValue, Response};
 use http_body_util::{BodyExt as _, Limited};
 use hyper::body::Incoming;
-use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Transport};
+use recadero_core::attempts::remark::Remark;
+use recadero_core::decide::attempt::{FailureReason, FinishedAttempt, Postponed, Transport};
 use recadero_core::decide::input::file;
-use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken, TOKEN_SERVER};
+use recadero_core::webhook::access_tokens::{AccessToken, AccessTokens, FetchedToken};
 use recadero_core::webhook::{Request, status_with_code};
 use serde_json::Value;
 use tokio::time::{Sleep, sleep};
@@ -37,11 +38,8 @@ const DEFAULT_LIFETIME: Duration = Duration::from_secs(60 * 60);
 /// The longest time for which a token is kept.
 const LIFETIME_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
-/// The note about a repeat in the attempt's row.
-const RENEWED: &str = "the request was sent again with a new access token";
-
 /// An access token, or why there is none, for the owner of the endpoint.
-type TokenResult = Result<HeaderValue, String>;
+type TokenResult = Result<HeaderValue, Remark>;
 
 /// Types of tokens that need a proof with each request. Servers have many names for bearer tokens, or give none.
 const BOUND_TOKEN_TYPES: [&str; 3] = ["mac", "dpop", "pop"];
@@ -58,7 +56,7 @@ impl HttpSender {
         let limit = AttemptTimeLimit { started_at, timer };
         let token = match self.token(&request, tokens, None, limit).await? {
             Ok(token) => token,
-            Err(detail) => return Ok(self.no_token(detail, started_at)),
+            Err(cause) => return Ok(self.no_token(cause, started_at)),
         };
         request.headers.insert(AUTHORIZATION, token.clone());
 
@@ -76,17 +74,16 @@ impl HttpSender {
             Ok(token) => {
                 request.headers.insert(AUTHORIZATION, token);
                 let mut attempted = self.attempt(request, AttemptTimeLimit { started_at, timer }).await?;
-                attempted.transport.notes.push(RENEWED.to_owned());
+                attempted.transport.note(Remark::TokenRenewed);
                 Ok(attempted)
             }
-            Err(detail) => Ok(self.no_token(detail, started_at)),
+            Err(cause) => Ok(self.no_token(cause, started_at)),
         }
     }
 
-    fn no_token(&self, detail: String, started_at: Duration) -> FinishedAttempt {
-        let detail = format!("{TOKEN_SERVER}{detail}");
-        let result = AttemptResult::Failed { reason: FailureReason::Auth, detail };
-        FinishedAttempt::new(result, self.clock.monotonic().saturating_sub(started_at))
+    fn no_token(&self, cause: Remark, started_at: Duration) -> FinishedAttempt {
+        let duration = self.clock.monotonic().saturating_sub(started_at);
+        FinishedAttempt::failed(FailureReason::Auth, Remark::TokenServer(Box::new(cause)), duration)
     }
 
     /// Returns the current token, or a new one if it expires soon or is the one that was refused.
@@ -105,7 +102,7 @@ impl HttpSender {
                 last = tokens.last.lock() => (last, tokens.shortage()),
                 () = limit.timer.as_mut() => return match tokens.shortage() {
                     Some(shortage) => Err(Postponed(shortage)),
-                    None => Ok(Err("timed out".to_owned())),
+                    None => Ok(Err(Remark::TimedOut)),
                 },
             },
         };
@@ -116,7 +113,10 @@ impl HttpSender {
                 return Ok(Ok(token.authorization.clone()));
             }
             // The fetch of another attempt has failed while this one waited for it.
-            Some(FetchedToken { token: Err(detail), at }) if *at > asked_at => return Ok(Err(detail.clone())),
+            Some(FetchedToken { token: Err(detail), at }) if *at > asked_at => {
+                let cause = tokens.last_cause.lock().await.clone();
+                return Ok(Err(cause.unwrap_or_else(|| Remark::Other(detail.clone()))));
+            }
             _ => {}
         }
         // The other attempt was postponed. Waiting for it has used time that this fetch would need.
@@ -127,7 +127,8 @@ impl HttpSender {
         let token = self.fetch_token(request, tokens, limit).await?;
         let result = token.as_ref().map(|token| token.authorization.clone()).map_err(Clone::clone);
         let at = self.clock.monotonic();
-        *last = Some(FetchedToken { at, token });
+        *tokens.last_cause.lock().await = result.clone().err();
+        *last = Some(FetchedToken { at, token: token.map_err(|cause| cause.to_string()) });
         match tokens.shortage() {
             // The wait has extended the fetch, and the lease may no longer cover a whole attempt. The next one has the token.
             Some(shortage) if result.is_ok() && at > request.begin_by => Err(Postponed(shortage)),
@@ -140,9 +141,9 @@ impl HttpSender {
         request: &Request,
         tokens: &AccessTokens,
         mut limit: AttemptTimeLimit<'_>,
-    ) -> Result<Result<AccessToken, String>, Postponed> {
+    ) -> Result<Result<AccessToken, Remark>, Postponed> {
         if let Err(problem) = self.guard.check(&tokens.url) {
-            return Ok(Err(problem.to_string()));
+            return Ok(Err(Remark::Other(problem.to_string())));
         }
         let request = Request {
             workspace: request.workspace.clone(),
@@ -159,11 +160,11 @@ impl HttpSender {
             RequestResult::Answered(response) => {
                 let status = response.status().as_u16();
                 let body = read(response, limit.timer).await;
-                parse(status, &body, self.clock.monotonic())
+                parse(status, &body, self.clock.monotonic()).map_err(Remark::Other)
             }
-            RequestResult::Status(status) => Err(format!("HTTP {status}, but no complete response")),
-            RequestResult::Failed(FailureReason::Timeout, _) => Err("timed out".to_owned()),
-            RequestResult::Failed(_, detail) | RequestResult::Unanswered(_, _, detail) => Err(detail),
+            RequestResult::Status(status) => Err(Remark::Other(format!("HTTP {status}, but no complete response"))),
+            RequestResult::Failed(FailureReason::Timeout, _) => Err(Remark::TimedOut),
+            RequestResult::Failed(_, cause) | RequestResult::Unanswered(_, _, cause) => Err(cause),
         })
     }
 }

@@ -1,15 +1,18 @@
-//! Maps an error of the HTTP client to a [`FailureReason`] and one line of detail for the endpoint's owner.
+//! Maps an error of the HTTP client to a [`FailureReason`] and a [`Remark`] for the endpoint's owner.
 //!
 //! The client's own error only says "error sending request". The cause is further down its chain of sources, and the
 //! first known one decides.
 //!
-//! The detail never contains the URL, which may hold the customer's secrets, or an address that a host name resolved
+//! The remark never contains the URL, which may hold the customer's secrets, or an address that a host name resolved
 //! to. `dial_log.rs` names the addresses that may be shown.
 
 use std::error::Error;
+use std::fmt::Display;
 use std::io;
 
 use hyper_util::client::legacy;
+use recadero_core::attempts::remark::{CertificateFault, Remark};
+use recadero_core::clock::millis;
 use recadero_core::decide::attempt::FailureReason;
 use recadero_core::webhook::guard::ResolveError;
 use rustls::{AlertDescription, CertificateError};
@@ -19,8 +22,8 @@ use crate::egress::TunnelRefused;
 use crate::error::{ConnectTimeout, causes, find_cause, root_cause};
 use crate::excerpt::clean;
 
-/// The longest detail. Receivers control parts of it, such as the names in a certificate.
-const DETAIL_BYTES_MAX: usize = 300;
+/// The longest text of a library in a remark. Receivers control parts of it, such as the names in a certificate.
+const QUOTE_BYTES_MAX: usize = 250;
 
 /// What to change on a server that has only older TLS.
 const ENABLE_TLS: &str = "enable TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or ChaCha20";
@@ -28,11 +31,9 @@ const ENABLE_TLS: &str = "enable TLS 1.3, or TLS 1.2 with ECDHE and AES-GCM or C
 /// rustls has neither renegotiation nor authentication after the handshake.
 const FOR_WHOLE_HOST: &str = "and require it for the whole host, not for one path (Apache: not in <Location>)";
 
-/// The reason for an error, and a description in one line.
-pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, String) {
-    let (reason, detail) = classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, root_cause(error)));
-    let end = detail.len().min(DETAIL_BYTES_MAX);
-    (reason, clean(&detail.as_bytes()[..end]))
+/// The reason for an error, and its cause.
+pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, Remark) {
+    classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, Remark::Other(quote(root_cause(error)))))
 }
 
 /// Whether the connection has ended without a word from the other side. A proxy that stops has the same effect.
@@ -46,16 +47,16 @@ pub fn is_cut_off(error: &(dyn Error + 'static), reason: FailureReason) -> bool 
         && !causes(error).any(is_answer)
 }
 
-fn classify_known(error: &(dyn Error + 'static)) -> Option<(FailureReason, String)> {
+fn classify_known(error: &(dyn Error + 'static)) -> Option<(FailureReason, Remark)> {
     // The specific errors come first: an invalid certificate is also a failure to connect.
     if let Some(error) = find_cause::<ResolveError>(error) {
-        return Some((resolve_reason(error), error.to_string()));
+        return Some((resolve_reason(error), Remark::Lookup(quote(error))));
     }
     if let Some(error) = find_cause::<DeadlinePassed>(error) {
-        return Some((FailureReason::Timeout, error.to_string()));
+        return Some((FailureReason::Timeout, Remark::Other(error.to_string())));
     }
-    if let Some(error) = find_cause::<ConnectTimeout>(error) {
-        return Some((FailureReason::Timeout, error.to_string()));
+    if let Some(ConnectTimeout(limit)) = find_cause::<ConnectTimeout>(error) {
+        return Some((FailureReason::Timeout, Remark::ConnectTimeout { ms: millis(*limit) }));
     }
     if let Some(error) = find_cause::<rustls::Error>(error) {
         return Some((FailureReason::Tls, describe_tls(error)));
@@ -66,7 +67,7 @@ fn classify_known(error: &(dyn Error + 'static)) -> Option<(FailureReason, Strin
     // The innermost error: hyper wraps the error of a connection in that of a request that waited for it.
     let innermost = causes(error).filter_map(|cause| cause.downcast_ref::<hyper::Error>()).last();
     innermost.map(|error| match error.is_timeout() {
-        true => (FailureReason::Timeout, "the server stopped answering HTTP/2 pings".to_owned()),
+        true => (FailureReason::Timeout, Remark::PingTimeout),
         false => (FailureReason::Protocol, describe_protocol(error)),
     })
 }
@@ -79,23 +80,32 @@ fn resolve_reason(error: &ResolveError) -> FailureReason {
     }
 }
 
-fn describe_tls(error: &rustls::Error) -> String {
+fn describe_tls(error: &rustls::Error) -> Remark {
     match error {
-        rustls::Error::InvalidMessage(_) => "the server does not speak TLS on this port".to_owned(),
-        rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => {
-            "invalid server certificate: the issuer is unknown, or an intermediate certificate is missing".to_owned()
-        }
-        rustls::Error::InvalidCertificate(cause) => format!("invalid server certificate: {cause}"),
+        rustls::Error::InvalidMessage(_) => Remark::NotTls,
+        rustls::Error::InvalidCertificate(CertificateError::UnknownIssuer) => Remark::UnknownIssuer,
+        rustls::Error::InvalidCertificate(cause) => Remark::Certificate(certificate_fault(cause), quote(cause)),
         rustls::Error::AlertReceived(alert) => describe_alert(*alert),
-        rustls::Error::PeerIncompatible(_) => format!("the server has no TLS in common with Recadero; {ENABLE_TLS}"),
-        other => format!("TLS error: {other}"),
+        rustls::Error::PeerIncompatible(_) => {
+            Remark::Other(format!("the server has no TLS in common with Recadero; {ENABLE_TLS}"))
+        }
+        other => Remark::Tls(quote(other)),
+    }
+}
+
+fn certificate_fault(error: &CertificateError) -> CertificateFault {
+    match error {
+        CertificateError::Expired | CertificateError::ExpiredContext { .. } => CertificateFault::Expired,
+        CertificateError::NotValidForName | CertificateError::NotValidForNameContext { .. } => CertificateFault::Name,
+        CertificateError::BadSignature => CertificateFault::Signature,
+        _ => CertificateFault::Other,
     }
 }
 
 /// What the server's alert says. Some servers call a missing client certificate a bad one. `DecryptError` is about its
 /// signature, for example if its authority has a new key.
-pub fn describe_alert(alert: AlertDescription) -> String {
-    match alert {
+pub fn describe_alert(alert: AlertDescription) -> Remark {
+    Remark::Other(match alert {
         AlertDescription::CertificateRequired => "the server requires a client certificate".to_owned(),
         AlertDescription::BadCertificate
         | AlertDescription::UnsupportedCertificate
@@ -115,34 +125,43 @@ pub fn describe_alert(alert: AlertDescription) -> String {
             "the server refused the TLS handshake ({alert:?}); {ENABLE_TLS}. If it requires a client certificate, set one, \
              {FOR_WHOLE_HOST}"
         ),
-        _ => format!("the server refused the TLS connection: {alert:?}"),
-    }
+        _ => return Remark::TlsAlert(format!("{alert:?}")),
+    })
 }
 
 /// Explains a response of Apache that asks for a client certificate for one path, in TLS 1.3.
-pub fn explain_response(status: u16, excerpt: &str) -> Option<String> {
+pub fn explain_response(status: u16, excerpt: &str) -> Option<Remark> {
     let asks_late = status == 403 && excerpt.contains("Post-Handshake Authentication");
-    asks_late
-        .then(|| format!("the server asks for a client certificate after the handshake; set one, {FOR_WHOLE_HOST}"))
+    asks_late.then(|| {
+        Remark::Other(format!(
+            "the server asks for a client certificate after the handshake; set one, {FOR_WHOLE_HOST}"
+        ))
+    })
 }
 
 /// Distinguishes a failed TLS handshake from a failed connection. hyper-util wraps TCP and proxy errors in its own
 /// types, while hyper-rustls returns a plain [`io::Error`] if the connection ends during the handshake.
-fn classify_connect(error: &legacy::Error) -> (FailureReason, String) {
+fn classify_connect(error: &legacy::Error) -> (FailureReason, Remark) {
     if error.source().is_some_and(|cause| cause.is::<io::Error>()) {
-        return (FailureReason::Tls, format!("the connection ended during the TLS handshake: {}", root_cause(error)));
+        return (FailureReason::Tls, Remark::HandshakeEnded(quote(root_cause(error))));
     }
-    (FailureReason::Connect, format!("could not connect: {}", root_cause(error)))
+    (FailureReason::Connect, Remark::Connect(quote(root_cause(error))))
 }
 
-fn describe_protocol(error: &hyper::Error) -> String {
+fn describe_protocol(error: &hyper::Error) -> Remark {
     if error.is_parse_too_large() {
-        "the response headers are too large".to_owned()
+        Remark::HeadersTooLarge
     } else if error.is_parse() {
-        "the response is not HTTP".to_owned()
+        Remark::NotHttp
     } else if error.is_incomplete_message() {
-        "the connection was closed before the status line".to_owned()
+        Remark::Closed
     } else {
-        format!("the connection failed before the status line: {}", root_cause(error))
+        Remark::Broken(quote(root_cause(error)))
     }
+}
+
+/// The text of a library, in one short line.
+fn quote(text: impl Display) -> String {
+    let text = text.to_string();
+    clean(&text.as_bytes()[..text.len().min(QUOTE_BYTES_MAX)])
 }

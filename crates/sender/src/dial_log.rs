@@ -8,6 +8,7 @@ use std::io;
 use std::net::IpAddr;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
+use recadero_core::attempts::remark::{Address, DialFailure, Dials, Remark};
 use recadero_core::webhook::guard::Guard;
 
 use crate::error::{find_cause, root_cause};
@@ -28,12 +29,10 @@ struct Dial {
     state: State,
 }
 
-#[derive(Clone, PartialEq, Eq)]
 enum State {
     Untried,
-    Unanswered,
     Connected,
-    Failed(String),
+    Failed(DialFailure),
 }
 
 impl DialLog {
@@ -44,7 +43,7 @@ impl DialLog {
 
     /// Records that an address is being dialled.
     pub fn record_dial(&self, number: usize) {
-        self.set(number, State::Unanswered);
+        self.set(number, State::Failed(DialFailure::NoAnswer));
     }
 
     /// Records that an address connected.
@@ -54,32 +53,37 @@ impl DialLog {
 
     /// Records that an address failed.
     pub fn record_failure(&self, number: usize, error: &(dyn Error + 'static)) {
-        let cause = match find_cause::<io::Error>(error) {
-            Some(io) if io.raw_os_error().is_some() => io.kind().to_string(),
-            _ => root_cause(error),
+        let failure = match find_cause::<io::Error>(error).filter(|io| io.raw_os_error().is_some()) {
+            Some(io) if io.kind() == io::ErrorKind::ConnectionRefused => DialFailure::Refused,
+            Some(io) => DialFailure::Other(io.kind().to_string()),
+            None => {
+                let cause = root_cause(error);
+                DialFailure::Other(clean(&cause.as_bytes()[..cause.len().min(CAUSE_BYTES_MAX)]))
+            }
         };
-        let end = cause.len().min(CAUSE_BYTES_MAX);
-        self.set(number, State::Failed(clean(&cause.as_bytes()[..end])));
+        self.set(number, State::Failed(failure));
     }
 
     /// The note for the attempt's row, or `None` if only one address was dialled.
-    pub fn note(&self) -> Option<String> {
+    pub fn note(&self) -> Option<Remark> {
         let dials = self.lock();
-        let tried: Vec<_> = dials.iter().enumerate().filter(|(_, dial)| dial.state != State::Untried).collect();
-        if tried.len() < 2 {
+        if dials.iter().filter(|dial| !matches!(dial.state, State::Untried)).count() < 2 {
             return None;
         }
-        let failures: Vec<_> = tried.iter().filter_map(|(number, dial)| dial.describe_failure(*number)).collect();
-        let named = failures[..failures.len().min(NAMED_MAX)].join(", ");
-        let more = match failures.len().saturating_sub(NAMED_MAX) {
-            0 => String::new(),
-            more => format!(" and {more} more"),
-        };
-        let connected = tried.iter().find(|(_, dial)| dial.state == State::Connected);
-        Some(match connected {
-            Some((number, dial)) => format!("connected to {}; also tried {named}{more}", dial.name(*number)),
-            None => format!("tried {named}{more}"),
-        })
+        let mut note = Dials { connected: None, failed: Vec::new(), more: 0 };
+        for (number, dial) in dials.iter().enumerate() {
+            let address = match Guard::default().check_ip(dial.address) {
+                Ok(()) => Address::Public(dial.address),
+                Err(_) => Address::Internal(number + 1),
+            };
+            match &dial.state {
+                State::Untried => {}
+                State::Connected => note.connected = note.connected.or(Some(address)),
+                State::Failed(failure) if note.failed.len() < NAMED_MAX => note.failed.push((address, failure.clone())),
+                State::Failed(_) => note.more += 1,
+            }
+        }
+        Some(Remark::Dials(note))
     }
 
     fn set(&self, number: usize, state: State) {
@@ -90,25 +94,6 @@ impl DialLog {
 
     fn lock(&self) -> MutexGuard<'_, Vec<Dial>> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
-}
-
-impl Dial {
-    fn name(&self, number: usize) -> String {
-        match Guard::default().check_ip(self.address) {
-            Ok(()) => self.address.to_string(),
-            Err(_) => format!("internal address {}", number + 1),
-        }
-    }
-
-    /// The address and why it did not connect.
-    fn describe_failure(&self, number: usize) -> Option<String> {
-        let cause = match &self.state {
-            State::Untried | State::Connected => return None,
-            State::Unanswered => "no answer",
-            State::Failed(cause) => cause,
-        };
-        Some(format!("{} ({cause})", self.name(number)))
     }
 }
 
@@ -141,12 +126,12 @@ mod tests {
         (0..3).for_each(|number| log.record_dial(number));
         log.record_failure(1, &refused());
         assert_eq!(
-            log.note().unwrap(),
+            log.note().unwrap().to_string(),
             "tried 2606:4700::1111 (no answer), 1.1.1.1 (connection refused), 1.0.0.1 (no answer)"
         );
         log.record_connected(2);
         let expected = "connected to 1.0.0.1; also tried 2606:4700::1111 (no answer), 1.1.1.1 (connection refused)";
-        assert_eq!(log.note().unwrap(), expected);
+        assert_eq!(log.note().unwrap().to_string(), expected);
     }
 
     #[test]
@@ -155,7 +140,10 @@ mod tests {
         log.record_dial(0);
         log.record_dial(1);
         log.record_connected(1);
-        assert_eq!(log.note().unwrap(), "connected to internal address 2; also tried internal address 1 (no answer)");
+        assert_eq!(
+            log.note().unwrap().to_string(),
+            "connected to internal address 2; also tried internal address 1 (no answer)"
+        );
     }
 
     #[test]
@@ -165,7 +153,7 @@ mod tests {
             log.record_dial(number);
             log.record_failure(number, &io::Error::other("ä\n".repeat(1000)));
         }
-        let note = log.note().unwrap();
+        let note = log.note().unwrap().to_string();
         assert!(note.ends_with(" and 12 more") && note.len() < 600 && !note.contains('\n'), "{note}");
     }
 }

@@ -12,7 +12,7 @@ pub type SendError = Box<dyn Error + Send + Sync>;
 
 /// No connection was established within the attempt's time limit.
 #[derive(Clone, Copy, Debug, thiserror::Error)]
-#[error("timed out after {0:?} while connecting (DNS, TCP and TLS)")]
+#[error("no connection within {0:?}")]
 pub struct ConnectTimeout(pub Duration);
 
 /// The message of the innermost cause.

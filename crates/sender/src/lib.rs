@@ -31,8 +31,9 @@ use async_trait::async_trait;
 use http::Response;
 use http::header::RETRY_AFTER;
 use hyper::body::Incoming;
+use recadero_core::attempts::remark::Remark;
 use recadero_core::backoff::Backoff;
-use recadero_core::clock::Clock;
+use recadero_core::clock::{Clock, millis};
 use recadero_core::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage, Transport};
 use recadero_core::decide::client_certificate::ClientCertificate;
 use recadero_core::decide::custom_signature::CustomSignature;
@@ -85,7 +86,6 @@ use body::{Deadline, RequestBody, RequestStart};
 use client::{Client, Connections};
 use connection::{ChosenConnection, ConnectionState};
 pub use egress::EgressProxy;
-use error::ConnectTimeout;
 use keep_alive::{CAUTIOUS_IDLE_MAX, ClosingHosts};
 use open_connections::OpenConnections;
 use repeat::Unanswered;
@@ -147,9 +147,9 @@ enum RequestResult {
     Answered(Response<Incoming>),
     /// The status line arrived, but not the rest of the head.
     Status(u16),
-    Failed(FailureReason, String),
+    Failed(FailureReason, Remark),
     /// The reused connection ended before a response began.
-    Unanswered(Unanswered, FailureReason, String),
+    Unanswered(Unanswered, FailureReason, Remark),
 }
 
 impl HttpSender {
@@ -204,8 +204,8 @@ impl HttpSender {
     async fn attempt(&self, request: Request, mut limit: AttemptTimeLimit<'_>) -> Result<FinishedAttempt, Postponed> {
         // The resolver never sees an IP address in the URL, and the options may have changed since the URL was saved.
         if let Err(problem) = self.guard.check(&request.url) {
-            let answer = AttemptResult::Failed { reason: FailureReason::Blocked, detail: problem.to_string() };
-            return Ok(FinishedAttempt::new(answer, self.clock.monotonic().saturating_sub(limit.started_at)));
+            let duration = self.clock.monotonic().saturating_sub(limit.started_at);
+            return Ok(FinishedAttempt::failed(FailureReason::Blocked, Remark::Other(problem.to_string()), duration));
         }
         // With a large body, a dead connection cannot be told from a receiver that reads late.
         if request.body.len() > tcp::SMALL_BODY_BYTES_MAX {
@@ -217,7 +217,7 @@ impl HttpSender {
         if let RequestResult::Unanswered(unanswered, ..) = &result {
             self.closing.record_close(&request.url, unanswered);
             transport.reconnected = true;
-            transport.notes.push(repeat::NOTE.to_owned());
+            transport.note(Remark::Reconnected);
             result = self.send_request(&request, Connections::New, &mut limit, &mut transport, |_| {}).await?;
         }
         let duration = self.clock.monotonic().saturating_sub(limit.started_at);
@@ -234,12 +234,14 @@ impl HttpSender {
                     response_headers = response_headers::text(response.headers());
                 }
                 let excerpt = excerpt::read(response, limit.timer).await;
-                transport.notes.extend(classify::explain_response(status, &excerpt));
+                if let Some(remark) = classify::explain_response(status, &excerpt) {
+                    transport.note(remark);
+                }
                 AttemptResult::Response { status, excerpt }
             }
             RequestResult::Status(status) => AttemptResult::Response { status, excerpt: String::new() },
-            RequestResult::Failed(reason, detail) | RequestResult::Unanswered(_, reason, detail) => {
-                AttemptResult::Failed { reason, detail }
+            RequestResult::Failed(reason, cause) | RequestResult::Unanswered(_, reason, cause) => {
+                transport.fail(reason, cause)
             }
         };
         Ok(FinishedAttempt {
@@ -316,7 +318,7 @@ impl HttpSender {
         let body = RequestBody::new(request.body.clone(), start.clone(), deadline);
         let mut post = match client::post(&request.url, request.headers.clone(), body) {
             Ok(post) => post,
-            Err(error) => return Ok(RequestResult::Failed(FailureReason::Protocol, error.to_string())),
+            Err(error) => return Ok(RequestResult::Failed(FailureReason::Protocol, Remark::Other(error.to_string()))),
         };
         let chosen = ChosenConnection::of(&mut post);
         start.set_connection(chosen.clone());
@@ -331,7 +333,9 @@ impl HttpSender {
         }
         // If the request used an existing connection, the addresses dialled for a new one are irrelevant.
         if start.connection().is_none_or(|(connection, usage)| !connection.was_reused(*usage, next_connection)) {
-            transport.notes.extend(context.dials.note());
+            if let Some(remark) = context.dials.note() {
+                transport.note(remark);
+            }
             transport.connect_times = context.connect_times();
         }
         // The status line counts even if the rest of the head never arrives.
@@ -339,18 +343,18 @@ impl HttpSender {
         let mut is_cut_off = false;
         let result = match response {
             None => {
-                status().unwrap_or_else(|| RequestResult::Failed(FailureReason::Timeout, self.timeout_detail(&start)))
+                status().unwrap_or_else(|| RequestResult::Failed(FailureReason::Timeout, self.timeout_cause(&start)))
             }
             Some(Ok(response)) => self.record_response(request, response, &start, &chosen),
             Some(Err(error)) => status().unwrap_or_else(|| {
                 if let Some(alert) = chosen.state().or_else(|| context.connection()).and_then(|state| state.refusal()) {
                     return RequestResult::Failed(FailureReason::Tls, classify::describe_alert(alert));
                 }
-                let (reason, detail) = classify::classify(&*error);
+                let (reason, cause) = classify::classify(&*error);
                 is_cut_off = classify::is_cut_off(&*error, reason);
                 match repeat::unanswered(&error, &start, &chosen, next_connection) {
-                    Some(unanswered) => RequestResult::Unanswered(unanswered, reason, detail),
-                    None => RequestResult::Failed(reason, detail),
+                    Some(unanswered) => RequestResult::Unanswered(unanswered, reason, cause),
+                    None => RequestResult::Failed(reason, cause),
                 }
             }),
         };
@@ -385,8 +389,8 @@ impl HttpSender {
         let Some((connection, usage)) = start.connection() else { return RequestResult::Answered(response) };
         if let Some(unanswered) = repeat::timed_out_while_idle(response.status().as_u16(), start) {
             connection.lifetime().retire();
-            let detail = "the server closed the idle connection with the status 408".to_owned();
-            return RequestResult::Unanswered(unanswered, FailureReason::Protocol, detail);
+            let cause = Remark::Other("the server closed the idle connection with the status 408".to_owned());
+            return RequestResult::Unanswered(unanswered, FailureReason::Protocol, cause);
         }
         connection.lifetime().record_response(chosen, keep_alive::idle_max(response.headers()));
         if usage.requests > 0 {
@@ -397,11 +401,9 @@ impl HttpSender {
         RequestResult::Answered(response)
     }
 
-    fn timeout_detail(&self, start: &RequestStart) -> String {
-        match start.has_begun() {
-            true => format!("timed out after {:?} while waiting for the status line", self.timeout),
-            false => ConnectTimeout(self.timeout).to_string(),
-        }
+    fn timeout_cause(&self, start: &RequestStart) -> Remark {
+        let ms = millis(self.timeout);
+        if start.has_begun() { Remark::StatusTimeout { ms } } else { Remark::ConnectTimeout { ms } }
     }
 }
 

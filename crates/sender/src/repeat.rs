@@ -17,10 +17,6 @@ use crate::connection::{ChosenConnection, ConnectionState, Usage};
 use crate::error::{SendError, find_cause};
 use crate::keep_alive::IDLE_TIMEOUT_MIN;
 
-/// The note about a repeat in the attempt's row.
-pub const NOTE: &str =
-    "the reused connection failed before a response began; the request was sent again on a new connection";
-
 /// A request that got no response because its reused connection ended.
 pub struct Unanswered {
     /// The connection that ended.

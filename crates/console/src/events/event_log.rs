@@ -224,6 +224,7 @@ mod tests {
             excerpt: String::new(),
             response_headers: String::new(),
             detail: String::new(),
+            remarks: Vec::new(),
             reconnected: false,
             connect_times: ConnectTimes::default(),
             signed_ms: u64::from(outcome != "summary"),

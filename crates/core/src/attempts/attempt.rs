@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::remark::Remark;
 use crate::settings::subscription::SkipReason;
 pub use crate::settings::success::SuccessRule;
 
@@ -110,6 +111,25 @@ pub struct Transport {
     pub notes: Vec<String>,
     /// How long it took to open a new connection.
     pub connect_times: ConnectTimes,
+    /// The cause of the failure, if any, and the notes, as types.
+    #[doc(hidden)]
+    pub remarks: Vec<Remark>,
+}
+
+#[doc(hidden)]
+impl Transport {
+    /// Adds a note.
+    pub fn note(&mut self, remark: Remark) {
+        self.notes.push(remark.to_string());
+        self.remarks.push(remark);
+    }
+
+    /// Records why no status line arrived, and returns that result.
+    pub fn fail(&mut self, reason: FailureReason, cause: Remark) -> AttemptResult {
+        let detail = cause.to_string();
+        self.remarks.insert(0, cause);
+        AttemptResult::Failed { reason, detail }
+    }
 }
 
 /// A finished attempt.
@@ -143,6 +163,14 @@ impl FinishedAttempt {
             challenge: None,
             challenge_response: None,
         }
+    }
+
+    /// An attempt that failed before it had a connection.
+    #[doc(hidden)]
+    pub fn failed(reason: FailureReason, cause: Remark, duration: Duration) -> Self {
+        let mut transport = Transport::default();
+        let result = transport.fail(reason, cause);
+        Self { transport, ..Self::new(result, duration) }
     }
 
     /// The HTTP status, if a status line arrived.

@@ -4,6 +4,7 @@
 //! same words. Explanations are not stored: they follow from the row and the policy.
 
 use super::FailureCause;
+use crate::attempts::remark::{CertificateFault, Remark};
 use crate::decide::attempt::{FailureReason, Outcome, SuccessRule};
 use crate::decide::policy::Policy;
 use crate::store::records::AttemptRow;
@@ -23,10 +24,10 @@ pub struct Explanation {
 impl Explanation {
     /// Explains a kind of failure.
     pub fn of(locale: Locale, cause: FailureCause, policy: &Policy) -> Self {
-        Self::with_detail(locale, cause, "", policy)
+        Self::with_remark(locale, cause, None, policy)
     }
 
-    /// Explains a row of the log, whose detail tells the problems of certificates apart. `None` if it has not failed.
+    /// Explains a row of the log, whose first remark tells the problems of certificates apart. `None` if it has not failed.
     pub fn of_row(locale: Locale, row: &AttemptRow, policy: &Policy) -> Option<Self> {
         let Outcome::Failed(reason) = row.outcome else { return None };
         let cause = FailureCause { reason, status: row.status };
@@ -35,16 +36,16 @@ impl Explanation {
             (FailureReason::Status, Some(403)) if row.is_split() => &BATCH_FORBIDDEN,
             (FailureReason::Status, Some(413)) if row.is_split() => &BATCH_TOO_LARGE,
             (FailureReason::Timeout, _) if row.is_split() => &BATCH_TIMEOUT,
-            _ => return Some(Self::with_detail(locale, cause, &row.detail, policy)),
+            _ => return Some(Self::with_remark(locale, cause, row.remarks.first(), policy)),
         };
         Some(Self::of_entry(locale, entry, cause, policy))
     }
 
-    /// Explains a kind of failure with the detail of its attempt.
-    pub fn with_detail(locale: Locale, cause: FailureCause, detail: &str, policy: &Policy) -> Self {
+    /// Explains a kind of failure with the first remark on its attempt.
+    pub fn with_remark(locale: Locale, cause: FailureCause, remark: Option<&Remark>, policy: &Policy) -> Self {
         let entry = match cause.reason {
             FailureReason::Status => by_status(cause.status.unwrap_or_default(), policy.success),
-            FailureReason::Tls => by_tls_detail(detail),
+            FailureReason::Tls => by_tls_remark(remark),
             FailureReason::Timeout => &TIMEOUT,
             FailureReason::Dns => &DNS,
             FailureReason::Connect => &CONNECT,
@@ -102,21 +103,12 @@ fn by_status(status: u16, success: SuccessRule) -> &'static Entry {
     }
 }
 
-/// The log keeps the sender's description of a TLS error, not its kind. An unknown phrase gets the general entry.
-fn by_tls_detail(detail: &str) -> &'static Entry {
-    let Some(problem) = detail.strip_prefix("invalid server certificate: ").map(str::to_ascii_lowercase) else {
-        return &TLS;
-    };
-    // The receiver chooses the names in its certificate, so only the beginning of the description decides.
-    let begins = |phrases: &[&str]| phrases.iter().any(|phrase| problem.starts_with(phrase));
-    if begins(&["certificate expired", "expired"]) {
-        &CERTIFICATE_EXPIRED
-    } else if begins(&["certificate not valid for name", "notvalidforname"]) {
-        &CERTIFICATE_NAME
-    } else if begins(&["the issuer is unknown", "badsignature"]) {
-        &CERTIFICATE_ISSUER
-    } else {
-        &TLS
+fn by_tls_remark(remark: Option<&Remark>) -> &'static Entry {
+    match remark {
+        Some(Remark::Certificate(CertificateFault::Expired, _)) => &CERTIFICATE_EXPIRED,
+        Some(Remark::Certificate(CertificateFault::Name, _)) => &CERTIFICATE_NAME,
+        Some(Remark::Certificate(CertificateFault::Signature, _) | Remark::UnknownIssuer) => &CERTIFICATE_ISSUER,
+        _ => &TLS,
     }
 }
 
@@ -559,7 +551,7 @@ mod tests {
 
     #[test]
     fn a_name_in_a_certificate_does_not_choose_the_explanation() {
-        let detail = "invalid server certificate: certificate not valid for name \"expired.example\"";
-        assert_eq!(by_tls_detail(detail).en, CERTIFICATE_NAME.en);
+        let words = "certificate not valid for name \"expired.example\"".to_owned();
+        assert_eq!(by_tls_remark(Some(&Remark::Certificate(CertificateFault::Name, words))).en, CERTIFICATE_NAME.en);
     }
 }

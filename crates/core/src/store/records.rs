@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::attempts::remark::Remark;
 use crate::clock::millis;
 use crate::decide::attempt::{ConnectTimes, Outcome, SuccessRule};
 use crate::decide::batch::{BatchLabel, BatchLimits, BatchVerdict};
@@ -357,6 +358,9 @@ pub struct AttemptRow {
     pub response_headers: String,
     /// One line about how the attempt was made or ended. It may be empty.
     pub detail: String,
+    /// What the detail says, as types, beginning with the cause of a failure. Empty if only the text is known.
+    #[doc(hidden)]
+    pub remarks: Vec<Remark>,
     /// Whether the request was sent again on a new connection, within the same attempt.
     pub reconnected: bool,
     /// How long it took to open the connection, if it was a new one.
@@ -385,6 +389,7 @@ impl AttemptRow {
             excerpt: String::new(),
             response_headers: String::new(),
             detail: String::new(),
+            remarks: Vec::new(),
             reconnected: false,
             connect_times: ConnectTimes::default(),
             signed_ms: 0,

@@ -12,11 +12,10 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 use url::{ParseError, Url};
 
 use super::authorization;
+use crate::attempts::remark::Remark;
+pub use crate::attempts::remark::TOKEN_SERVER;
 use crate::decide::attempt::Shortage;
 use crate::decide::receiver_auth::{ClientAuth, OAuth2Client};
-
-/// What the detail of a failed attempt begins with if there was no token.
-pub const TOKEN_SERVER: &str = "token server: ";
 
 /// Where the tokens of an endpoint come from, and the last one. [`Sender`](super::Sender) fetches them.
 ///
@@ -30,6 +29,9 @@ pub struct AccessTokens {
     pub body: Bytes,
     /// The result of the last fetch.
     pub last: Mutex<Option<FetchedToken>>,
+    /// Why the last fetch has failed, as a type. It is only used while `last` is locked.
+    #[doc(hidden)]
+    pub last_cause: Mutex<Option<Remark>>,
     /// Not part of `last`, because it is read during a fetch.
     shortage: std::sync::Mutex<Option<Shortage>>,
 }
@@ -84,6 +86,7 @@ impl AccessTokens {
             headers,
             body: body.finish().into(),
             last: Mutex::new(None),
+            last_cause: Mutex::new(None),
             shortage: std::sync::Mutex::default(),
         })
     }

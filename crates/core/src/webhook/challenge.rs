@@ -124,7 +124,7 @@ fn has_signed(to_sign: &str, attempted: &FinishedAttempt, Lease { lane, config, 
 }
 
 fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> Result<(), Unconfirmed> {
-    let (outcome, detail) = for_owner(attempted.result.outcome(success), attempted);
+    let (outcome, shown) = for_owner(attempted.result.outcome(success), attempted);
     let (status, body) = (attempted.status(), attempted.excerpt());
     let failure = match outcome {
         Outcome::Failed(reason) => Some(reason),
@@ -135,7 +135,7 @@ fn check(challenge: &str, attempted: &FinishedAttempt, success: SuccessRule) -> 
     };
     let body: String = body.chars().take(BODY_CHARS_SHOWN).collect();
     let detail = match status {
-        None => detail,
+        None => shown.detail(),
         Some(status @ 200..300) if attempted.challenge_response.is_some() => {
             format!(
                 "HTTP {status} with a {WEBHOOK_CHALLENGE_RESPONSE} that was not made with the secret of this endpoint"

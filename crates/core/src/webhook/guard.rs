@@ -139,11 +139,6 @@ pub enum ResolveError {
     Postponed(Shortage),
 }
 
-impl ResolveError {
-    /// The words with which each message begins.
-    pub(crate) const SUBJECT: &str = "the host name";
-}
-
 impl Guard {
     /// Parses and checks a URL that was entered for an endpoint, and returns its normal form.
     ///

@@ -17,9 +17,10 @@ pub fn attempt_row(
     attempted: Option<&FinishedAttempt>,
     signed_at: Duration,
 ) -> AttemptRow {
-    let (outcome, detail) = match attempted {
-        Some(attempted) => for_owner(outcome, attempted),
-        None => (outcome, String::new()),
+    let shown = attempted.map(|attempted| for_owner(outcome, attempted));
+    let (outcome, attempted) = match &shown {
+        Some((outcome, attempted)) => (*outcome, Some(attempted.as_ref())),
+        None => (outcome, None),
     };
     let response_headers = match (outcome, attempted) {
         (Outcome::Failed(_), Some(attempted)) => attempted.response_headers.clone(),
@@ -35,7 +36,8 @@ pub fn attempt_row(
         outcome,
         status: attempted.and_then(FinishedAttempt::status),
         excerpt: attempted.map(|attempted| attempted.excerpt().to_owned()).unwrap_or_default(),
-        detail,
+        detail: attempted.map(FinishedAttempt::detail).unwrap_or_default(),
+        remarks: attempted.map(|attempted| attempted.transport.remarks.clone()).unwrap_or_default(),
         response_headers,
         reconnected: attempted.is_some_and(|attempted| attempted.transport.reconnected),
         connect_times: attempted.map(|attempted| attempted.transport.connect_times).unwrap_or_default(),

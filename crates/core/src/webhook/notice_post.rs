@@ -14,6 +14,7 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{HeaderInput, build};
 use super::sign::Secret;
 use super::{BEGIN_WITHIN, Request, Sender, for_owner, status_with_code};
+use crate::attempts::remark::Remark;
 use crate::clock::Clock;
 use crate::decide::attempt::{FinishedAttempt, Postponed, SuccessRule};
 use crate::decide::ids::{EventId, EventType, WorkspaceId};
@@ -48,6 +49,9 @@ pub struct PostFailure {
     pub status: Option<u16>,
     /// One line for the owner and for the log.
     pub detail: String,
+    /// What the detail says, as types. Empty if only the text is known.
+    #[doc(hidden)]
+    pub remarks: Vec<Remark>,
     /// How long the receiver asks to wait.
     pub retry_after: Option<Duration>,
     /// Whether the receiver would refuse the notice again.
@@ -56,7 +60,7 @@ pub struct PostFailure {
 
 impl PostFailure {
     fn without_response(detail: String) -> Self {
-        Self { status: None, detail, retry_after: None, is_final: false }
+        Self { status: None, detail, remarks: Vec::new(), retry_after: None, is_final: false }
     }
 
     /// Slack names its errors in the body, such as `channel_is_archived`. Those with a status of 4xx need a person.
@@ -65,7 +69,7 @@ impl PostFailure {
         let detail = status_with_code(status, code);
         let is_named = !code.is_empty() && detail.ends_with(code);
         let is_final = status == 410 || is_named && matches!(status, 400 | 403 | 404);
-        Self { status: Some(status), detail, retry_after: attempted.retry_after, is_final }
+        Self { status: Some(status), detail, remarks: Vec::new(), retry_after: attempted.retry_after, is_final }
     }
 }
 
@@ -130,7 +134,10 @@ impl NoticePost {
         Ok(match attempted.status() {
             Some(status) if SuccessRule::Any2xx.accepts(status) => Ok(status),
             Some(status) => Err(PostFailure::of_response(channel, status, &attempted)),
-            None => Err(failure(for_owner(attempted.result.outcome(SuccessRule::Any2xx), &attempted).1)),
+            None => {
+                let (_, shown) = for_owner(attempted.result.outcome(SuccessRule::Any2xx), &attempted);
+                Err(PostFailure { remarks: shown.transport.remarks.clone(), ..failure(shown.detail()) })
+            }
         })
     }
 

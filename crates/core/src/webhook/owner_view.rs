@@ -4,31 +4,28 @@
 //! owners could find out which names exist in the operator's network. They see the same result for both. Only the
 //! operator's log and metrics show the cause.
 
-use super::access_tokens::TOKEN_SERVER;
-use super::guard::ResolveError;
-use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome};
+use std::borrow::Cow;
 
-/// The only detail that owners see of a host name that cannot be used.
-const NO_PUBLIC_ADDRESS: &str = "the host name has no public address";
+use crate::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome};
+use crate::attempts::remark::Remark;
 
-/// The outcome and detail of an attempt as its endpoint's owner sees them.
-pub fn for_owner(outcome: Outcome, attempted: &FinishedAttempt) -> (Outcome, String) {
-    let is_name_failure = match &attempted.result {
-        AttemptResult::Failed { reason: FailureReason::Dns, .. } => true,
-        AttemptResult::Failed { reason: FailureReason::Blocked, detail } => detail.starts_with(ResolveError::SUBJECT),
-        _ => false,
+/// An attempt and its outcome as the endpoint's owner sees them.
+pub fn for_owner(outcome: Outcome, attempted: &FinishedAttempt) -> (Outcome, Cow<'_, FinishedAttempt>) {
+    let AttemptResult::Failed { reason, .. } = attempted.result else { return (outcome, Cow::Borrowed(attempted)) };
+    let (reason, cause) = match (reason, attempted.transport.remarks.first()) {
+        // A sender that gives only a text may have blocked the address of a name.
+        (FailureReason::Dns, _) | (FailureReason::Blocked, Some(Remark::Lookup(_)) | None) => {
+            (FailureReason::Dns, Remark::NoPublicAddress)
+        }
+        (_, Some(Remark::TokenServer(cause))) if matches!(**cause, Remark::Lookup(_)) => {
+            (reason, Remark::TokenServer(Box::new(Remark::NoPublicAddress)))
+        }
+        _ => return (outcome, Cow::Borrowed(attempted)),
     };
-    if let AttemptResult::Failed { reason: FailureReason::Auth, detail } = &attempted.result
-        && detail.strip_prefix(TOKEN_SERVER).is_some_and(|cause| cause.starts_with(ResolveError::SUBJECT))
-    {
-        return (outcome, format!("{TOKEN_SERVER}{NO_PUBLIC_ADDRESS}"));
-    }
-    if !is_name_failure {
-        return (outcome, attempted.detail());
-    }
-    let answer = AttemptResult::Failed { reason: FailureReason::Dns, detail: NO_PUBLIC_ADDRESS.to_owned() };
-    let shown = FinishedAttempt { result: answer, ..attempted.clone() };
-    (Outcome::Failed(FailureReason::Dns), shown.detail())
+    let mut shown = attempted.clone();
+    shown.transport.remarks = attempted.transport.remarks.iter().skip(1).cloned().collect();
+    shown.result = shown.transport.fail(reason, cause);
+    (Outcome::Failed(reason), Cow::Owned(shown))
 }
 
 #[cfg(test)]
@@ -37,11 +34,20 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::webhook::guard::{Blocked, Guard};
+    use crate::webhook::guard::{Blocked, Guard, ResolveError};
 
-    fn shown(reason: FailureReason, detail: String) -> (Outcome, String) {
-        let attempted = FinishedAttempt::new(AttemptResult::Failed { reason, detail }, Duration::ZERO);
-        for_owner(Outcome::Failed(reason), &attempted)
+    const NO_PUBLIC_ADDRESS: &str = "the host name has no public address";
+
+    /// The outcome and the detail. The remarks, which are stored as well, must not say more.
+    fn shown(reason: FailureReason, cause: Remark) -> (Outcome, String) {
+        let attempted = FinishedAttempt::failed(reason, cause, Duration::ZERO);
+        let (outcome, shown) = for_owner(Outcome::Failed(reason), &attempted);
+        assert_eq!(Vec::from_iter(shown.transport.remarks.iter().map(Remark::to_string)), [shown.detail()]);
+        (outcome, shown.detail())
+    }
+
+    fn lookup(error: &ResolveError) -> Remark {
+        Remark::Lookup(error.to_string())
     }
 
     #[test]
@@ -49,9 +55,14 @@ mod tests {
         let forbidden = ResolveError::Blocked(Blocked("private-use"));
         let unknown = ResolveError::Unresolved(io::Error::new(io::ErrorKind::NotFound, "there is no such name"));
         let expected = (Outcome::Failed(FailureReason::Dns), NO_PUBLIC_ADDRESS.to_owned());
-        assert_eq!(shown(FailureReason::Blocked, forbidden.to_string()), expected);
-        assert_eq!(shown(FailureReason::Dns, unknown.to_string()), expected);
-        assert_eq!(shown(FailureReason::Dns, ResolveError::NoAddress.to_string()), expected);
+        assert_eq!(shown(FailureReason::Blocked, lookup(&forbidden)), expected);
+        assert_eq!(shown(FailureReason::Dns, lookup(&unknown)), expected);
+        assert_eq!(shown(FailureReason::Dns, lookup(&ResolveError::NoAddress)), expected);
+
+        let only_text = AttemptResult::Failed { reason: FailureReason::Blocked, detail: forbidden.to_string() };
+        let attempted = FinishedAttempt::new(only_text, Duration::ZERO);
+        let (outcome, shown) = for_owner(Outcome::Failed(FailureReason::Blocked), &attempted);
+        assert_eq!((outcome, shown.detail()), expected);
     }
 
     #[test]
@@ -59,7 +70,7 @@ mod tests {
         for url in ["https://10.0.0.1/", "https://a.example:0/"] {
             let detail = Guard::default().check_url(url).unwrap_err().to_string();
             assert_eq!(
-                shown(FailureReason::Blocked, detail.clone()),
+                shown(FailureReason::Blocked, Remark::Other(detail.clone())),
                 (Outcome::Failed(FailureReason::Blocked), detail)
             );
         }
@@ -70,7 +81,7 @@ mod tests {
         let expected = (Outcome::Failed(FailureReason::Auth), format!("token server: {NO_PUBLIC_ADDRESS}"));
         let forbidden = ResolveError::Blocked(Guard::default().check_ip("10.0.0.1".parse().unwrap()).unwrap_err());
         for error in [forbidden, ResolveError::NoAddress, ResolveError::Unresolved(io::Error::other("NXDOMAIN"))] {
-            assert_eq!(shown(FailureReason::Auth, format!("token server: {error}")), expected);
+            assert_eq!(shown(FailureReason::Auth, Remark::TokenServer(Box::new(lookup(&error)))), expected);
         }
     }
 }

@@ -17,8 +17,9 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization};
+use crate::attempts::remark::Remark;
 use crate::clock::millis;
-use crate::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
+use crate::decide::attempt::{FailureReason, FinishedAttempt, Postponed};
 use crate::decide::custom_signature::CustomSignature;
 use crate::decide::ids::EndpointId;
 use crate::decide::policy::Policy;
@@ -122,8 +123,7 @@ impl PreparedEndpoints {
             Ok(endpoint) => endpoint,
             // Configurations are checked when they are saved, so this one comes from another release.
             Err(detail) => {
-                let answer = AttemptResult::Failed { reason: FailureReason::Blocked, detail };
-                return Ok(FinishedAttempt::new(answer, Duration::ZERO));
+                return Ok(FinishedAttempt::failed(FailureReason::Blocked, Remark::Other(detail), Duration::ZERO));
             }
         };
         let event = &lease.event;

@@ -106,6 +106,7 @@ mod tests {
             status: Some(200),
             excerpt: String::new(),
             detail: String::new(),
+            remarks: Vec::new(),
             response_headers: String::new(),
             reconnected: false,
             connect_times: ConnectTimes::default(),

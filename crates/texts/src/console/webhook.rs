@@ -248,7 +248,7 @@ texts! {
         timeout { en: "Timeout", es: "Tiempo de espera" }
         timeout_hint(default: &str, max: u64) {
             en: format!("Seconds that we wait for your response, up to {max}. Leave it empty for {default}."),
-            es: format!("Segundos que esperamos tu respuesta, hasta {max}. Si lo dejas vacío, son {default}.")
+            es: format!("Segundos que esperamos tu respuesta, hasta {max}. Si lo dejas vacío, son {default}."),
         }
         recover { en: "Enable again automatically", es: "Volver a habilitar automáticamente" }
         recover_hint {

@@ -15,6 +15,7 @@ use recadero::store::lease::Commit;
 use recadero::store::records::{AttemptRow, HourStats, PutResult, ResendFrom};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::remark::{Address, CertificateFault, DialFailure, Dials, Remark};
 
 use super::health::fail_with;
 use crate::store::backends::{Open, START_MS};
@@ -27,6 +28,7 @@ promises! {
     selected_endpoints_are_returned_in_the_requested_order,
     the_log_is_paged_newest_first_and_new_rows_do_not_shift_the_pages,
     the_log_keeps_old_failures_complete_and_summaries_of_old_deliveries,
+    a_row_keeps_its_remarks_until_it_becomes_a_summary,
     the_history_says_what_became_of_each_event,
     the_history_begins_with_the_first_known_event,
     the_newest_kept_payloads_come_first,
@@ -126,6 +128,29 @@ async fn the_log_keeps_old_failures_complete_and_summaries_of_old_deliveries(ope
     );
     let page = fixture.store.attempts(&ws("w"), &ep("ep_a"), Some(7), 2).await.expect("attempts");
     assert_eq!(page, rows[3..5]);
+}
+
+async fn a_row_keeps_its_remarks_until_it_becomes_a_summary(open: &Open) {
+    let mut policy = Policy::default();
+    policy.limits.log_attempts = 1;
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    let cause = Remark::Certificate(CertificateFault::Name, "for \"ñ.example\"".to_owned());
+    let dials = Dials {
+        connected: Some(Address::Public([1, 1, 1, 1].into())),
+        failed: vec![(Address::Internal(1), DialFailure::Refused)],
+        more: 0,
+    };
+    let remarks = vec![Remark::TokenServer(Box::new(cause)), Remark::Dials(dials)];
+    for (id, outcome) in [("1", failed()), ("2", Outcome::Delivered), ("3", Outcome::Delivered)] {
+        fixture.publish(&[id]).await;
+        let base = fixture.commit_of(&fixture.lease(&lane("ep_a")).await, outcome);
+        let row = Arc::new(AttemptRow { detail: "text".to_owned(), remarks: remarks.clone(), ..(*base.row).clone() });
+        fixture.commit(&Commit { row, next: AfterFailure::Drop, ..base }).await;
+    }
+    let rows = fixture.store.attempts(&ws("w"), &ep("ep_a"), None, 10).await.expect("attempts");
+    let kept: Vec<_> = rows.into_iter().map(|attempt| attempt.row.remarks).collect();
+    assert_eq!(kept, [remarks.clone(), Vec::new(), remarks]);
 }
 
 /// Events of the history: number, id, state and reason.

@@ -28,6 +28,7 @@ use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{AttemptRow, Config, LANE_GENERATIONS_MAX, ResendFrom, Retention, Unblock, Workspace};
 use recadero::store::restore::RestoreRequest;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::remark::Remark;
 
 use super::apply::{Observed, Op};
 use super::batches::{self, Batches};
@@ -333,6 +334,7 @@ impl Generator {
             status: Some(if failed { 500 } else { 200 }),
             excerpt: "two\nlines".to_owned(),
             detail: String::new(),
+            remarks: Vec::new(),
             response_headers: String::new(),
             reconnected: false,
             connect_times: ConnectTimes::default(),
@@ -550,6 +552,7 @@ impl Generator {
                 status,
                 excerpt: "sí\n\"quoted\" \u{0} text".to_owned(),
                 detail: if failed { "no «answer»\u{202e}".to_owned() } else { String::new() },
+                remarks: if failed { vec![Remark::Broken("no «answer»".to_owned())] } else { Vec::new() },
                 response_headers: if failed { "server: «x»".to_owned() } else { String::new() },
                 reconnected: failed,
                 connect_times: ConnectTimes { tcp_ms: failed.then_some(3), ..ConnectTimes::default() },

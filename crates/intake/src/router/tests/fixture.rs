@@ -155,6 +155,7 @@ impl RouterFixture {
                 status: Some(200),
                 excerpt: String::new(),
                 detail: String::new(),
+                remarks: Vec::new(),
                 response_headers: String::new(),
                 reconnected: false,
                 connect_times: ConnectTimes::default(),

@@ -38,6 +38,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         status: Some(503),
         excerpt: excerpt.to_owned(),
         detail: String::new(),
+        remarks: Vec::new(),
         response_headers: String::new(),
         reconnected: false,
         connect_times: ConnectTimes::default(),

@@ -63,6 +63,7 @@ fn convert_row(stored: &str, copy: &EndpointCopy<'_>, rows: &LogRows<'_>) -> Opt
         excerpt,
         response_headers: String::new(),
         detail,
+        remarks: Vec::new(),
         reconnected: false,
         connect_times: ConnectTimes::default(),
         signed_ms: old.signed_ms,
