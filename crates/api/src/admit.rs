@@ -22,7 +22,7 @@ use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
 
 use self::share::{Client, Permit, Shares};
 use crate::serve::{CHUNK_BYTES_MAX, with_guard};
-use crate::{Api, Caller, Code, Problem, ProblemReason, auth, body};
+use crate::{Caller, Code, Problem, ProblemReason, Service, auth, body};
 
 mod share;
 
@@ -149,9 +149,9 @@ impl Admission {
 }
 
 /// Middleware that applies the limits to a request before the routes behind it.
-pub async fn admit(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
-    let client = Client::of(&api, &request);
-    api.limiters.admission.admit(client, request, next).await
+pub async fn admit(State(service): State<Arc<Service>>, request: Request, next: Next) -> Response {
+    let client = Client::of(&service, &request);
+    service.limiters.admission.admit(client, request, next).await
 }
 
 fn timed_out() -> Problem {

@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 pub use self::filter::{FILTER_PARAMS, Filter, OUTCOMES, StatusFilter, time_span};
 use crate::page::{Page, PageParams, Params, TimeSpanParams};
 use crate::path::EndpointPath;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// An attempt to deliver an event, or an event that was skipped.
 ///
@@ -199,21 +199,25 @@ impl From<LogReach> for ReachView {
     ),
     responses((status = 200, body = AttemptPage)),
 )]
-pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath, params: Params) -> Result<Json<AttemptPage>, Problem> {
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    at: EndpointPath,
+    params: Params,
+) -> Result<Json<AttemptPage>, Problem> {
     params.allow_only(&[&["limit", "cursor"], &FILTER_PARAMS[..]].concat())?;
     let limit = params.limit()?;
     let before = params.cursor(|text| text.parse().ok())?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = Filter::from_params(&params, &api.event_types, &endpoint.config)?;
-    let rows = api.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
-    let policy = endpoint.config.policy_under(&api.policy);
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let filter = Filter::from_params(&params, &service.event_types, &endpoint.config)?;
+    let rows = service.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
+    let policy = endpoint.config.policy_under(&service.policy);
     let view = |row| AttemptView::new(row, &policy);
     let Page { data, next_cursor, .. } = Page::of(rows, limit, |row| row.number.to_string(), view);
-    let reach = api.log_reach(&at.workspace, &at.endpoint).await?.into();
+    let reach = service.log_reach(&at.workspace, &at.endpoint).await?.into();
     Ok(Json(AttemptPage { data, next_cursor, reach }))
 }
 
-impl Api {
+impl Service {
     /// Returns at most `limit` matching rows of an endpoint's log, newest first, with numbers below `before`.
     pub async fn attempts(
         &self,

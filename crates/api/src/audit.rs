@@ -21,7 +21,7 @@ use tokio::runtime::Handle;
 use uuid::Uuid;
 
 use crate::operations::Operation;
-use crate::{Api, Caller, Code, Problem};
+use crate::{Caller, Code, Problem, Service};
 
 tokio::task_local! {
     static DETAILS: Arc<Mutex<Details>>;
@@ -83,7 +83,7 @@ pub(crate) fn describe_fields<const COUNT: usize>(fields: [(&'static str, bool);
 
 /// Runs an operation and records it.
 pub async fn record(
-    api: &Arc<Api>,
+    service: &Arc<Service>,
     operation: &Operation,
     caller: &Caller,
     console: bool,
@@ -99,7 +99,7 @@ pub async fn record(
     };
     let details = Arc::<Mutex<Details>>::default();
     let mut pending = Pending {
-        api: Arc::clone(api),
+        service: Arc::clone(service),
         workspace: param("workspace").as_deref().and_then(WorkspaceId::parse),
         entry: Some(AuditEntry {
             endpoint: param("endpoint").map(EndpointId::trusted),
@@ -137,7 +137,7 @@ fn new_entry(caller: &Caller, console: bool, action: AuditAction) -> AuditEntry 
 
 /// An entry that is not recorded yet. If the request ends early, it is recorded in the background.
 struct Pending {
-    api: Arc<Api>,
+    service: Arc<Service>,
     workspace: Option<WorkspaceId>,
     entry: Option<AuditEntry>,
     details: Arc<Mutex<Details>>,
@@ -161,7 +161,7 @@ impl Pending {
 
     async fn finish(mut self) {
         if let Some(entry) = self.described() {
-            self.api.record_audit(self.workspace.as_ref(), &entry).await;
+            self.service.record_audit(self.workspace.as_ref(), &entry).await;
         }
         self.entry = None;
     }
@@ -170,13 +170,13 @@ impl Pending {
 impl Drop for Pending {
     fn drop(&mut self) {
         let Some(entry) = self.described() else { return };
-        let (api, workspace) = (Arc::clone(&self.api), self.workspace.take());
+        let (service, workspace) = (Arc::clone(&self.service), self.workspace.take());
         // The store ignores the entry if it has it already.
-        self.runtime.spawn(async move { api.record_audit(workspace.as_ref(), &entry).await });
+        self.runtime.spawn(async move { service.record_audit(workspace.as_ref(), &entry).await });
     }
 }
 
-impl Api {
+impl Service {
     /// Records that someone signed in to the console.
     pub async fn record_sign_in(&self, caller: &Caller) {
         self.record_audit(caller.workspace(), &new_entry(caller, true, AuditAction::SignedIn)).await;

@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 
 use crate::attempts::time_span;
 use crate::page::{Page, PageParams, Params, TimeSpanParams};
-use crate::{Api, Caller, Code, Problem, ProblemReason};
+use crate::{Caller, Code, Problem, ProblemReason, Service};
 
 /// An entry of the audit log.
 #[derive(Serialize, ToSchema)]
@@ -134,7 +134,7 @@ impl AuditFilter {
     responses((status = 200, body = Page<AuditView>)),
 )]
 pub async fn list(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     params: Params,
 ) -> Result<Json<Page<AuditView>>, Problem> {
@@ -159,7 +159,7 @@ pub async fn list(
             .with_reason(ProblemReason::NoWorkspaceAccess));
     }
     let workspace = workspace.as_ref().or(caller.workspace());
-    let rows = api.audit_log(workspace, &AuditFilter::from_params(&params)?, seek, limit + 1).await?;
+    let rows = service.audit_log(workspace, &AuditFilter::from_params(&params)?, seek, limit + 1).await?;
     Ok(Json(Page::of(rows, limit, |row| row.number.to_string(), |row| AuditView::of(workspace, row))))
 }
 
@@ -183,7 +183,7 @@ impl AuditView {
     }
 }
 
-impl Api {
+impl Service {
     /// Returns at most `limit` matching entries, newest first.
     pub async fn audit_log(
         &self,

@@ -19,7 +19,7 @@ use crate::operations::Operation;
 use crate::scopes::Scopes;
 use crate::serve::ClientAddress;
 use crate::signing_keys::{KeyIndex, SigningKeys};
-use crate::{Api, Code, Problem, ProblemReason, audit};
+use crate::{Code, Problem, ProblemReason, Service, audit};
 
 /// The authenticated caller. Every request behind `authenticate` has one.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -61,7 +61,7 @@ impl Caller {
     }
 }
 
-impl Api {
+impl Service {
     /// The caller with this token, as far as this process can tell without asking the store.
     pub fn caller(&self, token: &str) -> Option<Caller> {
         if self.admin_tokens.contains(token) {
@@ -128,7 +128,7 @@ pub enum Proof<'a> {
 /// Runs an operation for a request of the API or the console: checks access, adds the [`Caller`] to the request, and
 /// records what it does. This is done here, and not in the handlers, so that no route can forget it.
 pub async fn perform(
-    api: &Arc<Api>,
+    service: &Arc<Service>,
     operation: &Operation,
     proof: Proof<'_>,
     mut request: Request,
@@ -142,12 +142,12 @@ pub async fn perform(
     operation.check(access)?;
     request.extensions_mut().insert(access.clone());
     let is_console = matches!(proof, Proof::Session(_));
-    Ok(audit::record(api, operation, actor, is_console, request, next).await)
+    Ok(audit::record(service, operation, actor, is_console, request, next).await)
 }
 
 /// The middleware before every route of the API. Responds with 401 without a valid token.
 pub(crate) async fn authenticate(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     path: MatchedPath,
     request: Request,
     next: Next,
@@ -156,14 +156,14 @@ pub(crate) async fn authenticate(
         return Err(Problem::new(Code::Unauthorized, "there is no token; send `Authorization: Bearer TOKEN`"));
     };
     let address = client_address(request.extensions());
-    let caller = api.caller(token).ok_or_else(|| api.invalid_token(address))?;
+    let caller = service.caller(token).ok_or_else(|| service.invalid_token(address))?;
     if let Caller::Workspace(grant) = &caller
-        && api.is_revoked(grant).await?
+        && service.is_revoked(grant).await?
     {
-        return Err(api.invalid_token(address));
+        return Err(service.invalid_token(address));
     }
     let operation = Operation::find(request.method(), path.as_str()).ok_or_else(unknown_operation)?;
-    perform(&api, operation, Proof::Token(&caller), request, next).await
+    perform(&service, operation, Proof::Token(&caller), request, next).await
 }
 
 /// The error for an operation without access rules. A test checks that all have some.

@@ -23,7 +23,7 @@ use recadero_core::store::ephemeral::EphemeralKey;
 
 use crate::signing_keys::{KeyIndex, Purpose};
 use crate::tokens::SignedGrant;
-use crate::{Api, Caller, Code, Grant, Problem, ProblemReason};
+use crate::{Caller, Code, Grant, Problem, ProblemReason, Service};
 
 const SESSION_LIFETIME_MAX: Duration = Duration::from_secs(12 * 60 * 60);
 
@@ -86,15 +86,15 @@ struct Claims {
 
 impl Session {
     /// Finds the session of a cookie. Returns `None` if the signature is invalid, or if the session has ended.
-    pub async fn find(api: &Api, cookie: &str) -> Result<Option<Self>, Problem> {
-        let Some(claims) = Claims::verify(api, cookie) else { return Ok(None) };
+    pub async fn find(service: &Service, cookie: &str) -> Result<Option<Self>, Problem> {
+        let Some(claims) = Claims::verify(service, cookie) else { return Ok(None) };
         if let Caller::Workspace(grant) = &claims.caller
-            && api.is_revoked(grant).await?
+            && service.is_revoked(grant).await?
         {
             return Ok(None);
         }
         let record = claims.record();
-        let is_active = api.store.get(&record).await? == Some(claims.id());
+        let is_active = service.store.get(&record).await? == Some(claims.id());
         let session = || Self { caller: claims.caller, customer: None, record, key: HmacKey::new(cookie.as_bytes()) };
         Ok(is_active.then(session))
     }
@@ -105,20 +105,20 @@ impl Session {
     }
 
     /// Ends the session on all replicas. A session that replaced it at this very moment ends as well.
-    pub async fn end(&self, api: &Api) -> Result<(), Problem> {
-        api.store.get_and_delete(&self.record).await?;
+    pub async fn end(&self, service: &Service) -> Result<(), Problem> {
+        service.store.get_and_delete(&self.record).await?;
         Ok(())
     }
 
     /// Lets this session see the secret of the new endpoint at a path once.
-    pub async fn allow_single_view(&self, api: &Api, path: &str) -> Result<(), Problem> {
-        api.store.put_if_absent(&self.single_view(path), "unopened", SINGLE_VIEW_LIFETIME).await?;
+    pub async fn allow_single_view(&self, service: &Service, path: &str) -> Result<(), Problem> {
+        service.store.put_if_absent(&self.single_view(path), "unopened", SINGLE_VIEW_LIFETIME).await?;
         Ok(())
     }
 
     /// Uses up the view that [`Self::allow_single_view`] has allowed. Returns whether there was one.
-    pub async fn take_single_view(&self, api: &Api, path: &str) -> Result<bool, Problem> {
-        Ok(api.store.get_and_delete(&self.single_view(path)).await?.is_some())
+    pub async fn take_single_view(&self, service: &Service, path: &str) -> Result<bool, Problem> {
+        Ok(service.store.get_and_delete(&self.single_view(path)).await?.is_some())
     }
 
     /// The key has a MAC of the session, so other sessions do not find it.
@@ -149,12 +149,12 @@ impl Session {
 
 impl Credential {
     /// Verifies a token.
-    pub async fn of_token(api: &Api, token: &str) -> Result<Option<Self>, Problem> {
-        if let Some(key) = api.admin_tokens.key_of(token) {
+    pub async fn of_token(service: &Service, token: &str) -> Result<Option<Self>, Problem> {
+        if let Some(key) = service.admin_tokens.key_of(token) {
             return Ok(Some(Self::Admin(key)));
         }
-        match api.tokens.verify_signed(token, api.clock.unix()) {
-            Some(signed) if !api.is_revoked(&signed.grant).await? => Ok(Some(Self::Workspace(signed))),
+        match service.tokens.verify_signed(token, service.clock.unix()) {
+            Some(signed) if !service.is_revoked(&signed.grant).await? => Ok(Some(Self::Workspace(signed))),
             _ => Ok(None),
         }
     }
@@ -166,17 +166,17 @@ impl Credential {
         }
     }
 
-    fn sign(&self, api: &Api, bytes: &[u8]) -> String {
+    fn sign(&self, service: &Service, bytes: &[u8]) -> String {
         match self {
-            Self::Admin(key) => api.admin_tokens.keys.sign(*key, ADMIN, bytes),
-            Self::Workspace(signed) => api.tokens.keys.sign(signed.key, WORKSPACE, bytes),
+            Self::Admin(key) => service.admin_tokens.keys.sign(*key, ADMIN, bytes),
+            Self::Workspace(signed) => service.tokens.keys.sign(signed.key, WORKSPACE, bytes),
         }
     }
 }
 
 impl NewSession {
-    pub async fn open(api: &Api, credential: &Credential) -> Result<Self, Problem> {
-        let (now, caller) = (api.clock.unix(), credential.caller());
+    pub async fn open(service: &Service, credential: &Credential) -> Result<Self, Problem> {
+        let (now, caller) = (service.clock.unix(), credential.caller());
         let lifetime = match &caller {
             Caller::Admin => SESSION_LIFETIME_MAX,
             Caller::Workspace(grant) => {
@@ -189,10 +189,10 @@ impl NewSession {
             claims.slot = rand::random::<u16>() % SESSIONS_MAX;
             let record = claims.record();
             if attempt >= FREE_SLOT_TRIES_MAX {
-                api.store.get_and_delete(&record).await?;
+                service.store.get_and_delete(&record).await?;
             }
-            if api.store.put_if_absent(&record, &claims.id(), lifetime).await?.is_none() {
-                return Ok(Self { cookie: credential.sign(api, &claims.to_bytes()), lifetime });
+            if service.store.put_if_absent(&record, &claims.id(), lifetime).await?.is_none() {
+                return Ok(Self { cookie: credential.sign(service, &claims.to_bytes()), lifetime });
             }
         }
         Err(Problem::new(Code::Overloaded, "too many sign-ins at once; try again")
@@ -201,16 +201,16 @@ impl NewSession {
 }
 
 impl Claims {
-    fn verify(api: &Api, cookie: &str) -> Option<Self> {
-        let admin = api.admin_tokens.keys.verify(ADMIN, cookie);
+    fn verify(service: &Service, cookie: &str) -> Option<Self> {
+        let admin = service.admin_tokens.keys.verify(ADMIN, cookie);
         let claims = match admin {
             Some(verified) => Self::from_bytes(&verified.bytes, |rest| rest.is_empty().then_some(Caller::Admin)),
             None => {
-                let verified = api.tokens.keys.verify(WORKSPACE, cookie)?;
+                let verified = service.tokens.keys.verify(WORKSPACE, cookie)?;
                 Self::from_bytes(&verified.bytes, |rest| Grant::from_bytes(rest).map(Caller::Workspace))
             }
         };
-        claims.filter(|claims| api.clock.unix() < Duration::from_secs(claims.until_s))
+        claims.filter(|claims| service.clock.unix() < Duration::from_secs(claims.until_s))
     }
 
     fn to_bytes(&self) -> Vec<u8> {

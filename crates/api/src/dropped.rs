@@ -22,7 +22,7 @@ use crate::body::Body;
 use crate::events::Resent;
 use crate::page::{Page, PageParams, Params, TimeSpanParams};
 use crate::path::{EndpointPath, EventPath};
-use crate::{Api, Code, Problem, audit, schemas, time};
+use crate::{Code, Problem, Service, audit, schemas, time};
 
 /// The number of dropped events that are resent in one step of a recovery.
 const STEP_EVENTS: usize = 200;
@@ -105,16 +105,16 @@ impl ToSchema for Recover {}
     responses((status = 200, body = Page<DroppedView>)),
 )]
 pub async fn list(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     params: Params,
 ) -> Result<Json<Page<DroppedView>>, Problem> {
     params.allow_only(&["limit", "cursor", "reason", "event_type", "event_id", "contact_id", "since", "until"])?;
     let limit = params.limit()?;
-    let filter = DroppedFilter::from_params(&params, &api.event_types)?;
+    let filter = DroppedFilter::from_params(&params, &service.event_types)?;
     let after = params.cursor(|text| text.parse().ok())?;
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    let events = api.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let events = service.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
     let page = Page::of(events, limit, |event| event.seq.to_string(), DroppedView::of);
     Ok(Json(Page { data: page.data.into_iter().flatten().collect(), next_cursor: page.next_cursor, incomplete: false }))
 }
@@ -164,9 +164,9 @@ impl<'a> DroppedFilter<'a> {
     params(EventPath),
     responses((status = 200, body = Resent)),
 )]
-pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<Resent>, Problem> {
+pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Result<Json<Resent>, Problem> {
     let detail = "the event is not in the list of dropped events; it may have been resent already";
-    api.resend_if_dropped(&at).await?.ok_or_else(|| Problem::new(Code::NotFound, detail))?;
+    service.resend_if_dropped(&at).await?.ok_or_else(|| Problem::new(Code::NotFound, detail))?;
     Ok(Json(Resent { resent: 1 }))
 }
 
@@ -184,7 +184,7 @@ pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<R
     responses((status = 200, body = Resent)),
 )]
 pub async fn recover(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(recover): Body<Recover>,
 ) -> Result<Json<Resent>, Problem> {
@@ -193,16 +193,16 @@ pub async fn recover(
     }
     let since_ms = recover.since.map(|since| time::unix_ms("since", &since)).transpose()?;
     let until_ms = recover.until.map(|until| time::unix_ms("until", &until)).transpose()?;
-    api.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
     let span_ms = since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX);
-    let resent = api.recover(&at.workspace, &at.endpoint, span_ms).await?;
+    let resent = service.recover(&at.workspace, &at.endpoint, span_ms).await?;
     if resent == 0 {
         audit::describe_void();
     }
     Ok(Json(Resent { resent }))
 }
 
-impl Api {
+impl Service {
     /// Returns at most `limit` dropped events that match, with a number above `after`, oldest event first.
     pub async fn dropped(
         &self,

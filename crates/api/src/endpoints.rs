@@ -20,7 +20,7 @@ use crate::body::Body;
 use crate::conditional::{IfMatch, Tagged};
 use crate::page::{Page, PageParams, Params};
 use crate::path::{EndpointPath, WorkspacePath};
-use crate::{Api, Code, Problem, ProblemReason, audit, problem};
+use crate::{Code, Problem, ProblemReason, Service, audit, problem};
 
 pub mod across;
 pub mod check;
@@ -90,7 +90,7 @@ pub enum Backlog {
     ),
 )]
 pub async fn list(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     WorkspacePath(workspace): WorkspacePath,
     params: Params,
 ) -> Result<Json<Page<EndpointView>>, Problem> {
@@ -98,13 +98,13 @@ pub async fn list(
     let limit = params.limit()?;
     let after = params.cursor(parse_cursor)?;
     let endpoints = match params.get("external_id") {
-        None => api.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?,
+        None => service.endpoints_at(&workspace, &Seek::after(after), limit + 1).await?,
         Some(external_id) => {
-            let id = api.resolve_external_id(&workspace, external_id).await?;
-            api.endpoints_among(&workspace, id.as_slice()).await?
+            let id = service.resolve_external_id(&workspace, external_id).await?;
+            service.endpoints_among(&workspace, id.as_slice()).await?
         }
     };
-    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &api))))
+    Ok(Json(Page::of(endpoints, limit, cursor, |endpoint| EndpointView::of(endpoint, &service))))
 }
 
 /// The position of an endpoint in the list, as a cursor contains it.
@@ -128,8 +128,8 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
         (status = 200, body = EndpointView, headers(("ETag" = String))),
     ),
 )]
-pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
+pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
+    Ok(EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service))
 }
 
 /// Delete an endpoint
@@ -150,8 +150,12 @@ pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
-pub async fn delete(State(api): State<Arc<Api>>, at: EndpointPath, known: IfMatch) -> Result<StatusCode, Problem> {
-    api.delete_endpoint(&at.workspace, &at.endpoint, &known).await?;
+pub async fn delete(
+    State(service): State<Arc<Service>>,
+    at: EndpointPath,
+    known: IfMatch,
+) -> Result<StatusCode, Problem> {
+    service.delete_endpoint(&at.workspace, &at.endpoint, &known).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -178,19 +182,20 @@ pub async fn delete(State(api): State<Arc<Api>>, at: EndpointPath, known: IfMatc
     ),
 )]
 pub async fn enable(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(enable): Body<Enable>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let backlog = enable.backlog.unwrap_or_default();
     if let Some(after) = enable.after {
-        let removed = api.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
-        let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
+        let removed =
+            service.enable_endpoint_after(&at.workspace, &at.endpoint, &last_delivered(&after, backlog)?).await?;
+        let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
         view.body.add_handover(removed);
         return Ok(view);
     }
-    let enabled = api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
-    let mut view = EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api);
+    let enabled = service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await?;
+    let mut view = EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service);
     if backlog == Backlog::All {
         view.body.add_restoration(enabled);
     }
@@ -229,9 +234,9 @@ fn last_delivered(after: &str, backlog: Backlog) -> Result<EventId, Problem> {
         (status = 200, body = EndpointView, headers(("ETag" = String))),
     ),
 )]
-pub async fn disable(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    api.disable_endpoint(&at.workspace, &at.endpoint).await?;
-    Ok(EndpointView::tagged(api.endpoint(&at.workspace, &at.endpoint).await?, &api))
+pub async fn disable(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
+    service.disable_endpoint(&at.workspace, &at.endpoint).await?;
+    Ok(EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service))
 }
 
 /// Whether the receiver at a changed URL has to answer a challenge, if the operator requires verified URLs.
@@ -247,7 +252,7 @@ fn concurrent_change() -> Problem {
         .with_reason(ProblemReason::EndpointChanged)
 }
 
-impl Api {
+impl Service {
     /// Applies an edit to the configuration of an endpoint, and stores a new version if that changes anything. If another
     /// request was faster, the edit is applied again, but not if the client sent `If-Match`. Returns the endpoint as
     /// edited.

@@ -20,7 +20,7 @@ use utoipa::ToSchema;
 
 use crate::page::Params;
 use crate::path::ContactPath;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
 pub const STEPS_MAX: usize = 1_000;
@@ -92,17 +92,17 @@ impl Cursor {
     ),
 )]
 pub async fn erase_contact(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: ContactPath,
     params: Params,
 ) -> Result<(StatusCode, Json<ErasureReceipt>), Problem> {
     params.allow_only(&["cursor"])?;
-    let receipt = api.erase_contact(&at.workspace, &at.contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
+    let receipt = service.erase_contact(&at.workspace, &at.contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
     let status = if receipt.next_cursor.is_none() { StatusCode::OK } else { StatusCode::ACCEPTED };
     Ok((status, Json(receipt)))
 }
 
-impl Api {
+impl Service {
     /// Erases the data of a contact in the endpoints of a workspace, in at most `steps_max` steps of the store.
     pub async fn erase_contact(
         &self,

@@ -12,7 +12,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use crate::page::Page;
-use crate::{Api, Code, Problem, ProblemReason};
+use crate::{Code, Problem, ProblemReason, Service};
 
 /// An event type. Types from `RECADERO_EXTRA_EVENT_TYPES` have no description: their name is the type itself.
 #[derive(Serialize, ToSchema)]
@@ -92,12 +92,12 @@ impl From<&EventType> for EventTypeView {
     tag = "Events",
     responses((status = 200, body = Page<EventTypeView>)),
 )]
-pub async fn list(State(api): State<Arc<Api>>) -> Json<Page<EventTypeView>> {
-    let described = api.event_types.descriptions().iter().map(EventTypeView::from);
-    Json(Page::whole(described.chain(api.event_types.undescribed().map(EventTypeView::from)).collect()))
+pub async fn list(State(service): State<Arc<Service>>) -> Json<Page<EventTypeView>> {
+    let described = service.event_types.descriptions().iter().map(EventTypeView::from);
+    Json(Page::whole(described.chain(service.event_types.undescribed().map(EventTypeView::from)).collect()))
 }
 
-impl Api {
+impl Service {
     /// Returns an error if the workspace's plan lacks one of the subscribed event types. An endpoint keeps the types that
     /// it already has, so that a form can send them again.
     pub async fn require_event_types(

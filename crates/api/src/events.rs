@@ -26,7 +26,7 @@ use self::queue_place::QueuePlaceView;
 use crate::attempts::{AttemptView, Filter};
 use crate::path::{EndpointPath, EventPath};
 use crate::scopes::Scopes;
-use crate::{Api, Caller, Code, Problem, ProblemReason, audit, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
 /// The maximum number of attempts that are returned for one event.
 const ATTEMPTS_MAX: usize = 1_000;
@@ -77,11 +77,11 @@ pub struct Resent {
     responses((status = 200, body = EventView)),
 )]
 pub async fn get(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     at: EventPath,
 ) -> Result<Json<EventView>, Problem> {
-    let event = api.event_view(&caller, at).await?;
+    let event = service.event_view(&caller, at).await?;
     if event.payload.is_none() {
         audit::describe_void();
     }
@@ -105,8 +105,8 @@ pub async fn get(
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
-pub async fn resend(State(api): State<Arc<Api>>, at: EventPath) -> Result<Json<Resent>, Problem> {
-    api.resend(&at).await?;
+pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Result<Json<Resent>, Problem> {
+    service.resend(&at).await?;
     Ok(Json(Resent { resent: 1 }))
 }
 
@@ -130,7 +130,7 @@ pub fn visible_headers(
     headers
 }
 
-impl Api {
+impl Service {
     /// What the API shows of an event. Its payload is hidden from callers who may not read it.
     pub(super) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
         let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;

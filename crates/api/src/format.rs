@@ -3,9 +3,9 @@
 use recadero_core::decide::policy::OnExhausted;
 use recadero_core::store::format::FORMAT_HOLDING;
 
-use crate::{Api, Code, Problem};
+use crate::{Code, Problem, Service};
 
-impl Api {
+impl Service {
     /// Refuses a field of a request unless the store has this format or a later one. `what` needs the format.
     pub fn require_format(&self, format: u64, field: &str, what: &str) -> Result<(), Problem> {
         let stored = self.store.format();

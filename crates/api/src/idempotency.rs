@@ -15,7 +15,7 @@ use axum::http::request::Parts;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::store::ephemeral::EphemeralKey;
 
-use crate::{Api, Code, Problem};
+use crate::{Code, Problem, Service};
 
 /// How long the store remembers a key.
 pub const KEY_TTL: Duration = Duration::from_secs(24 * 60 * 60);
@@ -82,7 +82,7 @@ impl ClaimedId {
     }
 }
 
-impl Api {
+impl Service {
     /// Returns a new id, or the one that the key stands for. Refuses a key that was used with a different `request`.
     pub async fn claim_id(
         &self,

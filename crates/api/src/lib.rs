@@ -109,21 +109,22 @@ pub use auth_rate_limiter::INVALID_TOKENS_MAX;
 pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme};
 pub use grant::Grant;
 pub use problem::{Code, Errors, Problem, ProblemReason};
-pub use service::{Service, Service as Api};
+pub use service::Service;
 pub use sessions::CODE_TTL;
 pub use tokens::{SignedGrant, WorkspaceTokens};
 pub use workspaces::WorkspaceState;
 
 /// The routes of the API and of its OpenAPI document. `explorer` is a page to try it.
-pub fn routes(api: &Arc<Api>, explorer: Router<Arc<Api>>) -> Router<Arc<Api>> {
-    let installation = openapi::Installation { event_types: &api.event_types, allow_http: api.guard.allow_http };
+pub fn routes(service: &Arc<Service>, explorer: Router<Arc<Service>>) -> Router<Arc<Service>> {
+    let installation =
+        openapi::Installation { event_types: &service.event_types, allow_http: service.guard.allow_http };
     let pages = openapi::pages(&installation, explorer);
-    let (routes, _) = documented_routes(api.event_bytes_max).split_for_parts();
-    routes.route_layer(middleware::from_fn_with_state(Arc::clone(api), auth::authenticate)).merge(pages)
+    let (routes, _) = documented_routes(service.event_bytes_max).split_for_parts();
+    routes.route_layer(middleware::from_fn_with_state(Arc::clone(service), auth::authenticate)).merge(pages)
 }
 
 /// The routes of section 5 of the contract, each with its part of the OpenAPI document.
-fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Api>> {
+fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
     let publish = OpenApiRouter::new().routes(routes!(publish::publish));
     OpenApiRouter::new()
         .routes(routes!(event_types::list))

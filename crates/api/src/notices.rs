@@ -24,7 +24,7 @@ use crate::body::Body;
 use crate::endpoints::create::new_secret;
 use crate::page::Page;
 use crate::path::{NoticePath, WorkspacePath};
-use crate::{Api, Code, Problem, ProblemReason, audit, fields, schemas};
+use crate::{Code, Problem, ProblemReason, Service, audit, fields, schemas};
 
 /// The URL to set.
 #[derive(Deserialize, ToSchema)]
@@ -79,10 +79,10 @@ pub struct NoticeTest {
     responses((status = 200, body = Page<NoticeUrlView>)),
 )]
 pub async fn list(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<Json<Page<NoticeUrlView>>, Problem> {
-    Ok(Json(Page::whole(api.notice_urls(&workspace).await?)))
+    Ok(Json(Page::whole(service.notice_urls(&workspace).await?)))
 }
 
 /// Set a URL for notices
@@ -99,11 +99,11 @@ pub async fn list(
     responses((status = 200, body = NoticeUrlView)),
 )]
 pub async fn put(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: NoticePath,
     Body(settings): Body<Settings>,
 ) -> Result<Json<NoticeUrlView>, Problem> {
-    Ok(Json(api.set_notice_url(&at.workspace, at.channel, &settings.url).await?))
+    Ok(Json(service.set_notice_url(&at.workspace, at.channel, &settings.url).await?))
 }
 
 /// Remove a URL for notices
@@ -115,8 +115,8 @@ pub async fn put(
     params(NoticePath),
     responses((status = 204, description = "The channel has no URL.")),
 )]
-pub async fn delete(State(api): State<Arc<Api>>, at: NoticePath) -> Result<StatusCode, Problem> {
-    api.remove_notice_url(&at.workspace, at.channel).await?;
+pub async fn delete(State(service): State<Arc<Service>>, at: NoticePath) -> Result<StatusCode, Problem> {
+    service.remove_notice_url(&at.workspace, at.channel).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -131,8 +131,8 @@ pub async fn delete(State(api): State<Arc<Api>>, at: NoticePath) -> Result<Statu
     params(NoticePath),
     responses((status = 200, body = NoticeTest)),
 )]
-pub async fn test(State(api): State<Arc<Api>>, at: NoticePath) -> Result<Json<NoticeTest>, Problem> {
-    let (status, detail) = match api.send_test_notice(&at.workspace, at.channel).await? {
+pub async fn test(State(service): State<Arc<Service>>, at: NoticePath) -> Result<Json<NoticeTest>, Problem> {
+    let (status, detail) = match service.send_test_notice(&at.workspace, at.channel).await? {
         Ok(status) => (Some(status), None),
         Err(PostFailure { status, detail, .. }) => (status, Some(detail)),
     };
@@ -144,7 +144,7 @@ fn describe_change() {
     audit::describe(|details| details.fields = vec!["notices"]);
 }
 
-impl Api {
+impl Service {
     /// Returns the URLs of a workspace without their secret parts.
     pub async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<Vec<NoticeUrlView>, Problem> {
         let urls = self.store.notice_urls(workspace).await?;

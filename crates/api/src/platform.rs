@@ -10,9 +10,9 @@ use recadero_core::store::overview::Overview;
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
-impl Api {
+impl Service {
     /// Begins a query that passes over the parts that fail.
     pub fn omissions(&self) -> Omissions {
         Omissions::new(&self.telemetry, "search")

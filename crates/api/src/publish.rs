@@ -38,7 +38,7 @@ use uuid::Uuid;
 pub use self::limit::PublishLimiter;
 use crate::idempotency::IdempotencyKey;
 use crate::path::WorkspacePath;
-use crate::{Api, Code, Problem, schemas};
+use crate::{Code, Problem, Service, schemas};
 
 /// How long to wait until RabbitMQ confirms an event. This is less than a request may take.
 const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(15);
@@ -92,14 +92,14 @@ pub struct PublishedEvent {
     responses((status = 202, body = PublishedEvent)),
 )]
 pub async fn publish(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     WorkspacePath(workspace): WorkspacePath,
     key: IdempotencyKey,
     headers: HeaderMap,
     request: Request,
 ) -> Result<(StatusCode, Json<PublishedEvent>), Problem> {
     let body = Bytes::from_request(request, &()).await.map_err(|rejection| match rejection.status() {
-        StatusCode::PAYLOAD_TOO_LARGE => too_large(api.event_bytes_max),
+        StatusCode::PAYLOAD_TOO_LARGE => too_large(service.event_bytes_max),
         _ => Problem::new(Code::InvalidBody, "the request body ended too early; send it again"),
     })?;
     // What is not text has an error of its own, the same as over AMQP.
@@ -109,12 +109,13 @@ pub async fn publish(
     };
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
     let (encoding, traceparent) = (text(CONTENT_ENCODING.as_str()), text(TRACEPARENT_HEADER));
-    let event_id =
-        api.publish(&api.limiters.published, &workspace, body, encoding, key.event_id(&workspace), traceparent).await?;
+    let event_id = service
+        .publish(&service.limiters.published, &workspace, body, encoding, key.event_id(&workspace), traceparent)
+        .await?;
     Ok((StatusCode::ACCEPTED, Json(PublishedEvent { event_id })))
 }
 
-impl Api {
+impl Service {
     /// Publishes a body as an event of a workspace, and waits until RabbitMQ has confirmed it. If the body has no id,
     /// the event gets `id`, or a new one.
     pub async fn publish(

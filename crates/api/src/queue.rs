@@ -8,12 +8,12 @@ use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::seek::Seek;
 
 use crate::path::EndpointPath;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// How many parts of the history are searched for waiting events. It also has the delivered events of the attempts log.
 const PARTS_MAX: usize = 20;
 
-impl Api {
+impl Service {
     /// Returns at most `limit` lanes of an endpoint that wait for a retry.
     pub async fn retrying(
         &self,

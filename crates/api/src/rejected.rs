@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use crate::auth::Admin;
 use crate::body::{Body, not_null};
 use crate::page::{Page, PageParams, Params};
-use crate::{Api, Code, Problem, problem};
+use crate::{Code, Problem, Service, problem};
 
 /// How long one request replays messages. It must end well within the time limit of requests.
 const REPLAY_TIME_MAX: Duration = Duration::from_secs(12);
@@ -81,12 +81,16 @@ pub struct Replayed {
     ),
     responses((status = 200, body = Page<RejectedView>)),
 )]
-pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Result<Json<Page<RejectedView>>, Problem> {
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    params: Params,
+) -> Result<Json<Page<RejectedView>>, Problem> {
     params.allow_only(&["limit", "cursor"])?;
     let limit = params.limit()?;
     // Messages have no numbers, so the cursor is a position in the queue. New messages are added at its end.
     let skip = params.cursor(|text| text.parse().ok().filter(|skip| *skip <= LIST_MAX))?.unwrap_or(0);
-    let messages = api.list_rejected(skip, limit + 1).await?;
+    let messages = service.list_rejected(skip, limit + 1).await?;
     let next = skip + limit;
     Ok(Json(Page::of(messages, limit, |_| next.to_string(), RejectedView::from)))
 }
@@ -109,18 +113,18 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
     ),
 )]
 pub async fn replay(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     _: Admin,
     Body(replay): Body<Replay>,
 ) -> Result<Json<Replayed>, Problem> {
-    let replayed = api.replay(replay.id.as_deref()).await?;
+    let replayed = service.replay(replay.id.as_deref()).await?;
     if replay.id.is_some() && replayed.replayed == 0 {
         return Err(Problem::new(Code::NotFound, "there is no rejected message with this id"));
     }
     Ok(Json(replayed))
 }
 
-impl Api {
+impl Service {
     /// Summarizes at most `limit` rejected messages after the first `skip`.
     pub async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
         let sources = self.rejected_messages.sources();

@@ -18,7 +18,7 @@ use uuid::Uuid;
 use crate::body::{Body, object};
 use crate::idempotency::{IdempotencyKey, KEY_TTL};
 use crate::path::EndpointPath;
-use crate::{Api, Code, Problem, audit, fields, problem, schemas, time};
+use crate::{Code, Problem, Service, audit, fields, problem, schemas, time};
 
 /// How often a change is tried if the replay progresses at the same time.
 const UPDATE_ATTEMPTS_MAX: usize = 8;
@@ -120,20 +120,20 @@ impl From<Replay> for ReplayView {
     ),
 )]
 pub async fn create(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     key: IdempotencyKey,
     Body(request): Body<NewReplay>,
 ) -> Result<Json<ReplayView>, Problem> {
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = request.filter.into_filter(&api)?;
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let filter = request.filter.into_filter(&service)?;
     if request.dry_run {
         audit::describe_void();
-        let (matched, _) = api.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+        let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
         return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None }));
     }
-    api.require_plan(&at.workspace).await?;
-    Ok(Json(api.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
+    service.require_plan(&at.workspace).await?;
+    Ok(Json(service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
 }
 
 /// Retrieve the last replay
@@ -145,8 +145,8 @@ pub async fn create(
     params(EndpointPath),
     responses((status = 200, body = ReplayView)),
 )]
-pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
-    Ok(Json(api.last_replay(&at.workspace, &at.endpoint).await?.into()))
+pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
+    Ok(Json(service.last_replay(&at.workspace, &at.endpoint).await?.into()))
 }
 
 /// Cancel a replay
@@ -160,18 +160,18 @@ pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<R
     params(EndpointPath),
     responses((status = 200, body = ReplayView)),
 )]
-pub async fn cancel(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
-    Ok(Json(api.cancel_replay(&at.workspace, &at.endpoint).await?.into()))
+pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
+    Ok(Json(service.cancel_replay(&at.workspace, &at.endpoint).await?.into()))
 }
 
 impl FilterFields {
-    fn into_filter(self, api: &Api) -> Result<ReplayFilter, Problem> {
+    fn into_filter(self, service: &Service) -> Result<ReplayFilter, Problem> {
         let time = |field, text: Option<String>| text.map(|text| time::unix_ms(field, &text)).transpose();
         let event_types = self
             .event_types
             .unwrap_or_default()
             .into_iter()
-            .map(|name| fields::known_event_type(&api.event_types, "filter.event_types", &name));
+            .map(|name| fields::known_event_type(&service.event_types, "filter.event_types", &name));
         Ok(ReplayFilter {
             since_ms: time("filter.since", self.since)?,
             until_ms: time("filter.until", self.until)?,
@@ -183,7 +183,7 @@ impl FilterFields {
     }
 }
 
-impl Api {
+impl Service {
     /// Starts a replay, or returns the one that was already started with the key.
     pub async fn start_replay(
         &self,

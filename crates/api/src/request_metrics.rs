@@ -11,22 +11,22 @@ use axum::middleware::Next;
 use axum::response::Response;
 use recadero_core::observe::telemetry::TelemetryEvent;
 
-use crate::Api;
+use crate::Service;
 
 /// The route of requests that match none.
 const OTHER: &str = "other";
 
 /// Middleware around all routes.
-pub async fn measure(State(api): State<Arc<Api>>, request: Request, next: Next) -> Response {
+pub async fn measure(State(service): State<Arc<Service>>, request: Request, next: Next) -> Response {
     let method = method_name(request.method());
     let route = request.extensions().get::<MatchedPath>().cloned();
-    let started_at = api.clock.monotonic();
+    let started_at = service.clock.monotonic();
     let response = next.run(request).await;
-    api.telemetry.emit(&TelemetryEvent::Request {
+    service.telemetry.emit(&TelemetryEvent::Request {
         method,
         route: route.as_ref().map_or(OTHER, MatchedPath::as_str),
         status: response.status().as_u16(),
-        duration: api.clock.monotonic().saturating_sub(started_at),
+        duration: service.clock.monotonic().saturating_sub(started_at),
     });
     response
 }

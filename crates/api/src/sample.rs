@@ -22,7 +22,7 @@ use uuid::Uuid;
 use crate::attempts::AttemptView;
 use crate::body::Body;
 use crate::path::EndpointPath;
-use crate::{Api, Code, Problem, ProblemReason, problem, schemas};
+use crate::{Code, Problem, ProblemReason, Service, problem, schemas};
 
 /// The maximum number of test events in progress at once. More are refused, so that endpoints that hang cannot use up
 /// the API's permits.
@@ -62,13 +62,13 @@ pub struct TestEvent {
     ),
 )]
 pub async fn send(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(test_event): Body<TestEvent>,
 ) -> Result<Json<AttemptView>, Problem> {
-    let policy = api.endpoint(&at.workspace, &at.endpoint).await.map(|it| it.config.policy_under(&api.policy));
-    let (_, attempt) = api.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
-    Ok(Json(AttemptView::new(attempt, policy.as_deref().unwrap_or(&api.policy))))
+    let policy = service.endpoint(&at.workspace, &at.endpoint).await.map(|it| it.config.policy_under(&service.policy));
+    let (_, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &test_event.event_type, None).await?;
+    Ok(Json(AttemptView::new(attempt, policy.as_deref().unwrap_or(&service.policy))))
 }
 
 /// A sample that a user has edited.
@@ -79,7 +79,7 @@ pub struct EditedSample<'a> {
     pub id: &'a str,
 }
 
-impl Api {
+impl Service {
     /// Sends a sample event to an endpoint immediately, and returns the event and the attempt.
     pub async fn send_test_event(
         &self,

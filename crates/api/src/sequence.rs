@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 
 use crate::page::{Page, PageParams, Params};
 use crate::path::EndpointPath;
-use crate::{Api, Code, Problem};
+use crate::{Code, Problem, Service};
 
 /// The highest number of an event. Clients often have signed integers only.
 const SEQUENCE_MAX: u64 = u64::MAX >> 1;
@@ -72,7 +72,7 @@ impl From<PastEvent> for SequenceEntryView {
     responses((status = 200, body = Page<SequenceEntryView>)),
 )]
 pub async fn list(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     params: Params,
 ) -> Result<Json<Page<SequenceEntryView>>, Problem> {
@@ -83,12 +83,12 @@ pub async fn list(
         text.parse().ok().filter(|after| *after <= SEQUENCE_MAX).ok_or_else(invalid)
     })?;
     let after = params.cursor(|text| text.parse().ok())?.unwrap_or(after);
-    let history = api.history(&at, after, limit).await?;
+    let history = service.history(&at, after, limit).await?;
     let data = history.events.into_iter().map(SequenceEntryView::from).collect();
     Ok(Json(Page::with_cursor(data, history.next.map(|next| next.to_string()))))
 }
 
-impl Api {
+impl Service {
     /// Returns at most `limit` events of an endpoint with numbers above `after`.
     async fn history(&self, at: &EndpointPath, after: u64, limit: usize) -> Result<History, Problem> {
         self.endpoint(&at.workspace, &at.endpoint).await?;

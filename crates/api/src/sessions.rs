@@ -23,7 +23,7 @@ use crate::path::WorkspacePath;
 use crate::scopes::Scopes;
 use crate::signing_keys::Purpose;
 use crate::tokens::SignedGrant;
-use crate::{Api, Code, Problem, audit, fields, problem, schemas};
+use crate::{Code, Problem, Service, audit, fields, problem, schemas};
 
 /// The default lifetime of a token, in seconds.
 const TTL_DEFAULT_S: u64 = 60 * 60;
@@ -100,12 +100,12 @@ pub struct CreatedToken {
     ),
 )]
 pub async fn create(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
     Body(settings): Body<NewToken>,
 ) -> Result<(StatusCode, Json<CreatedToken>), Problem> {
-    Ok((StatusCode::CREATED, Json(api.create_token(workspace, settings).await?)))
+    Ok((StatusCode::CREATED, Json(service.create_token(workspace, settings).await?)))
 }
 
 fn check_page(text: &str, workspace: &WorkspaceId, scopes: Scopes) -> Result<ConsolePage, Problem> {
@@ -135,15 +135,15 @@ fn check_page(text: &str, workspace: &WorkspaceId, scopes: Scopes) -> Result<Con
     responses((status = 204, description = "The tokens are revoked.")),
 )]
 pub async fn revoke_all(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<StatusCode, Problem> {
-    api.revoke_tokens(&workspace).await?;
+    service.revoke_tokens(&workspace).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-impl Api {
+impl Service {
     /// Creates a workspace token, with a link to the console if it may read there.
     async fn create_token(&self, workspace: WorkspaceId, settings: NewToken) -> Result<CreatedToken, Problem> {
         let ttl_s = settings.ttl_seconds.unwrap_or(TTL_DEFAULT_S);

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 
 use crate::page::Page;
 use crate::path::EndpointPath;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// The number of hours that are returned.
 const HOURS: u64 = 24;
@@ -74,11 +74,11 @@ impl HourView {
     params(EndpointPath),
     responses((status = 200, body = Page<HourView>)),
 )]
-pub async fn list(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<Page<HourView>>, Problem> {
-    Ok(Json(Page::whole(api.hour_views(&at).await?)))
+pub async fn list(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<Page<HourView>>, Problem> {
+    Ok(Json(Page::whole(service.hour_views(&at).await?)))
 }
 
-impl Api {
+impl Service {
     /// The statistics of an endpoint with the counts of its conditions, for each of the last 24 hours.
     async fn hour_views(&self, at: &EndpointPath) -> Result<Vec<HourView>, Problem> {
         self.endpoint(&at.workspace, &at.endpoint).await?;

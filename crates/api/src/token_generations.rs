@@ -15,7 +15,7 @@ use lru::LruCache;
 use recadero_core::decide::ids::WorkspaceId;
 
 use crate::grant::Grant;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// How long an answer of the store is used. This is half of the second that the contract promises. The other half is
 /// left for the store to answer.
@@ -69,7 +69,7 @@ impl TokenGenerations {
     }
 }
 
-impl Api {
+impl Service {
     /// Whether the workspace of a grant has revoked its tokens since the grant was made.
     pub async fn is_revoked(&self, grant: &Grant) -> Result<bool, Problem> {
         let generations = &self.tokens.generations;

@@ -26,7 +26,7 @@ use utoipa::{PartialSchema, ToSchema};
 
 use crate::body::Body;
 use crate::path::EndpointPath;
-use crate::{Api, Code, Problem, schemas, time};
+use crate::{Code, Problem, Service, schemas, time};
 
 /// A request as a receiver got it.
 #[derive(Deserialize)]
@@ -118,12 +118,12 @@ impl From<&Verdict> for SignatureVerdict {
     responses((status = 200, body = SignatureCheck)),
 )]
 pub async fn verify(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(request): Body<ReceivedRequest>,
 ) -> Result<Json<SignatureCheck>, Problem> {
     let headers = request.headers.iter().map(|(name, value)| (name.as_str(), value.as_str()));
-    let headers = signature_headers_with(api.policy.signature.as_deref(), headers);
+    let headers = signature_headers_with(service.policy.signature.as_deref(), headers);
     let body = match (request.body, request.body_base64) {
         (Some(body), None) => body.into(),
         (None, Some(encoded)) => {
@@ -136,8 +136,8 @@ pub async fn verify(
         }
     };
     let received_ms = request.received_at.map(|at| time::unix_ms("received_at", &at)).transpose()?;
-    let received_ms = received_ms.unwrap_or_else(|| api.now_ms());
-    let diagnosis = api.diagnose_signatures(&at.workspace, &at.endpoint, headers, body, received_ms).await?;
+    let received_ms = received_ms.unwrap_or_else(|| service.now_ms());
+    let diagnosis = service.diagnose_signatures(&at.workspace, &at.endpoint, headers, body, received_ms).await?;
     Ok(Json((&diagnosis).into()))
 }
 
@@ -199,7 +199,7 @@ impl Evidence {
     }
 }
 
-impl Api {
+impl Service {
     /// Verifies the signatures of a request that a receiver of this endpoint got, and explains those that are invalid.
     /// `received_ms` is when it was received, in Unix milliseconds.
     pub async fn diagnose_signatures(

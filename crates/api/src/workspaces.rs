@@ -26,7 +26,7 @@ use crate::page::{Page, PageParams, Params};
 use crate::path::WorkspacePath;
 use crate::prefer::Prefer;
 use crate::rate::{RateChange, RateView};
-use crate::{Api, Code, Errors, Problem, ProblemReason, audit, fields, schemas};
+use crate::{Code, Errors, Problem, ProblemReason, Service, audit, fields, schemas};
 
 /// How many workspaces of a page are read from the store at the same time.
 const RECORDS_AT_ONCE: usize = 16;
@@ -164,16 +164,20 @@ fn default_locale() -> String {
     ),
     responses((status = 200, body = Page<WorkspaceView>)),
 )]
-pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Result<Json<Page<WorkspaceView>>, Problem> {
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    params: Params,
+) -> Result<Json<Page<WorkspaceView>>, Problem> {
     params.allow_only(&["limit", "cursor", "query"])?;
     let limit = params.limit()?;
     let after = params.cursor(WorkspaceId::parse)?;
     let query = params.get("query");
-    let omissions = api.omissions();
-    let ids = api.workspace_ids(Seek::after(after.as_ref()), query, limit + 1, &omissions).await?;
+    let omissions = service.omissions();
+    let ids = service.workspace_ids(Seek::after(after.as_ref()), query, limit + 1, &omissions).await?;
     let ids = Page::of(ids, limit, |id| id.to_string(), |id| id);
     let view = async |id: WorkspaceId| {
-        let found = omissions.unless_damaged(api.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
+        let found = omissions.unless_damaged(service.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
         Ok::<_, Problem>(found.map(|found| WorkspaceView::new(id, found)))
     };
     let views: Vec<_> = stream::iter(ids.data).map(view).buffered(RECORDS_AT_ONCE).try_collect().await?;
@@ -199,12 +203,12 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
     responses((status = 200, body = WorkspaceView)),
 )]
 pub async fn put(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
     Body(settings): Body<Settings>,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let state = api.set_workspace(&workspace, settings).await?;
+    let state = service.set_workspace(&workspace, settings).await?;
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
@@ -218,10 +222,10 @@ pub async fn put(
     responses((status = 200, body = WorkspaceView)),
 )]
 pub async fn get(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<Json<WorkspaceView>, Problem> {
-    let state = api.find_workspace(&workspace).await?.ok_or_else(no_workspace)?;
+    let state = service.find_workspace(&workspace).await?.ok_or_else(no_workspace)?;
     Ok(Json(WorkspaceView::new(workspace, state)))
 }
 
@@ -241,12 +245,12 @@ pub async fn get(
     ),
 )]
 pub async fn delete(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
     prefer: Prefer,
 ) -> Result<Response, Problem> {
-    Ok(prefer.respond(api.delete_workspace(&workspace).await?))
+    Ok(prefer.respond(service.delete_workspace(&workspace).await?))
 }
 
 /// Retrieve the error quota of a workspace
@@ -259,14 +263,14 @@ pub async fn delete(
     responses((status = 200, body = Quota)),
 )]
 pub async fn quota(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     WorkspacePath(workspace): WorkspacePath,
 ) -> Result<Json<Quota>, Problem> {
-    let used = api.quota(&workspace).await?;
+    let used = service.quota(&workspace).await?;
     Ok(Json(Quota {
         used: used.used,
-        limit: api.policy.quota.limit,
-        window_seconds: api.policy.quota.window.as_secs(),
+        limit: service.policy.quota.limit,
+        window_seconds: service.policy.quota.window.as_secs(),
         by_endpoint: used.by_endpoint.into_iter().collect(),
         next_leaves_at: used.next_leaves_ms.map(rfc3339),
     }))
@@ -276,7 +280,7 @@ pub(super) fn no_workspace() -> Problem {
     Problem::new(Code::NotFound, "this workspace does not exist; create it with PUT")
 }
 
-impl Api {
+impl Service {
     /// Returns any workspace, also one that does not exist.
     pub async fn workspace(&self, workspace: &WorkspaceId) -> Result<WorkspaceState, StoreError> {
         Ok(self.state_of(self.store.workspace(workspace).await?))

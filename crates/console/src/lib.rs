@@ -5,7 +5,7 @@
 //! was rejected: `docs/design.md#console`.
 //!
 //! Each page has a module, which defines its routes, and a template. All texts are in [`texts`]. `gate` and the
-//! extractors of `api::path` check access before a handler runs. Handlers call methods of [`Api`], which hides the
+//! extractors of `api::path` check access before a handler runs. Handlers call methods of [`Service`], which hides the
 //! store. If they fail with a [`Problem`], `error_page` explains it.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -15,7 +15,7 @@ use std::sync::Arc;
 use axum::Router;
 use axum::middleware::from_fn_with_state;
 use axum::routing::any;
-use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_texts as texts;
 
 mod access;
@@ -33,7 +33,7 @@ pub use self::frame::middleware::receive;
 const CONSOLE_PATH: &str = "/console";
 
 /// All pages.
-pub fn routes(api: &Arc<Api>) -> Router<Arc<Api>> {
+pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
     let signed_in = Router::new()
         .merge(frame::home::routes())
         .merge(webhooks::endpoints::routes())
@@ -60,10 +60,10 @@ pub fn routes(api: &Arc<Api>) -> Router<Arc<Api>> {
         .merge(platform::demo::routes())
         .merge(workspace::audit::routes())
         .route("/console/{*path}", any(not_found))
-        .route_layer(from_fn_with_state(Arc::clone(api), access::gate::admit));
+        .route_layer(from_fn_with_state(Arc::clone(service), access::gate::admit));
     signed_in
         .merge(frame::home::root())
-        .merge(access::sign_in::routes(api))
+        .merge(access::sign_in::routes(service))
         .merge(frame::language::routes())
         .merge(setup::help::routes())
         .merge(access::view_as_customer::routes())

@@ -7,7 +7,7 @@ use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::keyed_permits;
 use recadero_core::keyed_permits::{Exhausted, KeyedPermits};
 
-use super::{Api, SessionCaller, auth};
+use super::{Service, SessionCaller, auth};
 use crate::Caller;
 use crate::serve::{ClientAddress, client_prefix};
 
@@ -78,8 +78,8 @@ pub(super) enum Client {
 
 impl Client {
     /// The client that sent a request.
-    pub(super) fn of(api: &Api, request: &Request) -> Self {
-        let by_token = || auth::bearer(request.headers()).and_then(|token| api.caller(token));
+    pub(super) fn of(service: &Service, request: &Request) -> Self {
+        let by_token = || auth::bearer(request.headers()).and_then(|token| service.caller(token));
         let by_session = request.extensions().get::<SessionCaller>().map(|SessionCaller(caller)| caller.clone());
         match by_session.or_else(by_token) {
             Some(Caller::Admin) => Self::Platform(workspace(request.uri().path())),

@@ -21,7 +21,7 @@ use utoipa::ToSchema;
 use super::EndpointView;
 use crate::auth::Admin;
 use crate::page::{Page, Params};
-use crate::{Api, Code, Problem};
+use crate::{Code, Problem, Service};
 
 /// The number of workspaces that are read at the same time.
 const CONCURRENT_READS: usize = 16;
@@ -70,7 +70,11 @@ enum Order {
     ),
     responses((status = 200, body = Page<FoundEndpoint>)),
 )]
-pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Result<Json<Page<FoundEndpoint>>, Problem> {
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    params: Params,
+) -> Result<Json<Page<FoundEndpoint>>, Problem> {
     params.allow_only(&["limit", "sort", "status", "query"])?;
     let invalid = |name, sentence| Problem::with_field(Code::InvalidQuery, name, sentence);
     let order = match params.get("sort").map(str::to_ascii_lowercase).as_deref() {
@@ -86,14 +90,14 @@ pub async fn list(State(api): State<Arc<Api>>, _: Admin, params: Params) -> Resu
         Some("paused") => Some(EndpointStatus::Paused),
         Some(_) => return Err(invalid("status", "must be enabled, disabled or paused")),
     };
-    let omissions = api.omissions();
-    let endpoints = api.find_endpoints(params.get("query"), status, order, &omissions).await?;
-    let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &api) };
+    let omissions = service.omissions();
+    let endpoints = service.find_endpoints(params.get("query"), status, order, &omissions).await?;
+    let view = |(workspace, endpoint)| FoundEndpoint { workspace, endpoint: EndpointView::of(endpoint, &service) };
     let data = endpoints.into_iter().take(params.limit()?).map(view).collect();
     Ok(Json(Page { data, next_cursor: None, incomplete: omissions.is_incomplete() }))
 }
 
-impl Api {
+impl Service {
     /// The endpoints of all workspaces that match a query. Without one, those that come first in the order.
     async fn find_endpoints(
         &self,

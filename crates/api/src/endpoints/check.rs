@@ -21,7 +21,7 @@ use super::settings::{Settings, Target};
 use crate::body::{self, Body, integer, null_as_default};
 use crate::path::WorkspacePath;
 use crate::problem::FieldError;
-use crate::{Api, Caller, Code, Problem, workspaces};
+use crate::{Caller, Code, Problem, Service, workspaces};
 
 /// The maximum number of endpoints in one request.
 pub const CHECKED_ENDPOINTS_MAX: usize = 100;
@@ -126,7 +126,7 @@ impl From<Result<Self, Problem>> for CheckedChange {
     responses((status = 200, body = CheckedChanges)),
 )]
 pub async fn check(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     WorkspacePath(workspace): WorkspacePath,
     Body(changes): Body<Changes>,
@@ -138,10 +138,10 @@ pub async fn check(
         let sentence = format!("has more than {CHECKED_ENDPOINTS_MAX} entries; send several requests, with `totals`");
         return Err(Problem::with_field(Code::InvalidBody, "endpoints", sentence));
     }
-    api.check_changes(&caller, &workspace, changes).await.map(Json)
+    service.check_changes(&caller, &workspace, changes).await.map(Json)
 }
 
-impl Api {
+impl Service {
     async fn check_changes(
         &self,
         caller: &Caller,

@@ -17,7 +17,7 @@ use super::settings::{Settings, Target};
 use crate::body::Body;
 use crate::idempotency::IdempotencyKey;
 use crate::path::WorkspacePath;
-use crate::{Api, Caller, Problem, audit, problem};
+use crate::{Caller, Problem, Service, audit, problem};
 
 /// Create an endpoint
 ///
@@ -52,22 +52,22 @@ use crate::{Api, Caller, Problem, audit, problem};
     ),
 )]
 pub async fn create(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     WorkspacePath(workspace): WorkspacePath,
     key: IdempotencyKey,
     Body(create): Body<Create>,
 ) -> Result<impl IntoResponse, Problem> {
     create.import().authorize(&caller)?;
-    let (endpoint, unverified) = api.create_endpoint(&workspace, &key, create).await?;
+    let (endpoint, unverified) = service.create_endpoint(&workspace, &key, create).await?;
     let location = format!("/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
-    let mut created = EndpointView::with_secret(endpoint, &api);
-    created.body.add_warnings(&api.event_types);
+    let mut created = EndpointView::with_secret(endpoint, &service);
+    created.body.add_warnings(&service.event_types);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());
     Ok((StatusCode::CREATED, [(header::LOCATION, location)], created))
 }
 
-impl Api {
+impl Service {
     /// Checks the settings of a new endpoint and completes them.
     pub fn new_config(&self, create: Create) -> Result<Config, Problem> {
         let now_ms = self.now_ms();

@@ -13,7 +13,7 @@ use utoipa::ToSchema;
 use super::import::{InitialStatus, OlderSecret};
 use crate::client_certificate::CertificateChange;
 use crate::receiver_auth::AuthChange;
-use crate::{Api, Problem, audit};
+use crate::{Problem, Service, audit};
 
 /// The secrets and the status of an endpoint, as fields of the request that creates it elsewhere. Those that the endpoint
 /// does not need are left out.
@@ -59,7 +59,7 @@ pub struct Export {
     ignore_plan: bool,
 }
 
-impl Api {
+impl Service {
     /// Exports an endpoint, and names the revealed fields in the audit log.
     pub(super) async fn export(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Export, Problem> {
         let (config, plan) = (&endpoint.config, self.plan(workspace).await?);

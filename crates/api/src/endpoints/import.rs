@@ -16,7 +16,7 @@ use serde::{Deserialize, Deserializer, Serialize};
 use super::create::new_secret;
 use super::requests::{Create, Patch};
 use crate::body::object;
-use crate::{Api, Caller, Code, Errors, Problem, ProblemReason, fields, time};
+use crate::{Caller, Code, Errors, Problem, ProblemReason, Service, fields, time};
 
 /// The longest external id, in characters.
 pub const EXTERNAL_ID_CHARS_MAX: usize = 256;
@@ -213,7 +213,7 @@ pub(super) fn external_id_taken() -> Problem {
     Problem::with_field(Code::Conflict, "external_id", sentence)
 }
 
-impl Api {
+impl Service {
     /// The id of the endpoint that has an external id.
     pub(super) async fn resolve_external_id(
         &self,

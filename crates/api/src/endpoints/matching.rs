@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use crate::body::Body;
 use crate::path::EndpointPath;
-use crate::{Api, Problem, fields, schemas};
+use crate::{Problem, Service, fields, schemas};
 
 /// The number of events that a condition is tried on.
 const EVENTS_MAX: usize = 50;
@@ -74,18 +74,18 @@ pub struct TriedEvent {
     responses((status = 200, body = TrialView)),
 )]
 pub async fn try_condition(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(trial): Body<Trial>,
 ) -> Result<Json<TrialView>, Problem> {
-    api.endpoint(&at.workspace, &at.endpoint).await?;
-    let event_type = fields::known_event_type(&api.event_types, "event_type", &trial.event_type)?;
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let event_type = fields::known_event_type(&service.event_types, "event_type", &trial.event_type)?;
     let pattern = fields::pattern("pattern", &trial.pattern)?;
-    let data = api.try_condition(&at.workspace, Some(&at.endpoint), &event_type, Some(&pattern)).await?;
+    let data = service.try_condition(&at.workspace, Some(&at.endpoint), &event_type, Some(&pattern)).await?;
     Ok(Json(TrialView { matched: data.iter().filter(|event| event.matches).count(), data }))
 }
 
-impl Api {
+impl Service {
     /// Tries a condition on the last events of a type, newest first. Without a condition, all match. Events of `endpoint`
     /// are always among them.
     pub async fn try_condition(

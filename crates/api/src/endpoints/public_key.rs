@@ -11,7 +11,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::path::EndpointPath;
-use crate::{Api, Problem};
+use crate::{Problem, Service};
 
 /// The public key of an endpoint.
 #[derive(Serialize, ToSchema)]
@@ -31,8 +31,8 @@ pub struct PublicKey {
     params(EndpointPath),
     responses((status = 200, body = PublicKey)),
 )]
-pub async fn get(State(api): State<Arc<Api>>, at: EndpointPath) -> Result<Json<PublicKey>, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<PublicKey>, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     Ok(Json(PublicKey { public_key: public_key(&endpoint) }))
 }
 

@@ -4,9 +4,9 @@ use recadero_core::store::records::{LANE_GENERATIONS_MAX, PutResult, WORKSPACE_C
 
 use super::concurrent_change;
 use super::import::external_id_taken;
-use crate::{Api, Code, Problem, ProblemReason};
+use crate::{Code, Problem, ProblemReason, Service};
 
-impl Api {
+impl Service {
     /// Returns an error unless an endpoint was stored.
     pub(super) fn check_put(&self, put: PutResult) -> Result<(), Problem> {
         match put {

@@ -16,7 +16,7 @@ use crate::body::{Body, integer_or_null};
 use crate::conditional::{IfMatch, Tagged};
 use crate::page::Params;
 use crate::path::EndpointPath;
-use crate::{Api, Caller, Code, Problem, ProblemReason, fields, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, fields, problem};
 
 /// Options for rotating a secret. Other fields are ignored.
 // The first release does not read this body, so its clients may send any fields.
@@ -44,7 +44,7 @@ pub struct Rotate {
     responses((status = 200, body = EndpointView, headers(("ETag" = String)))),
 )]
 pub async fn reveal_secret(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     at: EndpointPath,
     params: Params,
@@ -54,9 +54,9 @@ pub async fn reveal_secret(
         return Err(Problem::with_field(Code::Forbidden, "export", "requires an admin token")
             .with_reason(ProblemReason::AdminRequired));
     }
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let export = if exports { Some(api.export(&at.workspace, &endpoint).await?) } else { None };
-    let mut revealed = EndpointView::with_secret(endpoint, &api);
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let export = if exports { Some(service.export(&at.workspace, &endpoint).await?) } else { None };
+    let mut revealed = EndpointView::with_secret(endpoint, &service);
     revealed.body.export = export;
     Ok(revealed)
 }
@@ -87,14 +87,14 @@ pub async fn reveal_secret(
     ),
 )]
 pub async fn rotate_secret(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     known: IfMatch,
     Body(rotate): Body<Rotate>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     let overlap_hours = rotate.overlap_hours.unwrap_or(OVERLAP_HOURS);
-    let endpoint = api.rotate_secret(&at.workspace, &at.endpoint, &known, overlap_hours).await?;
-    Ok(EndpointView::with_secret(endpoint, &api))
+    let endpoint = service.rotate_secret(&at.workspace, &at.endpoint, &known, overlap_hours).await?;
+    Ok(EndpointView::with_secret(endpoint, &service))
 }
 
 /// Finish a rotation
@@ -118,15 +118,15 @@ pub async fn rotate_secret(
     ),
 )]
 pub async fn finish_secret_rotation(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     at: EndpointPath,
     known: IfMatch,
 ) -> Result<Tagged<EndpointView>, Problem> {
-    let endpoint = api.finish_secret_rotation(&at.workspace, &at.endpoint, &known).await?;
-    Ok(EndpointView::tagged(endpoint, &api))
+    let endpoint = service.finish_secret_rotation(&at.workspace, &at.endpoint, &known).await?;
+    Ok(EndpointView::tagged(endpoint, &service))
 }
 
-impl Api {
+impl Service {
     /// Creates a new secret for an endpoint. The previous one stays active for some hours.
     pub async fn rotate_secret(
         &self,

@@ -17,7 +17,7 @@ use serde::Serialize;
 use super::public_key::set_ed25519;
 use super::requests::{Patch, without_removals};
 use crate::batch::BatchChange;
-use crate::{Api, Code, Errors, Problem, ProblemReason, client_certificate, fields, receiver_auth};
+use crate::{Code, Errors, Problem, ProblemReason, Service, client_certificate, fields, receiver_auth};
 
 /// The longest secret that the release of format 3 reads.
 const FORMAT_3_SECRET_BYTES_MAX: usize = 256;
@@ -52,7 +52,13 @@ struct Need {
 
 impl Settings {
     /// Applies a patch, and reports all that is wrong with it. After an error, the configuration must not be used.
-    pub fn apply(api: &Api, config: &mut Config, patch: &Patch, target: Target, now_ms: u64) -> Result<(), Problem> {
+    pub fn apply(
+        service: &Service,
+        config: &mut Config,
+        patch: &Patch,
+        target: Target,
+        now_ms: u64,
+    ) -> Result<(), Problem> {
         #[rustfmt::skip]
         let Patch {
             url, events, conditions, description, lanes, headers, auth, client_certificate, ed25519, rate, batch, recover,
@@ -63,16 +69,16 @@ impl Settings {
         let version = config.version + 1;
         let mut errors = Errors::default();
         if let Some(url) = url {
-            config.change_url(errors.check(fields::url(&api.guard, url)));
+            config.change_url(errors.check(fields::url(&service.guard, url)));
         }
         if let Some(events) = events {
-            config.events = errors.check(fields::events(&api.event_types, events.clone()));
+            config.events = errors.check(fields::events(&service.event_types, events.clone()));
         }
         match conditions {
             None => {}
             Some(None) => config.conditions = Conditions::default(),
             Some(Some(change)) => {
-                let change = errors.check(fields::conditions(&api.event_types, change.clone()));
+                let change = errors.check(fields::conditions(&service.event_types, change.clone()));
                 if target != Target::Unknown {
                     config.conditions = errors.check(fields::merge_conditions(&config.conditions, &change));
                 }
@@ -88,7 +94,7 @@ impl Settings {
             config.rate = errors.check(rate.map(|rate| rate.apply(config.rate)).transpose());
         }
         if let Some(auth) = auth.clone() {
-            config.auth = errors.check(auth.map(|auth| auth.apply(&api.guard, config.auth.as_ref())).transpose());
+            config.auth = errors.check(auth.map(|auth| auth.apply(&service.guard, config.auth.as_ref())).transpose());
         }
         match (headers.clone(), target) {
             (None, _) => {}
@@ -116,11 +122,11 @@ impl Settings {
         }
         if target != Target::Unknown {
             if let Some(rule) = success {
-                config.success = errors.check(check_success(api, *rule, config.success));
+                config.success = errors.check(check_success(service, *rule, config.success));
             }
             if let Some(seconds) = timeout_seconds {
                 let seconds = seconds.map(|seconds| seconds.0);
-                config.timeout_seconds = errors.check(check_timeout(api, seconds, config.timeout_seconds));
+                config.timeout_seconds = errors.check(check_timeout(service, seconds, config.timeout_seconds));
             }
             errors.check(receiver_auth::check_headers(config));
             errors.check(client_certificate::change(config, client_certificate.clone(), now_ms));
@@ -186,9 +192,9 @@ impl Settings {
     }
 
     /// Refuses settings that need a later format than the store has.
-    pub fn require_format(&self, api: &Api) -> Result<(), Problem> {
+    pub fn require_format(&self, service: &Service) -> Result<(), Problem> {
         let mut needs = self.0.iter().flat_map(|setting| &setting.needs);
-        needs.try_for_each(|need| api.require_format(need.format, &need.field, &need.what))
+        needs.try_for_each(|need| service.require_format(need.format, &need.field, &need.what))
     }
 }
 
@@ -230,14 +236,14 @@ fn needs_of_auth(auth: Option<&ReceiverAuth>) -> Vec<Need> {
 
 /// Refuses a new success rule if the operator forbids those of endpoints. One from before does not block other changes.
 fn check_success(
-    api: &Api,
+    service: &Service,
     rule: Option<SuccessRule>,
     current: Option<SuccessRule>,
 ) -> Result<Option<SuccessRule>, Problem> {
-    if api.policy.endpoint_success || rule.is_none() || rule == current {
+    if service.policy.endpoint_success || rule.is_none() || rule == current {
         return Ok(rule);
     }
-    let statuses = api.policy.success.in_words("2xx", "or");
+    let statuses = service.policy.success.in_words("2xx", "or");
     let sentence = format!(
         "is not allowed by the operator (RECADERO_ENDPOINT_SUCCESS); leave it out, and make the receiver answer {statuses}"
     );
@@ -245,9 +251,9 @@ fn check_success(
 }
 
 /// Checks a new timeout. One from before the operator lowered the maximum does not block other changes.
-fn check_timeout(api: &Api, seconds: Option<u32>, current: Option<u32>) -> Result<Option<u32>, Problem> {
+fn check_timeout(service: &Service, seconds: Option<u32>, current: Option<u32>) -> Result<Option<u32>, Problem> {
     let Some(new) = seconds else { return Ok(None) };
-    let limit = u32::try_from(api.policy.longest_timeout().as_secs()).unwrap_or(u32::MAX);
+    let limit = u32::try_from(service.policy.longest_timeout().as_secs()).unwrap_or(u32::MAX);
     if (1..=limit).contains(&new) || seconds == current {
         return Ok(seconds);
     }

@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 use super::Enabled;
 use super::export::Export;
 use super::health::{Health, HealthView};
-use crate::Api;
+use crate::Service;
 use crate::attempts::AttemptView;
 use crate::batch::BatchView;
 use crate::client_certificate::CertificateView;
@@ -177,11 +177,11 @@ struct DroppedView {
 
 impl EndpointView {
     /// Shows an endpoint without its secret.
-    pub fn of(endpoint: Endpoint, api: &Api) -> Self {
-        let now_ms = api.now_ms();
+    pub fn of(endpoint: Endpoint, service: &Service) -> Self {
+        let now_ms = service.now_ms();
         let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
-        let policy = endpoint.config.policy_under(&api.policy);
+        let policy = endpoint.config.policy_under(&service.policy);
         #[rustfmt::skip]
         let Config {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
@@ -250,14 +250,14 @@ impl EndpointView {
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.
-    pub fn with_secret(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
+    pub fn with_secret(endpoint: Endpoint, service: &Service) -> Tagged<Self> {
         let version = endpoint.config.version;
         let secret = endpoint.config.secrets.newest().map(|secret| secret.text.clone());
-        Tagged { version, body: Self { secret, ..Self::of(endpoint, api) } }
+        Tagged { version, body: Self { secret, ..Self::of(endpoint, service) } }
     }
 
     /// Shows an endpoint with the `ETag` of its version.
-    pub fn tagged(endpoint: Endpoint, api: &Api) -> Tagged<Self> {
-        Tagged { version: endpoint.config.version, body: Self::of(endpoint, api) }
+    pub fn tagged(endpoint: Endpoint, service: &Service) -> Tagged<Self> {
+        Tagged { version: endpoint.config.version, body: Self::of(endpoint, service) }
     }
 }

@@ -13,7 +13,7 @@ use recadero_core::store::restore::{Restored, count_restorable, restore};
 
 use super::Backlog;
 use crate::conditional::IfMatch;
-use crate::{Api, Code, Problem, ProblemReason, audit};
+use crate::{Code, Problem, ProblemReason, Service, audit};
 
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail
 /// too. The notices of all workspaces of a partition are sent one after the other. The burst is large enough to disable
@@ -33,7 +33,7 @@ pub struct Enabled {
     pub gone: u64,
 }
 
-impl Api {
+impl Service {
     /// Enables an endpoint, once its URL is verified. Returns how many events were discarded on request.
     pub async fn enable_endpoint(
         &self,

@@ -13,7 +13,7 @@ use super::{EndpointView, NewUrl};
 use crate::body::Body;
 use crate::conditional::{IfMatch, Tagged};
 use crate::path::EndpointPath;
-use crate::{Api, Caller, Problem, problem};
+use crate::{Caller, Problem, Service, problem};
 
 /// Update an endpoint
 ///
@@ -44,16 +44,16 @@ use crate::{Api, Caller, Problem, problem};
     ),
 )]
 pub async fn patch(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     at: EndpointPath,
     known: IfMatch,
     Body(patch): Body<Patch>,
 ) -> Result<Tagged<EndpointView>, Problem> {
     patch.import().authorize(&caller)?;
-    let endpoint = api.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
-    let mut changed = EndpointView::tagged(endpoint, &api);
-    changed.body.add_warnings(&api.event_types);
+    let endpoint = service.update_endpoint(&at.workspace, &at.endpoint, &known, patch).await?;
+    let mut changed = EndpointView::tagged(endpoint, &service);
+    changed.body.add_warnings(&service.event_types);
     Ok(changed)
 }
 
@@ -63,7 +63,7 @@ pub struct Parsed {
     events: Vec<EventType>,
 }
 
-impl Api {
+impl Service {
     /// Checks a patch without regard to the endpoint.
     pub fn parse_patch(&self, patch: &Patch) -> Result<Parsed, Problem> {
         let now_ms = self.now_ms();

@@ -16,9 +16,9 @@ use recadero_core::webhook::{BEGIN_WITHIN, challenge};
 use crate::conditional::IfMatch;
 use crate::endpoints::concurrent_change;
 use crate::sample::not_sent;
-use crate::{Api, Code, Problem, ProblemReason};
+use crate::{Code, Problem, ProblemReason, Service};
 
-impl Api {
+impl Service {
     /// Verifies the URL of an endpoint that waits for it, and records that it is verified.
     pub(super) async fn verify_endpoint(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<(), Problem> {
         self.verify_url(workspace, endpoint).await?;

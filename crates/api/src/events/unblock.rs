@@ -14,7 +14,7 @@ use recadero_core::store::retrying_lane::RetryingLane;
 
 use super::EventView;
 use crate::path::EventPath;
-use crate::{Api, Caller, Code, Problem, ProblemReason, problem};
+use crate::{Caller, Code, Problem, ProblemReason, Service, problem};
 
 /// Retry an event now
 ///
@@ -34,12 +34,12 @@ use crate::{Api, Caller, Code, Problem, ProblemReason, problem};
     ),
 )]
 pub async fn retry(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     at: EventPath,
 ) -> Result<Json<EventView>, Problem> {
-    api.unblock(&at, Unblock::Retry).await?;
-    Ok(Json(api.event_view(&caller, at).await?))
+    service.unblock(&at, Unblock::Retry).await?;
+    Ok(Json(service.event_view(&caller, at).await?))
 }
 
 /// Skip an event
@@ -59,15 +59,15 @@ pub async fn retry(
     ),
 )]
 pub async fn skip(
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     Extension(caller): Extension<Caller>,
     at: EventPath,
 ) -> Result<Json<EventView>, Problem> {
-    api.unblock(&at, Unblock::Skip).await?;
-    Ok(Json(api.event_view(&caller, at).await?))
+    service.unblock(&at, Unblock::Skip).await?;
+    Ok(Json(service.event_view(&caller, at).await?))
 }
 
-impl Api {
+impl Service {
     /// Retries an event now, or skips it. Fails if the event waits for something else, or does not wait.
     pub async fn unblock(&self, at: &EventPath, how: Unblock) -> Result<(), Problem> {
         let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;

@@ -14,7 +14,7 @@ use recadero_core::decide::ids::{EventType, WorkspaceId};
 use recadero_core::decide::route::RoutingTable;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 
-use crate::{Api, Code, Problem};
+use crate::{Code, Problem, Service};
 
 /// How many copies of events a workspace can publish. An event counts as one copy, plus one for each endpoint that
 /// subscribes to its type.
@@ -54,13 +54,14 @@ impl PublishLimiter {
     /// Counts an event, or returns an error if the workspace has reached its limit.
     pub(super) async fn check(
         &self,
-        api: &Api,
+        service: &Service,
         workspace: &WorkspaceId,
         event_type: &EventType,
     ) -> Result<(), Problem> {
-        let (key, read) = ((workspace.clone(), event_type.clone()), read_endpoint_count(api, workspace, event_type));
-        let copies = 1 + self.endpoint_count(key, api.clock.monotonic(), read).await;
-        self.copies.try_consume(workspace.clone(), copies, api.clock.monotonic()).map_err(|wait| {
+        let (key, read) =
+            ((workspace.clone(), event_type.clone()), read_endpoint_count(service, workspace, event_type));
+        let copies = 1 + self.endpoint_count(key, service.clock.monotonic(), read).await;
+        self.copies.try_consume(workspace.clone(), copies, service.clock.monotonic()).map_err(|wait| {
             let detail = "this workspace publishes too many events for its number of endpoints; try again later";
             // Rounded up: a client that tries again too early is refused again.
             let wait = Duration::from_secs(wait.as_secs() + 1);
@@ -90,10 +91,10 @@ impl PublishLimiter {
 }
 
 /// Reads how many endpoints subscribe to an event type. `None` if the store fails or does not answer in time.
-async fn read_endpoint_count(api: &Api, workspace: &WorkspaceId, event_type: &EventType) -> Option<u32> {
-    let routing = tokio::time::timeout(STORE_WAIT_MAX, api.store.routing(workspace)).await.ok()?.ok()?;
-    let plans = PlansByType::new(&api.event_types, api.policy.plans.clone());
-    let count = RoutingTable::new(routing, &api.event_types).subscriber_count(event_type, plans.of(event_type));
+async fn read_endpoint_count(service: &Service, workspace: &WorkspaceId, event_type: &EventType) -> Option<u32> {
+    let routing = tokio::time::timeout(STORE_WAIT_MAX, service.store.routing(workspace)).await.ok()?.ok()?;
+    let plans = PlansByType::new(&service.event_types, service.policy.plans.clone());
+    let count = RoutingTable::new(routing, &service.event_types).subscriber_count(event_type, plans.of(event_type));
     Some(u32::try_from(count).unwrap_or(u32::MAX - 1))
 }
 

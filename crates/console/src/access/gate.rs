@@ -9,7 +9,7 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
 use recadero_api::auth::{Proof, perform};
 use recadero_api::operations::Operation;
-use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, Service};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};
 use super::platform_sign_in;
@@ -18,7 +18,12 @@ use crate::frame::request_context::RequestContext;
 use crate::page_not_found;
 
 /// Admits requests that have a session with the necessary access. A form must come from a page of that session.
-pub async fn admit(State(api): State<Arc<Api>>, path: MatchedPath, mut request: Request, next: Next) -> Response {
+pub async fn admit(
+    State(service): State<Arc<Service>>,
+    path: MatchedPath,
+    mut request: Request,
+    next: Next,
+) -> Response {
     let Some(context) = request.extensions().get::<RequestContext>().cloned() else {
         return not_signed_in().into_response();
     };
@@ -35,7 +40,7 @@ pub async fn admit(State(api): State<Arc<Api>>, path: MatchedPath, mut request: 
             Err(problem) => return problem.into_response(),
         };
     }
-    perform(&api, operation, Proof::Session(session), request, next).await.into_response()
+    perform(&service, operation, Proof::Session(session), request, next).await.into_response()
 }
 
 async fn read_form(context: &RequestContext, request: Request) -> Result<Request, Problem> {

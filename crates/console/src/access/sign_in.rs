@@ -17,7 +17,7 @@ use recadero_api::console_session::{Credential, NewSession};
 use recadero_api::page::Params;
 use recadero_api::scopes::Scopes;
 use recadero_api::tokens::SignedGrant;
-use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::decide::ids::WorkspaceId;
 use url::Url;
 
@@ -60,8 +60,8 @@ impl SignIn {
     }
 }
 
-pub fn routes(api: &Arc<Api>) -> Router<Arc<Api>> {
-    let admit = middleware::from_fn_with_state(Arc::clone(api), super::gate::admit);
+pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
+    let admit = middleware::from_fn_with_state(Arc::clone(service), super::gate::admit);
     let sign_out = Router::new().route("/console/sign-out", post(sign_out)).route_layer(admit);
     Router::new()
         .route("/console/sign-in", get(show_form).post(with_token))
@@ -75,34 +75,43 @@ async fn show_form(page: Page, params: Params) -> Response {
     show(&SignIn { page, texts, next, error: None, is_token_invalid: false })
 }
 
-async fn with_token(page: Page, State(api): State<Arc<Api>>, mut request: Request) -> Result<Response, Problem> {
+async fn with_token(
+    page: Page,
+    State(service): State<Arc<Service>>,
+    mut request: Request,
+) -> Result<Response, Problem> {
     form::require_same_origin(request.headers())?;
     let body = std::mem::take(request.body_mut());
     let form = FormData::read(body).await?;
     let (token, next) = (form.get("token"), form.get("next").to_owned());
-    let Some(credential) = Credential::of_token(&api, token).await? else {
-        let problem = api.invalid_token(client_address(request.extensions()));
+    let Some(credential) = Credential::of_token(&service, token).await? else {
+        let problem = service.invalid_token(client_address(request.extensions()));
         let texts = page.texts;
         let is_limited = problem.code() == Code::RateLimited;
         let error = Some(if is_limited { texts.sign_in.rate_limited } else { texts.sign_in.invalid_token });
         return Ok(show_as(problem.status(), &SignIn { page, texts, next, error, is_token_invalid: true }));
     };
     let response = page.context.redirect_back(&next);
-    sign_in(&page, &api, &credential, response).await
+    sign_in(&page, &service, &credential, response).await
 }
 
 /// Opens a session, which replaces the browser's current one.
-async fn sign_in(page: &Page, api: &Api, credential: &Credential, mut response: Response) -> Result<Response, Problem> {
+async fn sign_in(
+    page: &Page,
+    service: &Service,
+    credential: &Credential,
+    mut response: Response,
+) -> Result<Response, Problem> {
     let caller = credential.caller();
     if !caller.has(Scopes::ENDPOINTS_READ) {
         return Err(problem::new(Code::Forbidden, ProblemReason::ScopeRequired));
     }
     if let Some(session) = &page.context.session {
-        session.end(api).await?;
+        session.end(service).await?;
     }
-    let session = NewSession::open(api, credential).await?;
+    let session = NewSession::open(service, credential).await?;
     page.context.set_cookie(&mut response, SESSION, &session.cookie, Some(session.lifetime));
-    api.record_sign_in(&caller).await;
+    service.record_sign_in(&caller).await;
     Ok(response)
 }
 
@@ -110,7 +119,7 @@ async fn sign_in(page: &Page, api: &Api, credential: &Credential, mut response: 
 /// from someone else must not switch the workspace unnoticed.
 async fn with_code(
     page: Page,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
     request: Request,
 ) -> Result<Response, Problem> {
@@ -121,8 +130,8 @@ async fn with_code(
     let code = params.get("code").unwrap_or_default().to_owned();
     let address = client_address(request.extensions());
     if let Some(session) = page.context.own_session()
-        && api.may_look_up(&code, address)
-        && let Some(SignedGrant { grant, .. }) = api.peek_code(&code).await?
+        && service.may_look_up(&code, address)
+        && let Some(SignedGrant { grant, .. }) = service.peek_code(&code).await?
         && session.caller.workspace() != Some(&grant.workspace)
     {
         let texts = page.texts;
@@ -132,12 +141,12 @@ async fn with_code(
         };
         return Ok(show(&SwitchWorkspace { page, texts, current, workspace: grant.workspace, code }));
     }
-    redeem_code(page, &api, &code, address).await
+    redeem_code(page, &service, &code, address).await
 }
 
 async fn with_confirmed_code(
     page: Page,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     mut request: Request,
 ) -> Result<Response, Problem> {
     form::require_same_origin(request.headers())?;
@@ -145,13 +154,13 @@ async fn with_confirmed_code(
     if page.context.own_session().is_some_and(|session| !session.verify_csrf_token(form.get(form::CSRF))) {
         return Err(form::wrong_session());
     }
-    redeem_code(page, &api, form.get("code"), client_address(request.extensions())).await
+    redeem_code(page, &service, form.get("code"), client_address(request.extensions())).await
 }
 
-async fn redeem_code(page: Page, api: &Api, code: &str, address: IpAddr) -> Result<Response, Problem> {
-    let signed = if api.may_look_up(code, address) { api.redeem_code(code).await? } else { None };
+async fn redeem_code(page: Page, service: &Service, code: &str, address: IpAddr) -> Result<Response, Problem> {
+    let signed = if service.may_look_up(code, address) { service.redeem_code(code).await? } else { None };
     let Some(signed) = signed else {
-        let problem = api.invalid_token(address);
+        let problem = service.invalid_token(address);
         let texts = page.texts;
         let is_limited = problem.code() == Code::RateLimited;
         // Usually the same person has already used the link, so it still leads to their page.
@@ -163,16 +172,16 @@ async fn redeem_code(page: Page, api: &Api, code: &str, address: IpAddr) -> Resu
         let form = SignIn { page, texts, next: String::new(), error, is_token_invalid: false };
         return Ok(show_as(problem.status(), &form));
     };
-    let first_page = api.take_page_of_code(code, &signed.grant.workspace).await?;
+    let first_page = service.take_page_of_code(code, &signed.grant.workspace).await?;
     let credential = Credential::Workspace(signed);
     let path = first_page.map_or_else(|| home::start_path(&credential.caller()), |first| first.below_console());
     let response = page.context.redirect(&path);
-    sign_in(&page, api, &credential, response).await
+    sign_in(&page, service, &credential, response).await
 }
 
-async fn sign_out(page: Page, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn sign_out(page: Page, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     if let Some(session) = &page.context.session {
-        session.end(&api).await?;
+        session.end(&service).await?;
     }
     let mut response = page.context.redirect("/sign-in");
     page.context.set_cookie(&mut response, SESSION, "", Some(Duration::ZERO));

@@ -8,14 +8,14 @@ use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::WorkspaceId;
 
 use super::customer_view;
 use super::form::{self, FormData};
 use crate::frame::page::Page;
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/view", post(select))
 }
 

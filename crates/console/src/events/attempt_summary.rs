@@ -1,7 +1,7 @@
 //! An attempt in a list: what was sent, what came of it, and what happens next.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::{ContactHash, EventId};
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -36,14 +36,14 @@ pub struct Next {
 }
 
 impl Next {
-    pub fn of(api: &Api, texts: &Texts, attempt: &Attempt) -> Option<Self> {
+    pub fn of(service: &Service, texts: &Texts, attempt: &Attempt) -> Option<Self> {
         if attempt.is_test() || !matches!(attempt.row.outcome, Outcome::Failed(_)) {
             return None;
         }
         Some(match attempt.next_attempt_ms {
             Some(at_ms) => Self { text: texts.log.retry_at, at: Some(Timestamp(at_ms)) },
             None if attempt.row.is_split() => Self { text: texts.batches.after_split, at: None },
-            None if attempt.row.attempt as usize >= attempts_max(api) => Self { text: texts.log.dropped, at: None },
+            None if attempt.row.attempt as usize >= attempts_max(service) => Self { text: texts.log.dropped, at: None },
             // The failure has disabled the webhook, and the event stays in the queue.
             None => Self { text: texts.log.on_hold, at: None },
         })
@@ -51,20 +51,20 @@ impl Next {
 }
 
 /// How many attempts an event gets.
-pub fn attempts_max(api: &Api) -> usize {
-    api.policy.retry_delays.len() + 1
+pub fn attempts_max(service: &Service) -> usize {
+    service.policy.retry_delays.len() + 1
 }
 
 impl AttemptSummary {
     /// `endpoint_path` is the path of the endpoint's page.
-    pub fn new(api: &Api, texts: &Texts, endpoint: &Endpoint, endpoint_path: &str, attempt: Attempt) -> Self {
-        let next = Next::of(api, texts, &attempt);
+    pub fn new(service: &Service, texts: &Texts, endpoint: &Endpoint, endpoint_path: &str, attempt: Attempt) -> Self {
+        let next = Next::of(service, texts, &attempt);
         let (is_test, row) = (attempt.is_test(), attempt.row);
-        let of_all = || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(api)));
+        let of_all = || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(service)));
         Self {
             number: attempt.number,
             at: Timestamp(attempt.at_ms),
-            event_name: event_names::name(texts, &api.event_types, &row.event_type),
+            event_name: event_names::name(texts, &service.event_types, &row.event_type),
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
             contact: row.contact,
             attempt: match row.outcome {
@@ -77,7 +77,7 @@ impl AttemptSummary {
             is_resend: row.resend,
             is_split: row.is_split(),
             class: row.outcome.as_str(),
-            result: result::label(texts, &row, endpoint.config.timeout_under(&api.policy)),
+            result: result::label(texts, &row, endpoint.config.timeout_under(&service.policy)),
             duration: duration_ms(row.duration_ms),
             next,
             event_id: row.event_id,

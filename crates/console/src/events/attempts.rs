@@ -14,7 +14,7 @@ use axum::routing::get;
 use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::clock::{millis, rfc3339};
 use recadero_core::decide::attempt::FailureReason;
 use recadero_core::decide::ids::{ContactHash, EventId};
@@ -185,32 +185,37 @@ struct NewAttempts {
     text: Option<String>,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/attempts", get(list))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/attempts/new", get(count_new))
 }
 
-async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn list(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     let (texts, mut query) = (page.texts, LogQuery::of(&params)?);
     let seek = list_page::seek(&params, Position::parse)?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    let tab = EndpointTab::find(&api, &page, &at, &endpoint, Tab::Attempts).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Attempts).await?;
     let path = &tab.path;
     let newest = match &seek {
         Seek::First => None,
         Seek::After(position) | Seek::Before(position) => Some(position.newest),
     };
-    let log = EventLog::read(&api, &at, &query.filter(&endpoint.config), newest).await?;
+    let log = EventLog::read(&service, &at, &query.filter(&endpoint.config), newest).await?;
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
     let (count, totals) = ((texts.log.events)(log.count()), log.totals);
-    let Some(mut list) = log.page(&api, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
+    let Some(mut list) = log.page(&service, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    contacts::complete(&api, &page, (&at, &endpoint), &mut list.rows).await?;
+    contacts::complete(&service, &page, (&at, &endpoint), &mut list.rows).await?;
     let sorted = |sort| format!("{path}/attempts?{}", LogQuery { sort, ..query.clone() }.to_url_query("", ""));
     let headings = [
         query.sort.heading(Column::Time, texts.log.time, "w-3", sorted),
@@ -220,20 +225,20 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
     // An open section would keep the list from refreshing.
     list.rows.iter_mut().for_each(|event| event.is_open &= !query.is_live);
     let event_path = match EventId::parse(&query.event_id).filter(|_| list.rows.is_empty()) {
-        Some(event) if api.event(&at.workspace, &at.endpoint, &event).await?.is_some() => {
+        Some(event) if service.event(&at.workspace, &at.endpoint, &event).await?.is_some() => {
             Some(format!("{path}/events/{}", path_segment(&event)))
         }
         _ => None,
     };
-    let limits = &api.policy.limits;
-    let reach = api.log_reach(&at.workspace, &at.endpoint).await?;
-    let expired_ms = api.clock.unix_ms().saturating_sub(millis(limits.log_age));
+    let limits = &service.policy.limits;
+    let reach = service.log_reach(&at.workspace, &at.endpoint).await?;
+    let expired_ms = service.clock.unix_ms().saturating_sub(millis(limits.log_age));
     Ok(show(&Attempts {
         texts,
         views: Views::new(texts, path, &endpoint, totals, query.view()),
         has_events: totals.all > 0,
-        event_types: event_names::options(texts, &api.event_types),
-        reasons: reasons(texts, endpoint.config.timeout_under(&api.policy)),
+        event_types: event_names::options(texts, &service.event_types),
+        reasons: reasons(texts, endpoint.config.timeout_under(&service.policy)),
         kept: (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
         complete_since: reach.complete_since_ms.map(Timestamp),
         cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms).map(Timestamp),
@@ -256,13 +261,13 @@ async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params:
 async fn count_new(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     let query = LogQuery::of(&params)?;
     let after = params.get("after").and_then(|after| after.parse().ok()).unwrap_or(0);
-    let config = api.endpoint(&at.workspace, &at.endpoint).await?.config;
-    let newest = api.attempts(&at.workspace, &at.endpoint, &query.filter(&config), None, NEW_MAX + 1).await?;
+    let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let newest = service.attempts(&at.workspace, &at.endpoint, &query.filter(&config), None, NEW_MAX + 1).await?;
     let count = newest.iter().filter(|attempt| attempt.number > after).count();
     let text = (page.texts.log.new_attempts)(count.min(NEW_MAX), count > NEW_MAX);
     let path = format!(

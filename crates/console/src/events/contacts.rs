@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryStreamExt, future, stream};
 use recadero_api::path::EndpointPath;
 use recadero_api::scopes::Scopes;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{ContactHash, EventId};
 use recadero_core::decide::text::one_line;
 use recadero_core::store::queue_place::LocatedEvent;
@@ -52,24 +52,24 @@ pub fn name(event: &QueuedEvent) -> Option<String> {
 
 /// The names of the contacts of events that wait or were dropped.
 pub async fn of_events(
-    api: &Api,
+    service: &Service,
     page: &Page,
     at: &EndpointPath,
     events: Vec<EventId>,
 ) -> Result<HashMap<EventId, String>, Problem> {
-    let events = if may_read(page) { locate(api, at, events).await? } else { Vec::new() };
+    let events = if may_read(page) { locate(service, at, events).await? } else { Vec::new() };
     Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
 }
 
 /// Completes rows of the log from the stored events: the contact, and whether an event still waits after its last attempt.
 pub async fn complete(
-    api: &Api,
+    service: &Service,
     page: &Page,
     (at, endpoint): (&EndpointPath, &Endpoint),
     rows: &mut [LoggedEvent],
 ) -> Result<(), Problem> {
     let failed = rows.iter().filter(|row| row.latest.next.is_some()).map(|row| row.latest.event_id.clone());
-    let failed = locate(api, at, failed.collect()).await?;
+    let failed = locate(service, at, failed.collect()).await?;
     for row in rows.iter_mut() {
         if failed.iter().any(|found| found.event.id == row.latest.event_id && found.place.is_some()) {
             row.latest.still_waits(page.texts, endpoint);
@@ -78,7 +78,7 @@ pub async fn complete(
     if !may_read(page) || rows.iter().all(|row| row.latest.contact.is_none()) {
         return Ok(());
     }
-    let kept = api.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
+    let kept = service.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
     let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
     for event in failed.iter().map(|found| &found.event).chain(&kept) {
         if let Some(contact) = event.contact {
@@ -95,10 +95,10 @@ fn may_read(page: &Page) -> bool {
     page.context.session.as_ref().is_some_and(|session| session.access().has(Scopes::PAYLOADS_READ))
 }
 
-async fn locate(api: &Api, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {
-    let deadline = api.clock.monotonic() + LOOKUP_TIME_MAX;
-    let in_time = stream::iter(events).take_while(|_| future::ready(api.clock.monotonic() < deadline));
-    let find = async |event: EventId| api.locate_event(&at.workspace, &at.endpoint, &event).await;
+async fn locate(service: &Service, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {
+    let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
+    let in_time = stream::iter(events).take_while(|_| future::ready(service.clock.monotonic() < deadline));
+    let find = async |event: EventId| service.locate_event(&at.workspace, &at.endpoint, &event).await;
     let found: Vec<_> = in_time.map(find).buffered(CONCURRENT_READS).try_collect().await?;
     Ok(found.into_iter().flatten().collect())
 }

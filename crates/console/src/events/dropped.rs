@@ -13,7 +13,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::EventId;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::store::replays::ResendableEvent;
@@ -86,35 +86,40 @@ impl DroppedEvents {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/dropped", get(list))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/dropped/{event}/resend", post(resend))
         .merge(replay::routes())
 }
 
-async fn list(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
-    show_list(&api, page, &at, &params, None).await
+async fn list(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    show_list(&service, page, &at, &params, None).await
 }
 
 /// Shows the list, with the form as it was sent if it had an error.
 async fn show_list(
-    api: &Api,
+    service: &Service,
     page: Page,
     at: &EndpointPath,
     params: &Params,
     sent: Option<ReplayForm>,
 ) -> Result<Response, Problem> {
     let (seek, filters): (Seek<u64>, _) = (list_page::seek(params, |text| text.parse().ok())?, Filters::of(params)?);
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(api, &at.workspace).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(service, &at.workspace).await?;
     let texts = page.texts;
-    let tab = EndpointTab::find(api, &page, at, &endpoint, Tab::Dropped).await?;
+    let tab = EndpointTab::find(service, &page, at, &endpoint, Tab::Dropped).await?;
     let href = |cursor: &str| {
         let query = filters.to_url_query(cursor);
         format!("{}/dropped{}{query}", tab.path, if query.is_empty() { "" } else { "?" })
     };
-    let dropped = api.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
+    let dropped = service.dropped(&at.workspace, &at.endpoint, &filters.to_api(), 0, usize::MAX).await?;
     let count = (texts.log.events)(dropped.len());
     let dropped = seek.select(dropped.into_iter(), PAGE_ROWS + 1, |event, seq| event.seq.cmp(seq));
     let Some(list) = ListPage::new(&seek, dropped, PAGE_ROWS, |row| row.seq.to_string()) else {
@@ -122,10 +127,11 @@ async fn show_list(
     };
     let links = list.links(texts, href);
     let status = if sent.is_some() { StatusCode::UNPROCESSABLE_ENTITY } else { StatusCode::OK };
-    let retention = duration(api.policy.limits.dropped_retention);
-    let names = contacts::of_events(api, &page, at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
+    let retention = duration(service.policy.limits.dropped_retention);
+    let names =
+        contacts::of_events(service, &page, at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
     let list = DroppedEvents {
-        views: Views::find(api, texts, (at, &tab.path), &endpoint, View::Dropped).await?,
+        views: Views::find(service, texts, (at, &tab.path), &endpoint, View::Dropped).await?,
         panel: Panel::new(texts, &tab.path, params),
         has_contacts: !names.is_empty(),
         tab,
@@ -133,12 +139,12 @@ async fn show_list(
         empty_hint: (texts.dropped.empty_hint)(&retention),
         reasons: reasons(texts),
         count,
-        rows: list.rows.into_iter().filter_map(|event| row(api, texts, event, &names)).collect(),
+        rows: list.rows.into_iter().filter_map(|event| row(service, texts, event, &names)).collect(),
         links,
         filters,
         form: sent.unwrap_or_else(ReplayForm::empty),
-        progress: Progress::find(api, &page, at).await?,
-        event_types: event_names::options(texts, &api.event_types),
+        progress: Progress::find(service, &page, at).await?,
+        event_types: event_names::options(texts, &service.event_types),
         may_resend: page.may_write() && !endpoint.paused,
         is_disabled: endpoint.disabled.is_some(),
         texts,
@@ -148,10 +154,10 @@ async fn show_list(
 }
 
 /// `None` if the event was not dropped.
-fn row(api: &Api, texts: &Texts, event: ResendableEvent, contacts: &HashMap<EventId, String>) -> Option<Row> {
+fn row(service: &Service, texts: &Texts, event: ResendableEvent, contacts: &HashMap<EventId, String>) -> Option<Row> {
     let (reason, dropped_ms) = event.dropped?;
     Some(Row {
-        event_name: event_names::name(texts, &api.event_types, &event.event_type),
+        event_name: event_names::name(texts, &service.event_types, &event.event_type),
         event_path: path_segment(&event.id),
         reason: reason_name(texts, reason),
         contact: contacts.get(&event.id).cloned(),
@@ -160,9 +166,9 @@ fn row(api: &Api, texts: &Texts, event: ResendableEvent, contacts: &HashMap<Even
     })
 }
 
-async fn resend(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn resend(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let texts = &page.texts.dropped;
-    let flash = match api.resend_if_dropped(&at).await? {
+    let flash = match service.resend_if_dropped(&at).await? {
         Some(endpoint) if endpoint.disabled.is_some() => Flash::warning((texts.queued_while_disabled)(1)),
         Some(_) => Flash::success((texts.queued)(1)),
         None => Flash::failure(texts.gone),

@@ -11,7 +11,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
-use recadero_api::{Api, Code, Problem, ProblemReason, audit};
+use recadero_api::{Code, Problem, ProblemReason, Service, audit};
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
@@ -81,7 +81,7 @@ struct EventPage {
     truncated: String,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}", get(event))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/body", get(download_body))
@@ -89,12 +89,17 @@ pub fn routes() -> Router<Arc<Api>> {
         .merge(unblock::routes())
 }
 
-async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn event(
+    page: Page,
+    at: EventPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let event = api.event(&at.workspace, &at.endpoint, &at.event).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let event = service.event(&at.workspace, &at.endpoint, &at.event).await?;
     let not_found = || {
-        let kept_for = duration(api.policy.limits.log_age);
+        let kept_for = duration(service.policy.limits.log_age);
         problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
     };
     let (located, mut attempts) = event.ok_or_else(not_found)?;
@@ -104,15 +109,16 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     let state = EventState::of(&endpoint, located.as_ref(), attempts.first());
     let place = located.as_ref().and_then(|located| located.place.as_ref()).filter(|_| state.is_waiting());
     let is_first = place.is_some_and(|place| place.events_ahead == 0);
-    let place = place.map(|place| QueuePlaceView::new(&api, texts, &endpoint, place));
+    let place = place.map(|place| QueuePlaceView::new(&service, texts, &endpoint, place));
     let stored = located.map(|located| located.event);
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let event_type = stored.as_ref().map(|event| &event.event_type).or(attempts.first().map(|it| &it.row.event_type));
-    let name = event_type.map(|event_type| event_names::name(texts, &api.event_types, event_type)).unwrap_or_default();
+    let name =
+        event_type.map(|event_type| event_names::name(texts, &service.event_types, event_type)).unwrap_or_default();
     let is_test = attempts.first().is_some_and(Attempt::is_test);
     let received = stored.as_ref().map(|event| received(texts, event, &attempts));
     let elsewhere = match event_type.filter(|_| !is_test) {
-        Some(event_type) => elsewhere::find(&api, &page, &at, event_type).await?,
+        Some(event_type) => elsewhere::find(&service, &page, &at, event_type).await?,
         None => Elsewhere::default(),
     };
     // The attempt that a link names, or the most recent one.
@@ -130,7 +136,7 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     let parent_path = format!("{}{}", page.base(), endpoint_path(&parent));
     let details = |attempt: Attempt| {
         let is_open = selected == Some(attempt.number);
-        AttemptDetails::new(&api, &page, &parent_path, &endpoint, stored.as_ref(), attempt, is_open)
+        AttemptDetails::new(&service, &page, &parent_path, &endpoint, stored.as_ref(), attempt, is_open)
     };
     let mut attempts: Vec<_> = attempts.into_iter().map(details).collect();
     if let Some(last) = attempts.first_mut().filter(|_| state.is_waiting()) {
@@ -139,7 +145,7 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
     if let Some(open) = attempts.iter_mut().find(|it| it.is_open && it.is_summary && it.shares_request)
         && let Some(batch) = &mut open.batch
     {
-        batch.find_first(&api, (&parent, &parent_path), open.summary.number).await?;
+        batch.find_first(&service, (&parent, &parent_path), open.summary.number).await?;
     }
     let may_act = page.may_write() && !endpoint.paused;
     Ok(show(&EventPage {
@@ -156,7 +162,7 @@ async fn event(page: Page, at: EventPath, State(api): State<Arc<Api>>, params: P
         is_test,
         state: (state.class(), state.label(texts)),
         can_resend: may_act && stored.is_some() && state.can_be_resent(),
-        can_retry: may_act && (state == EventState::Retrying || is_first && endpoint.is_in_pause(api.now_ms())),
+        can_retry: may_act && (state == EventState::Retrying || is_first && endpoint.is_in_pause(service.now_ms())),
         can_skip: may_act && (state == EventState::Retrying || state == EventState::OnHold && is_first),
         is_expired: stored.is_none(),
         body,
@@ -182,8 +188,12 @@ fn received(texts: &Texts, event: &QueuedEvent, attempts: &[Attempt]) -> (Text, 
 
 /// The body as a file, byte for byte. It is an attachment, so that no browser shows it as a page. With `sequence`, it is
 /// the body of a batch that has only this event.
-async fn download_body(at: EventPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
-    let event = api.payload(&at).await?;
+async fn download_body(
+    at: EventPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    let event = service.payload(&at).await?;
     let headers = [
         (header::CONTENT_TYPE, HeaderValue::from_static("application/json")),
         (header::CONTENT_DISPOSITION, HeaderValue::from_static("attachment; filename=\"event.json\"")),
@@ -192,8 +202,8 @@ async fn download_body(at: EventPath, State(api): State<Arc<Api>>, params: Param
     Ok((headers, batch.unwrap_or(event.body)).into_response())
 }
 
-async fn resend(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let endpoint = api.resend(&at).await?;
+async fn resend(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let endpoint = service.resend(&at).await?;
     let path = event_path(&at);
     let texts = &page.texts.event;
     let flash = match endpoint.disabled {

@@ -10,7 +10,7 @@ use std::collections::HashMap;
 
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -109,12 +109,17 @@ impl Event {
 
 impl EventLog {
     /// Reads the log up to an attempt. An event matches the filter if one of its attempts does.
-    pub async fn read(api: &Api, at: &EndpointPath, filter: &Filter<'_>, newest: Option<u64>) -> Result<Self, Problem> {
+    pub async fn read(
+        service: &Service,
+        at: &EndpointPath,
+        filter: &Filter<'_>,
+        newest: Option<u64>,
+    ) -> Result<Self, Problem> {
         let mut attempts = Vec::new();
         let mut before = newest.map(|newest| newest.saturating_add(1));
         // The log is bounded, so the loop ends.
         loop {
-            let step = api.attempts(&at.workspace, &at.endpoint, &Filter::default(), before, PAGE_ROWS_MAX).await?;
+            let step = service.attempts(&at.workspace, &at.endpoint, &Filter::default(), before, PAGE_ROWS_MAX).await?;
             let is_last = step.len() < PAGE_ROWS_MAX;
             before = step.last().map(|attempt| attempt.number);
             attempts.extend(step.into_iter().map(|mut attempt| {
@@ -161,7 +166,7 @@ impl EventLog {
     /// Returns a page of at most `limit` events. `None` if the log no longer has those at the position.
     pub fn page(
         mut self,
-        api: &Api,
+        service: &Service,
         texts: &Texts,
         endpoint: &Endpoint,
         endpoint_path: &str,
@@ -181,7 +186,7 @@ impl EventLog {
             let mut summaries = event
                 .attempts
                 .into_iter()
-                .map(|attempt| AttemptSummary::new(api, texts, endpoint, endpoint_path, attempt));
+                .map(|attempt| AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt));
             let mut latest = summaries.next()?;
             if latest.number < self.complete_from
                 && latest.next.as_ref().is_some_and(|next| next.at.is_some() || latest.is_split)

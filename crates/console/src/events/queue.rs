@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::EventId;
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::records::Endpoint;
@@ -59,38 +59,44 @@ struct Row {
     since: Timestamp,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/queue", get(queue))
 }
 
-async fn queue(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn queue(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    let tab = EndpointTab::find(&api, &page, &at, &endpoint, Tab::Queue).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Queue).await?;
     let href = |cursor: &str| format!("{}/queue?{}", tab.path, url_query([("cursor", cursor)]));
     let seek = list_page::seek(&params, |text| text.parse().ok())?;
-    let events = api.waiting_events(&at, &endpoint, &seek, PAGE_ROWS + 1).await?;
+    let events = service.waiting_events(&at, &endpoint, &seek, PAGE_ROWS + 1).await?;
     let Some(list) = ListPage::new(&seek, events, PAGE_ROWS, |event| event.seq.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
-    let names = contacts::of_events(&api, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
+    let names =
+        contacts::of_events(&service, &page, &at, list.rows.iter().map(|event| event.id.clone()).collect()).await?;
     let row = |event: PastEvent| Row {
         contact: names.get(&event.id).cloned(),
-        event_name: event_names::name(texts, &api.event_types, &event.event_type),
+        event_name: event_names::name(texts, &service.event_types, &event.event_type),
         event_path: path_segment(&event.id),
         event_id: event.id,
         since: Timestamp(event.at_ms),
     };
     Ok(show(&Queue {
         texts,
-        views: Views::find(&api, texts, (&at, &tab.path), &endpoint, View::Waiting).await?,
+        views: Views::find(&service, texts, (&at, &tab.path), &endpoint, View::Waiting).await?,
         panel: Panel::new(texts, &tab.path, &params),
         has_contacts: !names.is_empty(),
         tab,
         held: held(texts, &endpoint),
-        retries: retries(&api, texts, &at.workspace, &endpoint).await?,
+        retries: retries(&service, texts, &at.workspace, &endpoint).await?,
         has_several_lanes: endpoint.config.lanes > 1,
         count: (texts.queue.queued)(endpoint.backlog_events),
         rows: list.rows.into_iter().map(row).collect(),

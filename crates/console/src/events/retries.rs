@@ -1,6 +1,6 @@
 //! Lanes whose first event has failed and waits for a retry.
 
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{LaneId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::retrying_lane::RetryingLane;
@@ -37,7 +37,7 @@ pub struct Retry {
 /// The lanes of an endpoint that wait for a retry, or for the endpoint to recover. There are none while nothing is sent to
 /// the endpoint.
 pub async fn retries(
-    api: &Api,
+    service: &Service,
     texts: &Texts,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
@@ -45,7 +45,7 @@ pub async fn retries(
     if endpoint.paused || endpoint.disabled.is_some() || endpoint.backlog_events == 0 {
         return Ok(Retries::default());
     }
-    let mut retrying = api.retrying(workspace, &endpoint.id, LANES_SHOWN_MAX + 1).await?;
+    let mut retrying = service.retrying(workspace, &endpoint.id, LANES_SHOWN_MAX + 1).await?;
     let count = retrying.len();
     retrying.truncate(LANES_SHOWN_MAX);
     // Lanes of an earlier generation may be among them, so there can be more than the endpoint has now.
@@ -55,7 +55,7 @@ pub async fn retries(
         _ if count > LANES_SHOWN_MAX => Some((texts.queue.retrying_more_than)(LANES_SHOWN_MAX)),
         _ => Some((texts.queue.retrying)(count, lanes)),
     };
-    let now_ms = api.now_ms();
+    let now_ms = service.now_ms();
     let lane = |retrying: &RetryingLane| retry(texts, retrying, lanes > 1, is_held(endpoint, &retrying.lane), now_ms);
     Ok(Retries { summary, lanes: retrying.iter().map(lane).collect() })
 }

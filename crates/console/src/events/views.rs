@@ -7,7 +7,7 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 
 use super::event_log::{EventLog, Totals};
@@ -63,13 +63,13 @@ impl Views {
 
     /// The filters for a page that does not read the log itself.
     pub async fn find(
-        api: &Api,
+        service: &Service,
         texts: &'static Texts,
         (at, path): (&EndpointPath, &str),
         endpoint: &Endpoint,
         current: View,
     ) -> Result<Self, Problem> {
-        let totals = EventLog::read(api, at, &Filter::default(), None).await?.totals;
+        let totals = EventLog::read(service, at, &Filter::default(), None).await?.totals;
         Ok(Self::new(texts, path, endpoint, totals, current))
     }
 }

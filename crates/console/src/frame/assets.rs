@@ -10,7 +10,7 @@ use axum::extract::{Path, State};
 use axum::http::{HeaderValue, StatusCode, Uri, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::sha256;
 
 const HASH_CHARS: usize = 16;
@@ -56,13 +56,13 @@ static HASHES: LazyLock<[String; ASSETS.len()]> = LazyLock::new(|| {
     })
 });
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/assets/{name}", get(asset)).route("/console/assets/accent.css", get(accent))
 }
 
 /// The operator's colour, which pages that have one load after `console.css`.
-async fn accent(State(api): State<Arc<Api>>) -> Response {
-    let Some(accent) = api.console.accent else { return StatusCode::NOT_FOUND.into_response() };
+async fn accent(State(service): State<Arc<Service>>) -> Response {
+    let Some(accent) = service.console.accent else { return StatusCode::NOT_FOUND.into_response() };
     let [light, dark] = accent.readable();
     let css = format!(
         ":root {{ --accent: {light}; }}\n@media (prefers-color-scheme: dark) {{ :root:not([data-theme]) {{ --accent: \

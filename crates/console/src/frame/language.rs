@@ -8,7 +8,7 @@ use axum::body::Body;
 use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 
 use super::page::Page;
 use super::request_context::LANGUAGE;
@@ -18,7 +18,7 @@ use crate::access::form::FormData;
 /// How long the browser remembers the selected language.
 pub const LIFETIME: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/language", post(select))
 }
 

@@ -9,7 +9,7 @@ use axum::http::header::{self, HeaderName, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
 use recadero_api::admit::SessionCaller;
-use recadero_api::{Api, ConsoleOptions, Problem};
+use recadero_api::{ConsoleOptions, Problem, Service};
 
 use super::request_context::{LANGUAGE, RequestContext, SESSION};
 use super::{error_page, flash, language};
@@ -31,12 +31,12 @@ fn content_security_policy(options: &ConsoleOptions) -> String {
 }
 
 /// Wraps the requests for pages. All other requests pass unchanged.
-pub async fn receive(State(api): State<Arc<Api>>, mut request: Request, next: Next) -> Response {
+pub async fn receive(State(service): State<Arc<Service>>, mut request: Request, next: Next) -> Response {
     if !is_page(request.uri().path()) {
         return next.run(request).await;
     }
-    let mut context = RequestContext::of(&api, &request);
-    let mut response = match context.find_session(&api, request.headers()).await {
+    let mut context = RequestContext::of(&service, &request);
+    let mut response = match context.find_session(&service, request.headers()).await {
         Ok(()) => {
             if let Some(session) = &context.session {
                 request.extensions_mut().insert(SessionCaller(session.caller.clone()));
@@ -63,7 +63,7 @@ pub async fn receive(State(api): State<Arc<Api>>, mut request: Request, next: Ne
     let headers = response.headers_mut();
     headers.entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
     // The origins are parsed URLs, so the policy is always valid in a header.
-    let policy = HeaderValue::try_from(content_security_policy(&api.console));
+    let policy = HeaderValue::try_from(content_security_policy(&service.console));
     headers.insert(header::CONTENT_SECURITY_POLICY, policy.unwrap_or(HeaderValue::from_static("default-src 'none'")));
     headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
     // With `no-referrer`, the browser would send forms with the origin "null".

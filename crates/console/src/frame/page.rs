@@ -7,7 +7,7 @@ use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use recadero_api::console_session::Session;
-use recadero_api::{Api, Caller, Problem, WorkspaceState};
+use recadero_api::{Caller, Problem, Service, WorkspaceState};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::text::{escape_invisible, is_invisible};
 use recadero_core::wording::Locale;
@@ -56,8 +56,8 @@ impl Page {
     }
 
     /// The page as one of a workspace.
-    pub async fn in_workspace(mut self, api: &Api, id: &WorkspaceId) -> Result<Self, Problem> {
-        let WorkspaceState { record, is_entitled, .. } = api.workspace(id).await?;
+    pub async fn in_workspace(mut self, service: &Service, id: &WorkspaceId) -> Result<Self, Problem> {
+        let WorkspaceState { record, is_entitled, .. } = service.workspace(id).await?;
         self.workspace = Some(WorkspaceName {
             name: if record.name.is_empty() { id.to_string() } else { record.name },
             plan: record.plan,

@@ -10,7 +10,7 @@ use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
 use recadero_api::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
-use recadero_api::{Api, Caller, ConsoleOptions, Problem};
+use recadero_api::{Caller, ConsoleOptions, Problem, Service};
 use recadero_core::decide::input::typed;
 use recadero_core::wording::Locale;
 use url::Url;
@@ -65,9 +65,9 @@ fn requested_language(uri: &Uri) -> Option<&'static str> {
 }
 
 impl RequestContext {
-    pub fn of(api: &Api, request: &Request) -> Self {
+    pub fn of(service: &Service, request: &Request) -> Self {
         let headers = request.headers();
-        let public_url = api.public_url.as_ref();
+        let public_url = service.public_url.as_ref();
         let prefix = public_url.map_or("", |url| url.path().trim_end_matches('/'));
         let accept_language = headers.get(header::ACCEPT_LANGUAGE).and_then(|value| value.to_str().ok());
         let is_https = public_url.is_some_and(|url| url.scheme() == "https")
@@ -84,12 +84,12 @@ impl RequestContext {
             },
             flash: None,
             session: None,
-            is_demo: api.demo.is_some(),
+            is_demo: service.demo.is_some(),
             demo_session: None,
             is_htmx: headers.contains_key("hx-request"),
             is_https,
-            is_embedded: is_frame && !api.console.embed_origins.is_empty(),
-            options: Arc::clone(&api.console),
+            is_embedded: is_frame && !service.console.embed_origins.is_empty(),
+            options: Arc::clone(&service.console),
             requested_language: requested_language(request.uri()),
         };
         if let Some(language) = context.cookie(headers, LANGUAGE) {
@@ -102,9 +102,9 @@ impl RequestContext {
     }
 
     /// Looks up the session, and reads the message of its last form.
-    pub async fn find_session(&mut self, api: &Api, headers: &HeaderMap) -> Result<(), Problem> {
+    pub async fn find_session(&mut self, service: &Service, headers: &HeaderMap) -> Result<(), Problem> {
         if let Some(cookie) = self.cookie(headers, SESSION) {
-            self.session = Session::find(api, &cookie).await?;
+            self.session = Session::find(service, &cookie).await?;
         }
         let view = self.cookie(headers, customer_view::COOKIE);
         if let (Some(session), Some(view)) = (&mut self.session, view)
@@ -112,11 +112,11 @@ impl RequestContext {
         {
             session.customer = customer_view::from_cookie(session, &view);
         }
-        if let (None, Some(demo)) = (&self.session, &api.demo)
-            && let Some(credential) = Credential::of_token(api, demo.token()).await?
+        if let (None, Some(demo)) = (&self.session, &service.demo)
+            && let Some(credential) = Credential::of_token(service, demo.token()).await?
         {
-            let session = NewSession::open(api, &credential).await?;
-            self.session = Session::find(api, &session.cookie).await?;
+            let session = NewSession::open(service, &credential).await?;
+            self.session = Session::find(service, &session.cookie).await?;
             self.demo_session = Some(session);
         }
         let flash = self.session.as_ref().zip(self.cookie(headers, flash::COOKIE));

@@ -16,7 +16,7 @@ use futures_util::{StreamExt, stream};
 use recadero_api::attempts::Filter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::WorkspaceId;
@@ -107,26 +107,26 @@ struct WorkspaceRow {
     queued: u64,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/trouble", get(needs_attention))
 }
 
 async fn needs_attention(
     page: Page,
     _: Admin,
-    Shared(api): Shared<Arc<Api>>,
+    Shared(service): Shared<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     let (texts, selection) = (page.texts, Selection::of(&params));
     let path = format!("{}/trouble", page.base());
-    let omissions = api.omissions();
-    let overview = api.overview(LIST_MAX, &omissions).await?;
-    let mut disabled = api.readable_endpoints(&overview.disabled, &omissions).await;
+    let omissions = service.omissions();
+    let overview = service.overview(LIST_MAX, &omissions).await?;
+    let mut disabled = service.readable_endpoints(&overview.disabled, &omissions).await;
     disabled.retain(|(_, endpoint)| endpoint.disabled.is_some());
-    let mut failing = api.readable_endpoints(&overview.suspect, &omissions).await;
+    let mut failing = service.readable_endpoints(&overview.suspect, &omissions).await;
     failing.retain(|(_, endpoint)| endpoint.disabled.is_none());
     let oldest_ms = disabled.iter().chain(&failing).filter_map(|(_, endpoint)| endpoint.oldest_ms).min();
-    let oldest = oldest_ms.map_or(texts.terms.none.to_owned(), |at_ms| Age::new(at_ms, api.now_ms()).text());
+    let oldest = oldest_ms.map_or(texts.terms.none.to_owned(), |at_ms| Age::new(at_ms, service.now_ms()).text());
     let count = |status| {
         let count = overview.endpoints.iter().find(|(other, _)| *other == status).map_or(0, |(_, count)| *count);
         count.to_string()
@@ -145,24 +145,24 @@ async fn needs_attention(
     let listed: Vec<_> = failing.iter().chain(&disabled).collect();
     let is_all_well = listed.is_empty();
     let groups = [
-        (texts.attention.by_cause, selection.count_causes(&api, texts, &path, &listed)),
+        (texts.attention.by_cause, selection.count_causes(&service, texts, &path, &listed)),
         (texts.attention.by_host, selection.count_hosts(texts, &path, &listed)),
     ];
     failing.retain(|(_, endpoint)| selection.has_list(FAILING) && selection.matches(endpoint));
     disabled.retain(|(_, endpoint)| selection.has_list(DISABLED) && selection.matches(endpoint));
-    let workspaces = workspaces(&api, &page, &failing, &disabled, &omissions).await;
+    let workspaces = workspaces(&service, &page, &failing, &disabled, &omissions).await;
     let mut lists = vec![
         List {
             id: FAILING,
             title: texts.attention.failing_list,
             empty: texts.attention.none_failing,
-            rows: rows(&api, &page, failing, &omissions).await,
+            rows: rows(&service, &page, failing, &omissions).await,
         },
         List {
             id: DISABLED,
             title: texts.attention.disabled_list,
             empty: texts.attention.none_disabled,
-            rows: rows(&api, &page, disabled, &omissions).await,
+            rows: rows(&service, &page, disabled, &omissions).await,
         },
     ];
     lists.retain(|list| selection.has_list(list.id));
@@ -186,7 +186,7 @@ async fn needs_attention(
 
 /// The workspaces of the endpoints, those with the most failing and disabled webhooks first.
 async fn workspaces(
-    api: &Api,
+    service: &Service,
     page: &Page,
     failing: &[(WorkspaceId, Endpoint)],
     disabled: &[(WorkspaceId, Endpoint)],
@@ -202,10 +202,10 @@ async fn workspaces(
         (*disabled, *queued) = (*disabled + 1, *queued + endpoint.backlog_events);
     }
     let read = async |(id, (failing, disabled, queued)): (&WorkspaceId, (usize, usize, u64))| {
-        let record = readable_record(api, id, omissions).await;
+        let record = readable_record(service, id, omissions).await;
         WorkspaceRow {
             link: WorkspaceLink::new(page, id, &record),
-            plan: if record.plan.is_empty() { api.policy.plans.default.clone() } else { record.plan },
+            plan: if record.plan.is_empty() { service.policy.plans.default.clone() } else { record.plan },
             notified: record.notify.join(", "),
             failing,
             disabled,
@@ -217,8 +217,13 @@ async fn workspaces(
     rows
 }
 
-async fn rows(api: &Api, page: &Page, endpoints: Vec<(WorkspaceId, Endpoint)>, omissions: &Omissions) -> Vec<Row> {
-    let rows = stream::iter(endpoints).map(|endpoint| row(api, page, endpoint, omissions));
+async fn rows(
+    service: &Service,
+    page: &Page,
+    endpoints: Vec<(WorkspaceId, Endpoint)>,
+    omissions: &Omissions,
+) -> Vec<Row> {
+    let rows = stream::iter(endpoints).map(|endpoint| row(service, page, endpoint, omissions));
     let rows: Vec<_> = rows.buffered(CONCURRENT_READS).collect().await;
     // The log has the cause of a problem.
     omissions.include(rows.iter().any(Result::is_err));
@@ -226,42 +231,42 @@ async fn rows(api: &Api, page: &Page, endpoints: Vec<(WorkspaceId, Endpoint)>, o
 }
 
 async fn row(
-    api: &Api,
+    service: &Service,
     page: &Page,
     (workspace, endpoint): (WorkspaceId, Endpoint),
     omissions: &Omissions,
 ) -> Result<Row, Problem> {
     let texts = page.texts;
-    let state = State::find(api, &workspace, &endpoint).await?;
+    let state = State::find(service, &workspace, &endpoint).await?;
     let last_error = endpoint.last_attempt.as_ref().filter(|last| last.row.outcome != Outcome::Delivered);
     let failing_since = match last_error {
-        Some(_) => failing_since(api, texts, &workspace, &endpoint).await?,
+        Some(_) => failing_since(service, texts, &workspace, &endpoint).await?,
         None => None,
     };
     let workspace_path = format!("{}/workspaces/{workspace}", page.base());
     Ok(Row {
         path: format!("{workspace_path}/endpoints/{}", endpoint.id),
         name: WebhookName::of(&endpoint.config),
-        workspace: WorkspaceLink::find(api, page, &workspace, omissions).await,
-        state: StateWithCause::new(api, texts, state, &endpoint),
-        notices: owner::notices(api, texts, &workspace, &endpoint).await?,
+        workspace: WorkspaceLink::find(service, page, &workspace, omissions).await,
+        state: StateWithCause::new(service, texts, state, &endpoint),
+        notices: owner::notices(service, texts, &workspace, &endpoint).await?,
         last_error: last_error.map(|last| {
-            (result::label(texts, &last.row, endpoint.config.timeout_under(&api.policy)), Timestamp(last.at_ms))
+            (result::label(texts, &last.row, endpoint.config.timeout_under(&service.policy)), Timestamp(last.at_ms))
         }),
         failing_since,
         queued: endpoint.backlog_events,
-        oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, api.now_ms())),
+        oldest: endpoint.oldest_ms.map(|at_ms| Age::new(at_ms, service.now_ms())),
     })
 }
 
 /// The first failure after the last delivery, or the earliest one that was found.
 async fn failing_since(
-    api: &Api,
+    service: &Service,
     texts: &Texts,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
 ) -> Result<Option<(Text, Timestamp)>, Problem> {
-    let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS_MAX).await?;
+    let attempts = service.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS_MAX).await?;
     let is_delivered = |attempt: &&Attempt| attempt.row.outcome == Outcome::Delivered && !attempt.is_test();
     let is_older = attempts.len() == ATTEMPTS_MAX && !attempts.iter().any(|attempt| is_delivered(&attempt));
     let label = if is_older { texts.attention.failing_since_before } else { texts.attention.failing_since };

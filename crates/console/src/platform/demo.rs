@@ -8,7 +8,7 @@ use axum::extract::{Path, State as Shared};
 use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::demo::{CaughtEmail, Receiver};
-use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::decide::ids::WorkspaceId;
 
 use crate::access::form::FormData;
@@ -47,24 +47,24 @@ struct Row {
     queued: u64,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/demo", get(show_demo))
         .route("/console/demo/receivers/{receiver}", post(set_behaviour))
 }
 
-async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response, Problem> {
-    let demo = api.demo.as_deref().ok_or_else(crate::page_not_found)?;
+async fn show_demo(page: Page, Shared(service): Shared<Arc<Service>>) -> Result<Response, Problem> {
+    let demo = service.demo.as_deref().ok_or_else(crate::page_not_found)?;
     let workspace = demo.workspace().clone();
     let texts = page.texts;
     let receivers = demo.receivers();
     let ids: Vec<_> = receivers.iter().map(|receiver| receiver.endpoint.clone()).collect();
-    let endpoints = api.endpoints_among(&workspace, &ids).await?;
+    let endpoints = service.endpoints_among(&workspace, &ids).await?;
     let mut rows = Vec::new();
     for receiver in receivers {
         // The user may have deleted the endpoint.
         let Some(endpoint) = endpoints.iter().find(|endpoint| endpoint.id == receiver.endpoint) else { continue };
-        let state = State::find(&api, &workspace, endpoint).await?;
+        let state = State::find(&service, &workspace, endpoint).await?;
         rows.push(Row {
             name: WebhookName::of(&endpoint.config),
             state,
@@ -73,7 +73,7 @@ async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response
             receiver,
         });
     }
-    let (used, rule) = (api.quota(&workspace).await?.used, api.policy.quota);
+    let (used, rule) = (service.quota(&workspace).await?.used, service.policy.quota);
     Ok(show(&DemoPage {
         breadcrumbs: vec![Breadcrumb::current(texts.demo.title)],
         texts,
@@ -88,11 +88,11 @@ async fn show_demo(page: Page, Shared(api): Shared<Arc<Api>>) -> Result<Response
 
 async fn set_behaviour(
     page: Page,
-    Shared(api): Shared<Arc<Api>>,
+    Shared(service): Shared<Arc<Service>>,
     Path(receiver): Path<String>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let demo = api.demo.as_deref().ok_or_else(crate::page_not_found)?;
+    let demo = service.demo.as_deref().ok_or_else(crate::page_not_found)?;
     let (texts, behaviour) = (page.texts, form.get("behaviour"));
     if !demo.set_behaviour(&receiver, behaviour) {
         return Err(problem::new(Code::NotFound, ProblemReason::ReceiverNotFound));

@@ -11,7 +11,7 @@ use axum::routing::{get, post};
 use recadero_api::auth::Admin;
 use recadero_api::page::{Params, encode_cursor};
 use recadero_api::rejected::RejectedView;
-use recadero_api::{Api, Code, Problem, ProblemReason};
+use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::decide::event::RejectReason;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::rejects::LIST_MAX;
@@ -47,15 +47,15 @@ impl RejectedEvents {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/rejected", get(list)).route("/console/rejected/replay", post(replay))
 }
 
-async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn list(page: Page, _: Admin, State(service): State<Arc<Service>>, params: Params) -> Result<Response, Problem> {
     let texts = page.texts;
     // Messages in RabbitMQ have no ids to continue from, so the cursor is a position, as in the API.
     let skip = params.cursor(|text| text.parse().ok().filter(|skip| *skip <= LIST_MAX))?.unwrap_or(0);
-    let messages = api.list_rejected(skip, PAGE_ROWS + 1).await?;
+    let messages = service.list_rejected(skip, PAGE_ROWS + 1).await?;
     let next = (messages.len() > PAGE_ROWS).then(|| encode_cursor(&(skip + PAGE_ROWS).to_string()));
     let previous = (skip > 0).then(|| encode_cursor(&skip.saturating_sub(PAGE_ROWS).to_string()));
     let href = |cursor: &str| format!("{}/rejected?cursor={cursor}", page.base());
@@ -63,7 +63,7 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     let rows: Vec<_> = messages.into_iter().take(PAGE_ROWS).map(RejectedView::from).collect();
     let mut workspaces = BTreeMap::new();
     for id in rows.iter().filter_map(|row| WorkspaceId::parse(row.workspace.as_deref()?)) {
-        let state = api.workspace(&id).await?;
+        let state = service.workspace(&id).await?;
         if state.is_set {
             workspaces.insert(id.to_string(), WorkspaceLink::new(&page, &id, &state.record));
         }
@@ -72,9 +72,14 @@ async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params)
     Ok(show(&RejectedEvents { page, breadcrumbs, texts, rows, workspaces, links }))
 }
 
-async fn replay(page: Page, _: Admin, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
+async fn replay(
+    page: Page,
+    _: Admin,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
     let id = Some(form.get("id")).filter(|id| !id.is_empty());
-    let done = api.replay(id).await?;
+    let done = service.replay(id).await?;
     if id.is_some() && done.replayed == 0 {
         return Err(problem::new(Code::NotFound, ProblemReason::RejectedEventNotFound));
     }

@@ -14,7 +14,7 @@ use futures_util::{StreamExt, stream};
 use recadero_api::attempts::Filter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::batch::BatchId;
 use recadero_core::decide::ids::{ContactHash, EventId, WorkspaceId};
 use recadero_core::decide::search_text::SearchText;
@@ -80,33 +80,38 @@ impl Webhook {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/search", get(search))
 }
 
-async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn search(
+    page: Page,
+    _: Admin,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     let query = params.get("query").unwrap_or_default().trim().to_owned();
     let (texts, after) = (page.texts, params.get("after").and_then(WorkspaceId::parse));
-    let omissions = api.omissions();
+    let omissions = service.omissions();
     // Any word can be the id of a workspace whose partition fails.
     if let Some(id) = WorkspaceId::parse(&query)
         && let Some(Some(_)) =
-            omissions.unless_failed(api.find_workspace(&id).await, || StorePart::Workspace(id.clone()))
+            omissions.unless_failed(service.find_workspace(&id).await, || StorePart::Workspace(id.clone()))
     {
         return Ok(page.context.redirect(&format!("/workspaces/{id}")));
     }
     let is_first_step = after.is_none();
     let found = match SearchText::new(&query) {
-        Some(text) => api.search(&Search { after, ..Search::new(text, RESULTS_MAX) }, &omissions).await?,
+        Some(text) => service.search(&Search { after, ..Search::new(text, RESULTS_MAX) }, &omissions).await?,
         None => Found::default(),
     };
     let LogResults { mut webhooks, searched } =
-        if is_first_step { find_event(&api, texts, &query, &omissions).await? } else { LogResults::default() };
-    let endpoints = api.readable_endpoints(&found.endpoints, &omissions).await;
+        if is_first_step { find_event(&service, texts, &query, &omissions).await? } else { LogResults::default() };
+    let endpoints = service.readable_endpoints(&found.endpoints, &omissions).await;
     webhooks.extend(endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)));
     if is_first_step && found.workspaces.is_empty() {
         let path = match &*webhooks {
-            [] => path_within_workspace(&api, &query, &omissions).await,
+            [] => path_within_workspace(&service, &query, &omissions).await,
             [only] if searched.is_none() && found.next.is_none() && !omissions.is_incomplete() => {
                 Some(only.path.clone())
             }
@@ -117,11 +122,11 @@ async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Param
         }
     }
     let with_addresses = async |id: WorkspaceId| {
-        let record = readable_record(&api, &id, &omissions).await;
+        let record = readable_record(&service, &id, &omissions).await;
         (WorkspaceLink::new(&page, &id, &record), record.notify.join(", "))
     };
     let with_workspace = async |webhook: Webhook| {
-        let workspace = WorkspaceLink::find(&api, &page, &webhook.workspace, &omissions).await;
+        let workspace = WorkspaceLink::find(&service, &page, &webhook.workspace, &omissions).await;
         (webhook, workspace)
     };
     let workspaces = stream::iter(found.workspaces).map(with_addresses).buffered(CONCURRENT_READS).collect().await;
@@ -143,11 +148,16 @@ async fn search(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Param
 }
 
 /// The pages of an event at each webhook that has a record of it.
-async fn find_event(api: &Api, texts: &Texts, query: &str, omissions: &Omissions) -> Result<LogResults, Problem> {
+async fn find_event(
+    service: &Service,
+    texts: &Texts,
+    query: &str,
+    omissions: &Omissions,
+) -> Result<LogResults, Problem> {
     let mut found = LogResults::default();
     let Some(event) = EventId::parse(query) else { return Ok(found) };
-    for workspace in api.workspaces_of_event(&event, omissions).await?.into_iter().take(WORKSPACES_MAX) {
-        let LogResults { webhooks, searched } = search_logs(api, texts, &workspace, query, omissions).await;
+    for workspace in service.workspaces_of_event(&event, omissions).await?.into_iter().take(WORKSPACES_MAX) {
+        let LogResults { webhooks, searched } = search_logs(service, texts, &workspace, query, omissions).await;
         found.webhooks.extend(webhooks);
         found.searched = found.searched.or(searched);
     }
@@ -155,36 +165,45 @@ async fn find_event(api: &Api, texts: &Texts, query: &str, omissions: &Omissions
 }
 
 /// The path of the search within a workspace, for a workspace's id that is followed by a space and another id.
-async fn path_within_workspace(api: &Api, query: &str, omissions: &Omissions) -> Option<String> {
+async fn path_within_workspace(service: &Service, query: &str, omissions: &Omissions) -> Option<String> {
     let (workspace, id) = query.split_once(' ')?;
     let workspace = WorkspaceId::parse(workspace)?;
     let query = url_query([("query", id.trim())]);
-    let state = omissions.unless_failed(api.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
+    let state =
+        omissions.unless_failed(service.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
     state.is_set.then(|| format!("/workspaces/{workspace}?{query}"))
 }
 
 /// Searches the logs of a workspace for the id of an event or a contact.
-pub async fn find_in_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str) -> LogResults {
-    let omissions = api.omissions();
-    let mut results = search_logs(api, texts, workspace, id, &omissions).await;
+pub async fn find_in_logs(service: &Service, texts: &Texts, workspace: &WorkspaceId, id: &str) -> LogResults {
+    let omissions = service.omissions();
+    let mut results = search_logs(service, texts, workspace, id, &omissions).await;
     if omissions.is_incomplete() {
         results.searched = Some(texts.search.is_incomplete.to_owned());
     }
     results
 }
 
-async fn search_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str, omissions: &Omissions) -> LogResults {
-    let ids = omissions.unless_failed(api.endpoint_ids(workspace).await, || StorePart::Workspace(workspace.clone()));
+async fn search_logs(
+    service: &Service,
+    texts: &Texts,
+    workspace: &WorkspaceId,
+    id: &str,
+    omissions: &Omissions,
+) -> LogResults {
+    let ids =
+        omissions.unless_failed(service.endpoint_ids(workspace).await, || StorePart::Workspace(workspace.clone()));
     let Some(ids) = ids else { return LogResults::default() };
     let count = ids.len();
     let wanted: Vec<_> = ids.into_iter().take(ENDPOINTS_MAX).map(|id| (workspace.clone(), id)).collect();
     let find = async |(_, endpoint): (WorkspaceId, Endpoint)| {
         // The log has the cause of a problem.
-        let page = find_in_log(api, workspace, &endpoint, id).await.inspect_err(|_| omissions.include(true)).ok()??;
+        let page =
+            find_in_log(service, workspace, &endpoint, id).await.inspect_err(|_| omissions.include(true)).ok()??;
         let webhook = Webhook::of(workspace, &endpoint);
         Some(Webhook { path: webhook.path.clone() + &page, ..webhook })
     };
-    let endpoints = api.readable_endpoints(&wanted, omissions).await;
+    let endpoints = service.readable_endpoints(&wanted, omissions).await;
     let found: Vec<_> = stream::iter(endpoints).map(find).buffered(CONCURRENT_READS).collect().await;
     let searched = (count > ENDPOINTS_MAX).then(|| (texts.search.searched)(ENDPOINTS_MAX, count));
     LogResults { webhooks: found.into_iter().flatten().collect(), searched }
@@ -192,25 +211,25 @@ async fn search_logs(api: &Api, texts: &Texts, workspace: &WorkspaceId, id: &str
 
 /// The page of the event with this id, or the log of the batch or contact with it. The path is that below the webhook's.
 async fn find_in_log(
-    api: &Api,
+    service: &Service,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
     id: &str,
 ) -> Result<Option<String>, Problem> {
     if let Some(event) = EventId::parse(id)
-        && api.event(workspace, &endpoint.id, &event).await?.is_some()
+        && service.event(workspace, &endpoint.id, &event).await?.is_some()
     {
         return Ok(Some(format!("/events/{}", path_segment(&event))));
     }
     if BatchId::parse(id).is_some() {
         let filter = Filter { batch: Some(id), ..Filter::default() };
-        if !api.attempts(workspace, &endpoint.id, &filter, None, 1).await?.is_empty() {
+        if !service.attempts(workspace, &endpoint.id, &filter, None, 1).await?.is_empty() {
             return Ok(Some(format!("/attempts?{}", url_query([("batch", id)]))));
         }
     }
     let contact = ContactHash::of(id).keyed(endpoint.config.contact_key);
     let filter = Filter { contact: Some(contact), ..Filter::default() };
-    let attempts = api.attempts(workspace, &endpoint.id, &filter, None, 1).await?;
+    let attempts = service.attempts(workspace, &endpoint.id, &filter, None, 1).await?;
     let query = url_query([("contact_id", id)]);
     Ok((!attempts.is_empty()).then(|| format!("/attempts?{query}")))
 }

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Workspace;
@@ -28,13 +28,13 @@ impl WorkspaceLink {
         Self { path: format!("{}/workspaces/{id}", page.base()), id: id.clone(), name }
     }
 
-    pub async fn find(api: &Api, page: &Page, id: &WorkspaceId, omissions: &Omissions) -> Self {
-        Self::new(page, id, &readable_record(api, id, omissions).await)
+    pub async fn find(service: &Service, page: &Page, id: &WorkspaceId, omissions: &Omissions) -> Self {
+        Self::new(page, id, &readable_record(service, id, omissions).await)
     }
 }
 
 /// The record of a workspace. It is empty if it cannot be read.
-pub async fn readable_record(api: &Api, id: &WorkspaceId, omissions: &Omissions) -> Workspace {
-    let state = omissions.unless_failed(api.workspace(id).await, || StorePart::Workspace(id.clone()));
+pub async fn readable_record(service: &Service, id: &WorkspaceId, omissions: &Omissions) -> Workspace {
+    let state = omissions.unless_failed(service.workspace(id).await, || StorePart::Workspace(id.clone()));
     state.map(|state| state.record).unwrap_or_default()
 }

@@ -11,7 +11,7 @@ use futures_util::{StreamExt, stream};
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem, WorkspaceState};
+use recadero_api::{Problem, Service, WorkspaceState};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
@@ -55,26 +55,26 @@ struct Row {
     notified: String,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces", get(list))
         .route("/console/workspaces/{workspace}/revoke-tokens", get(confirm_revoke).post(revoke))
 }
 
-async fn list(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn list(page: Page, _: Admin, State(service): State<Arc<Service>>, params: Params) -> Result<Response, Problem> {
     let texts = page.texts;
     let query = params.get("query").unwrap_or_default().to_owned();
     let href =
         |cursor: &str| format!("{}/workspaces?{}", page.base(), url_query([("query", &*query), ("cursor", cursor)]));
     let seek = list_page::seek(&params, WorkspaceId::parse)?;
-    let omissions = api.omissions();
-    let ids = api.matching_workspaces(seek.as_ref(), query.trim(), PAGE_ROWS + 1, &omissions).await?;
+    let omissions = service.omissions();
+    let ids = service.matching_workspaces(seek.as_ref(), query.trim(), PAGE_ROWS + 1, &omissions).await?;
     let Some(list) = ListPage::new(&seek, ids, PAGE_ROWS, ToString::to_string) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let links = list.links(texts, href);
     let read = async |id: WorkspaceId| {
-        omissions.unless_failed(row(&api, &page, &id).await, || StorePart::Workspace(id.clone()))
+        omissions.unless_failed(row(&service, &page, &id).await, || StorePart::Workspace(id.clone()))
     };
     let rows: Vec<_> = stream::iter(list.rows).map(read).buffered(CONCURRENT_READS).collect().await;
     let rows = rows.into_iter().flatten().collect();
@@ -101,15 +101,15 @@ async fn revoke(
     page: Page,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
-    api.revoke_tokens(&workspace).await?;
+    service.revoke_tokens(&workspace).await?;
     Ok(Flash::success((page.texts.workspaces.revoked)(workspace.as_str())).redirect(&page, "/workspaces"))
 }
 
-async fn row(api: &Api, page: &Page, id: &WorkspaceId) -> Result<Row, StoreError> {
-    let WorkspaceState { record, is_set, is_entitled } = api.workspace(id).await?;
-    let endpoints = api.endpoint_ids(id).await?.len();
+async fn row(service: &Service, page: &Page, id: &WorkspaceId) -> Result<Row, StoreError> {
+    let WorkspaceState { record, is_set, is_entitled } = service.workspace(id).await?;
+    let endpoints = service.endpoint_ids(id).await?.len();
     let link = WorkspaceLink::new(page, id, &record);
     Ok(Row { link, plan: record.plan, is_entitled, endpoints, is_set, notified: record.notify.join(", ") })
 }

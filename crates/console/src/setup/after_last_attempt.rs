@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::policy::{OnExhausted, Policy};
 
 use crate::access::form::FormData;
@@ -48,10 +48,10 @@ impl HtmlSafe for AfterLastAttempt {}
 impl AfterLastAttempt {
     /// `own` is the rule of the endpoint. Without one, the operator's default is selected and has an empty value, so that
     /// saving the form does not make it the endpoint's own.
-    pub fn new(texts: &Texts, api: &Api, own: Option<OnExhausted>) -> Self {
-        let policy = &api.policy;
+    pub fn new(texts: &Texts, service: &Service, own: Option<OnExhausted>) -> Self {
+        let policy = &service.policy;
         let choice = |(rule, value)| {
-            let is_selected = rule == own.unwrap_or(api.default_on_exhausted());
+            let is_selected = rule == own.unwrap_or(service.default_on_exhausted());
             (Rule::new(texts, policy, rule), if is_selected && own.is_none() { "" } else { value }, is_selected)
         };
         Self { title: texts.after_last_attempt.title, choices: RULES.map(choice) }

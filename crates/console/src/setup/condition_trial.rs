@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem, fields};
+use recadero_api::{Problem, Service, fields};
 
 use super::endpoint_form::conditions::ConditionForm;
 use crate::access::form::FormData;
@@ -30,25 +30,25 @@ struct Trial {
     events: Vec<(String, Timestamp, bool)>,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/match", post(try_condition))
 }
 
 async fn try_condition(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let event_type = fields::known_event_type(&api.event_types, "try", form.get("try"))?;
-    let page = page.in_workspace(&api, &workspace).await?;
+    let event_type = fields::known_event_type(&service.event_types, "try", form.get("try"))?;
+    let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
-    let pattern = ConditionForm::from_form(&api.event_types, &form).to_pattern(&event_type);
+    let pattern = ConditionForm::from_form(&service.event_types, &form).to_pattern(&event_type);
     let pattern = pattern.and_then(|it| it.map(|it| fields::pattern("try", &it)).transpose());
     let (result, events) = match pattern {
         Err(problem) => (explain(texts, &problem).text, Vec::new()),
         Ok(pattern) => {
-            let tried = api.try_condition(&workspace, None, &event_type, pattern.as_ref()).await?;
+            let tried = service.try_condition(&workspace, None, &event_type, pattern.as_ref()).await?;
             let matched = tried.iter().filter(|event| event.matches).count();
             ((texts.conditions.tried)(matched, tried.len()), tried)
         }
@@ -56,7 +56,7 @@ async fn try_condition(
     Ok(show(&Trial {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(event_names::name(
             texts,
-            &api.event_types,
+            &service.event_types,
             &event_type,
         ))]),
         texts,

@@ -15,7 +15,7 @@ use recadero_api::endpoints::create::Create;
 use recadero_api::fields::LANES_MAX;
 use recadero_api::idempotency::IdempotencyKey;
 use recadero_api::path::{EndpointPath, WorkspacePath};
-use recadero_api::{Api, Errors, Problem, ProblemReason};
+use recadero_api::{Errors, Problem, ProblemReason, Service};
 use recadero_core::decide::conditions::Conditions;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::subscription::ALL_EVENTS;
@@ -99,7 +99,7 @@ impl fmt::Display for FormKey {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/new", get(show_empty).post(add))
         .route("/console/workspaces/{workspace}/endpoints/check", post(check_url))
@@ -109,42 +109,42 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn show_empty(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    api.require_plan(&workspace).await?;
-    let page = page.in_workspace(&api, &workspace).await?;
-    let conditions = ConditionForm::of(&api.event_types, &Conditions::default());
+    service.require_plan(&workspace).await?;
+    let page = page.in_workspace(&service, &workspace).await?;
+    let conditions = ConditionForm::of(&service.event_types, &Conditions::default());
     let fields = Fields { lanes: "1".to_owned(), conditions, ..Fields::default() };
-    show_add_form(&api, page, &workspace, fields, new_idempotency_key(), None).await
+    show_add_form(&service, page, &workspace, fields, new_idempotency_key(), None).await
 }
 
 async fn add(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let page = page.in_workspace(&api, &workspace).await?;
-    let fields = Fields::from_form(&api.event_types, &form);
+    let page = page.in_workspace(&service, &workspace).await?;
+    let fields = Fields::from_form(&service.event_types, &form);
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
     let create = Create::from(fields.to_patch(true, &mut errors));
     let created = match errors.finish() {
-        Ok(()) => api.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
-        Err(problem) => Err(with_errors_of(problem, api.new_config(create))),
+        Ok(()) => service.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
+        Err(problem) => Err(with_errors_of(problem, service.new_config(create))),
     };
     match created {
         Ok((endpoint, _)) => {
-            new_endpoint::redirect(&api, &page, &EndpointPath { workspace, endpoint: endpoint.id }).await
+            new_endpoint::redirect(&service, &page, &EndpointPath { workspace, endpoint: endpoint.id }).await
         }
         // The user went back, changed the form and sent it again. It gets a new key, so the next attempt succeeds.
         Err(problem) if problem.field() == Some("Idempotency-Key") => {
             let problem = problem.with_reason(ProblemReason::FormAlreadyUsed);
-            show_add_form(&api, page, &workspace, fields, new_idempotency_key(), Some(problem)).await
+            show_add_form(&service, page, &workspace, fields, new_idempotency_key(), Some(problem)).await
         }
-        Err(problem) => show_add_form(&api, page, &workspace, fields, idempotency_key, Some(problem)).await,
+        Err(problem) => show_add_form(&service, page, &workspace, fields, idempotency_key, Some(problem)).await,
     }
 }
 
@@ -156,21 +156,26 @@ fn with_errors_of<T>(problem: Problem, checked: Result<T, Problem>) -> Problem {
     }
 }
 
-async fn show_current(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn show_current(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     page.require_write()?;
-    let config = api.endpoint(&at.workspace, &at.endpoint).await?.config;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    show_edit_form(&api, page, &at, Fields::from_config(&api.event_types, &config), config.version, None).await
+    let config = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    show_edit_form(&service, page, &at, Fields::from_config(&service.event_types, &config), config.version, None).await
 }
 
-async fn edit(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
-    let fields = Fields::from_form(&api.event_types, &form);
+async fn edit(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
+    let fields = Fields::from_form(&service.event_types, &form);
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut errors = Errors::default();
-    let patch = fields.to_patch(can_recover(&api), &mut errors);
+    let patch = fields.to_patch(can_recover(&service), &mut errors);
     let changed = match errors.finish() {
-        Ok(()) => api.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await,
-        Err(problem) => Err(with_errors_of(problem, api.parse_patch(&patch))),
+        Ok(()) => service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await,
+        Err(problem) => Err(with_errors_of(problem, service.parse_patch(&patch))),
     };
     match changed {
         Ok(_) => {
@@ -179,9 +184,9 @@ async fn edit(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: F
         }
         Err(problem) if problem.status() == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => {
-            let fields = fields.with_current_secrets(&api.endpoint(&at.workspace, &at.endpoint).await?.config);
-            let page = page.in_workspace(&api, &at.workspace).await?;
-            show_edit_form(&api, page, &at, fields, version, Some(problem)).await
+            let fields = fields.with_current_secrets(&service.endpoint(&at.workspace, &at.endpoint).await?.config);
+            let page = page.in_workspace(&service, &at.workspace).await?;
+            show_edit_form(&service, page, &at, fields, version, Some(problem)).await
         }
     }
 }
@@ -190,11 +195,11 @@ async fn edit(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: F
 async fn check_url(
     page: Page,
     WorkspacePath(_): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Response {
     let url = form.get("url");
-    let (class, text) = match recadero_api::fields::url(&api.guard, url) {
+    let (class, text) = match recadero_api::fields::url(&service.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
         Ok(_) => ("field-good", page.texts.endpoint_form.url_valid.to_owned()),
         Err(problem) => ("field-error", explain(page.texts, &problem).text),
@@ -210,7 +215,7 @@ struct UrlCheck {
 }
 
 async fn show_add_form(
-    api: &Api,
+    service: &Service,
     page: Page,
     workspace: &WorkspaceId,
     fields: Fields,
@@ -221,11 +226,11 @@ async fn show_add_form(
     let cancel = format!("{}/workspaces/{workspace}", page.base());
     let action = format!("{cancel}/endpoints/new");
     let key = FormKey::Idempotency(idempotency_key);
-    show_form(api, page, workspace, title, (action, cancel), key, fields, problem).await
+    show_form(service, page, workspace, title, (action, cancel), key, fields, problem).await
 }
 
 async fn show_edit_form(
-    api: &Api,
+    service: &Service,
     page: Page,
     at: &EndpointPath,
     fields: Fields,
@@ -235,12 +240,12 @@ async fn show_edit_form(
     let title = page.texts.endpoint_form.edit;
     let path = format!("{}{}", page.base(), endpoint_path(at));
     let (action, cancel) = (format!("{path}/edit"), format!("{path}/settings"));
-    show_form(api, page, &at.workspace, title, (action, cancel), FormKey::Version(version), fields, problem).await
+    show_form(service, page, &at.workspace, title, (action, cancel), FormKey::Version(version), fields, problem).await
 }
 
 #[allow(clippy::too_many_arguments)]
 async fn show_form(
-    api: &Api,
+    service: &Service,
     page: Page,
     workspace: &WorkspaceId,
     title: Text,
@@ -249,39 +254,39 @@ async fn show_form(
     fields: Fields,
     problem: Option<Problem>,
 ) -> Result<Response, Problem> {
-    let plan = api.plan(workspace).await?;
+    let plan = service.plan(workspace).await?;
     let texts = page.texts;
     let status = problem.as_ref().map_or(StatusCode::OK, Problem::status);
-    let longest = api.policy.longest_timeout();
+    let longest = service.policy.longest_timeout();
     let timeout = match fields.parse_timeout() {
         Some(seconds @ 1..) => Duration::from_secs(seconds.into()).min(longest),
-        _ => api.policy.timeout,
+        _ => service.policy.timeout,
     };
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
         title,
-        statuses: match fields.success.filter(|_| api.policy.endpoint_success).unwrap_or(api.policy.success) {
+        statuses: match fields.success.filter(|_| service.policy.endpoint_success).unwrap_or(service.policy.success) {
             SuccessRule::Exactly200 => "200 OK".to_owned(),
             rule => (texts.settings.statuses)(rule),
         },
         timeout: duration(timeout),
-        timeout_hint: (texts.endpoint_form.timeout_hint)(&duration(api.policy.timeout), longest.as_secs()),
+        timeout_hint: (texts.endpoint_form.timeout_hint)(&duration(service.policy.timeout), longest.as_secs()),
         timeout_seconds_max: longest.as_secs(),
         check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),
-        other_events: fields.other_events(&api.event_types),
-        subjects: event_names::by_subject(texts, &api.event_types, &fields.events),
+        other_events: fields.other_events(&service.event_types),
+        subjects: event_names::by_subject(texts, &service.event_types, &fields.events),
         plan,
         lanes_max: LANES_MAX,
         headers_max: CUSTOM_HEADERS_MAX,
         auth: AuthFields::new(&page, texts, &fields.auth, problem.as_ref()),
         certificate: CertificateFields::new(&page, texts, &fields.certificate, problem.as_ref()),
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
-        after_last_attempt: AfterLastAttempt::new(texts, api, fields.on_exhausted),
-        can_recover: can_recover(api),
-        errors: problem.map(|problem| FormErrors::new(texts, &api.event_types, &problem)).unwrap_or_default(),
+        after_last_attempt: AfterLastAttempt::new(texts, service, fields.on_exhausted),
+        can_recover: can_recover(service),
+        errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, &problem)).unwrap_or_default(),
         action,
         cancel,
         key,
@@ -292,8 +297,8 @@ async fn show_form(
 }
 
 /// Whether the operator has endpoints tried again that were disabled automatically.
-fn can_recover(api: &Api) -> bool {
-    !api.policy.recovery.is_empty()
+fn can_recover(service: &Service) -> bool {
+    !service.policy.recovery.is_empty()
 }
 
 fn new_idempotency_key() -> String {

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
@@ -24,12 +24,12 @@ impl HtmlSafe for Exclusions {}
 impl Exclusions {
     /// Returns `None` if no event was excluded in the last 24 hours.
     pub async fn find(
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
     ) -> Result<Option<Self>, Problem> {
-        let (texts, counts) = (&page.texts.exclusions, api.condition_counts(workspace, &endpoint.id).await?);
+        let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
         let has_conditions = !endpoint.config.conditions.is_empty();
         let is_warning = has_conditions && counts.excludes_all();
         let text = match is_warning {

@@ -9,7 +9,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::policy::OnExhausted;
 
 use super::secret::Snippets;
@@ -30,24 +30,24 @@ struct Help {
     snippets: Snippets,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/help", get(help))
 }
 
-async fn help(page: Page, State(api): State<Arc<Api>>) -> Response {
-    let (texts, policy) = (page.texts, &api.policy);
+async fn help(page: Page, State(service): State<Arc<Service>>) -> Response {
+    let (texts, policy) = (page.texts, &service.policy);
     let statuses = (texts.settings.statuses)(policy.success);
     let waits: Vec<_> = policy.retry_delays.iter().copied().map(duration).collect();
     show(&Help {
         texts,
         response: (texts.help.response)(&statuses, &duration(policy.timeout)),
         retries: (!waits.is_empty()).then(|| (texts.help.retries)(&waits.join(", "))),
-        after_last_attempt: match api.default_on_exhausted() {
+        after_last_attempt: match service.default_on_exhausted() {
             OnExhausted::Drop => texts.help.then_dropped,
             OnExhausted::Hold => texts.help.then_held,
         },
         quota: (texts.help.quota)(policy.quota.limit, &duration(policy.quota.window)),
-        snippets: Snippets::new(texts, api.policy.signature.as_deref()),
+        snippets: Snippets::new(texts, service.policy.signature.as_deref()),
         page,
     })
 }

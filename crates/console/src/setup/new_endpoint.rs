@@ -10,33 +10,33 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 
 use super::secret;
 use crate::frame::page::Page;
 use crate::webhooks::questions::endpoint_path;
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/created", get(show_once))
 }
 
 /// Redirects to the page.
-pub async fn redirect(api: &Api, page: &Page, at: &EndpointPath) -> Result<Response, Problem> {
+pub async fn redirect(service: &Service, page: &Page, at: &EndpointPath) -> Result<Response, Problem> {
     if let Some(session) = &page.context.session {
-        session.allow_single_view(api, &endpoint_path(at)).await?;
+        session.allow_single_view(service, &endpoint_path(at)).await?;
     }
     Ok(page.context.redirect(&format!("{}/created", endpoint_path(at))))
 }
 
-async fn show_once(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+async fn show_once(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let is_first = match &page.context.session {
-        Some(session) => session.take_single_view(&api, &endpoint_path(&at)).await?,
+        Some(session) => session.take_single_view(&service, &endpoint_path(&at)).await?,
         None => false,
     };
     if !is_first {
         return Ok(page.context.redirect(&endpoint_path(&at)));
     }
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded))
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::EndpointAdded))
 }

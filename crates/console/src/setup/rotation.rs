@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
@@ -34,10 +34,10 @@ impl HtmlSafe for Overlap {}
 
 impl Overlap {
     /// Returns `None` unless a rotation is in progress.
-    pub fn of(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> Option<Self> {
-        let (secrets, now_ms) = (&endpoint.config.secrets, api.now_ms());
+    pub fn of(service: &Service, page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> Option<Self> {
+        let (secrets, now_ms) = (&endpoint.config.secrets, service.now_ms());
         let mut headers = vec![("X-Webhook-Signature".to_owned(), false), ("webhook-signature".to_owned(), true)];
-        if let Some(custom) = &api.policy.signature {
+        if let Some(custom) = &service.policy.signature {
             headers.retain(|(name, _)| !custom.header().spelling.eq_ignore_ascii_case(name));
             headers.push((custom.header().spelling.clone(), custom.signs_with_each_secret()));
         }

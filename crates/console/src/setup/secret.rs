@@ -4,7 +4,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::response::Response;
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
@@ -108,7 +108,13 @@ struct Secret<'a> {
 }
 
 /// The secret, after someone has created it or asked for it.
-pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint, occasion: Occasion) -> Response {
+pub fn page(
+    service: &Service,
+    page: Page,
+    workspace: &WorkspaceId,
+    endpoint: &Endpoint,
+    occasion: Occasion,
+) -> Response {
     let texts = page.texts;
     let title = match occasion {
         Occasion::EndpointAdded => texts.secret.added,
@@ -125,15 +131,15 @@ pub fn page(api: &Api, page: Page, workspace: &WorkspaceId, endpoint: &Endpoint,
         title,
         secret: endpoint.config.secrets.newest().map_or("", |secret| &secret.text),
         warnings: if occasion == Occasion::EndpointAdded {
-            condition_warnings(api, texts, endpoint)
+            condition_warnings(service, texts, endpoint)
         } else {
             Vec::new()
         },
-        overlap: Overlap::of(api, &page, workspace, endpoint),
+        overlap: Overlap::of(service, &page, workspace, endpoint),
         offers_test: occasion == Occasion::EndpointAdded && !endpoint.config.unverified,
         is_unverified: endpoint.config.unverified,
         endpoint_path: format!("{}{path}", page.base()),
-        snippets: Snippets::new(texts, api.policy.signature.as_deref()),
+        snippets: Snippets::new(texts, service.policy.signature.as_deref()),
         page,
     };
     show(&secret)

@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::conditions::Pattern;
 use recadero_core::decide::ids::EventType;
 use recadero_core::decide::receiver_auth::ReceiverAuth;
@@ -64,48 +64,48 @@ struct ListedType {
     pattern: String,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/settings", get(settings))
 }
 
-async fn settings(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn settings(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let rate = match endpoint.config.rate {
         Some(rate) => Some(rate),
-        None => api.workspace(&at.workspace).await?.record.rate,
+        None => service.workspace(&at.workspace).await?.record.rate,
     };
     let header_names: Vec<_> = endpoint.config.headers.iter().map(|(name, _)| name.as_str()).collect();
     Ok(show(&SettingsPage {
         texts,
-        tab: EndpointTab::find(&api, &page, &at, &endpoint, Tab::Settings).await?,
+        tab: EndpointTab::find(&service, &page, &at, &endpoint, Tab::Settings).await?,
         has_all_events: includes_all(&endpoint.config.events),
-        event_types: listed_types(&api, texts, &endpoint.config),
-        warnings: condition_warnings(&api, texts, &endpoint),
-        exclusions: Exclusions::find(&api, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
-        statuses: (texts.settings.statuses)(endpoint.config.success_under(&api.policy)),
-        timeout: duration(endpoint.config.timeout_under(&api.policy)),
-        after_last_attempt: Rule::new(texts, &api.policy, endpoint.on_exhausted),
-        signing: Signing::new(&api, &page, &at, &endpoint),
+        event_types: listed_types(&service, texts, &endpoint.config),
+        warnings: condition_warnings(&service, texts, &endpoint),
+        exclusions: Exclusions::find(&service, &page, &at.workspace, &endpoint).await?.map(Exclusions::without_link),
+        statuses: (texts.settings.statuses)(endpoint.config.success_under(&service.policy)),
+        timeout: duration(endpoint.config.timeout_under(&service.policy)),
+        after_last_attempt: Rule::new(texts, &service.policy, endpoint.on_exhausted),
+        signing: Signing::new(&service, &page, &at, &endpoint),
         header_names: header_names.join(", "),
         rate: rate.map(texts.rate.value),
         batch: endpoint.config.batch.map(|limits| (texts.batches.limits)(limits.max_events.into(), limits.max_bytes)),
-        can_recover: !api.policy.recovery.is_empty(),
+        can_recover: !service.policy.recovery.is_empty(),
         changed: Timestamp(endpoint.config.updated_ms),
         endpoint,
         page,
     }))
 }
 
-fn listed_types(api: &Api, texts: &Texts, config: &Config) -> Vec<ListedType> {
+fn listed_types(service: &Service, texts: &Texts, config: &Config) -> Vec<ListedType> {
     let named: Vec<_> = config.events.iter().filter(|it| it.as_str() != ALL_EVENTS).collect();
     let others = config.conditions.iter().map(|(event_type, _)| event_type).filter(|it| !named.contains(it));
     let listed = |event_type: &EventType| {
         let pattern = config.conditions.get(event_type).map(Pattern::as_str);
         let condition = ConditionFields::from_pattern(event_type.as_str(), pattern);
         ListedType {
-            name: name(texts, &api.event_types, event_type),
+            name: name(texts, &service.event_types, event_type),
             is_subscribed: is_subscribed(&config.events, event_type),
             fields: condition.in_words(texts),
             pattern: condition.pattern,

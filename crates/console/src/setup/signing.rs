@@ -12,7 +12,7 @@ use axum::routing::get;
 use recadero_api::endpoints::public_key::public_key;
 use recadero_api::path::EndpointPath;
 use recadero_api::verify::signature_headers_with;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::sign::{Mistake, Verdict};
 
@@ -71,14 +71,14 @@ struct CheckResult {
 }
 
 impl Signing {
-    pub fn new(api: &Api, page: &Page, at: &EndpointPath, endpoint: &Endpoint) -> Self {
+    pub fn new(service: &Service, page: &Page, at: &EndpointPath, endpoint: &Endpoint) -> Self {
         Self {
             page: page.clone(),
             texts: page.texts,
             path: format!("{}{}", page.base(), endpoint_path(at)),
-            overlap: Overlap::of(api, page, &at.workspace, endpoint),
+            overlap: Overlap::of(service, page, &at.workspace, endpoint),
             public_key: public_key(endpoint),
-            snippets: Snippets::new(page.texts, api.policy.signature.as_deref()),
+            snippets: Snippets::new(page.texts, service.policy.signature.as_deref()),
             is_open: false,
             check: Check::default(),
         }
@@ -98,38 +98,45 @@ impl CheckResult {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/signatures", get(show_empty).post(check))
 }
 
-async fn show_empty(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    show_page(&api, page, &at, Check::default()).await
+async fn show_empty(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    show_page(&service, page, &at, Check::default()).await
 }
 
-async fn check(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
+async fn check(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
     // Not trimmed, because whitespace matters. Browsers send line breaks as CR LF.
     let text = |name| form.get_all(name).next().unwrap_or_default().replace("\r\n", "\n");
     let (headers, body) = (text("headers"), text("body"));
     let pasted = pasted_headers(&headers);
-    let known =
-        signature_headers_with(api.policy.signature.as_deref(), pasted.iter().map(|(name, value)| (&**name, &**value)));
+    let known = signature_headers_with(
+        service.policy.signature.as_deref(),
+        pasted.iter().map(|(name, value)| (&**name, &**value)),
+    );
     let results = if known.is_empty() {
         vec![CheckResult { header: None, is_valid: false, text: page.texts.setup.no_headers.to_owned() }]
     } else {
         let sent = body.clone().into();
-        let diagnosis = api.diagnose_signatures(&at.workspace, &at.endpoint, known, sent, api.now_ms()).await?;
+        let diagnosis = service.diagnose_signatures(&at.workspace, &at.endpoint, known, sent, service.now_ms()).await?;
         diagnosis.verdicts().map(|(header, verdict)| CheckResult::of(page.texts, header, verdict)).collect()
     };
-    show_page(&api, page, &at, Check { headers, body, results }).await
+    show_page(&service, page, &at, Check { headers, body, results }).await
 }
 
-async fn show_page(api: &Api, page: Page, at: &EndpointPath, check: Check) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(api, &at.workspace).await?;
+async fn show_page(service: &Service, page: Page, at: &EndpointPath, check: Check) -> Result<Response, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(service, &at.workspace).await?;
     Ok(show(&SigningPage {
         texts: page.texts,
-        tab: EndpointTab::find(api, &page, at, &endpoint, Tab::Signing).await?,
-        signing: Signing { is_open: true, check, ..Signing::new(api, &page, at, &endpoint) },
+        tab: EndpointTab::find(service, &page, at, &endpoint, Tab::Signing).await?,
+        signing: Signing { is_open: true, check, ..Signing::new(service, &page, at, &endpoint) },
         page,
     }))
 }

@@ -10,7 +10,7 @@ use axum::routing::{get, post};
 use recadero_api::conditional::IfMatch;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::signing::OVERLAP_HOURS;
 
 use super::questions;
@@ -19,7 +19,7 @@ use crate::frame::flash::Flash;
 use crate::frame::page::Page;
 use crate::setup::secret;
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/disable", get(ask_disable).post(disable))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/reveal-secret", post(reveal_secret))
@@ -31,67 +31,67 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn ask_disable(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let back = origin(&at, params.get("from"));
     if endpoint.disabled.is_some() {
         return Ok(Flash::warning(page.texts.settings.already_disabled).redirect(&page, &back));
     }
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     Ok(questions::disable(page, &at, &endpoint, back))
 }
 
 async fn disable(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    api.disable_endpoint(&at.workspace, &at.endpoint).await?;
+    service.disable_endpoint(&at.workspace, &at.endpoint).await?;
     Ok(Flash::success(page.texts.settings.disabled).redirect(&page, &origin(&at, Some(form.get("from")))))
 }
 
-async fn ask_rotate(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn ask_rotate(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(questions::rotate(page, &at, &endpoint, api.now_ms()))
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    Ok(questions::rotate(page, &at, &endpoint, service.now_ms()))
 }
 
 async fn rotate(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
     // With the version, a form that is sent twice only rotates once.
     let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
     let overlap_hours = form.get("overlap_hours").parse().unwrap_or(OVERLAP_HOURS);
-    let endpoint = api.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::SecretRotated))
+    let endpoint = service.rotate_secret(&at.workspace, &at.endpoint, &version, overlap_hours).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::SecretRotated))
 }
 
-async fn reveal_secret(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    Ok(secret::page(&api, page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed))
+async fn reveal_secret(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    Ok(secret::page(&service, page, &at.workspace, &endpoint, secret::Occasion::SecretRevealed))
 }
 
 async fn finish_rotation(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let secrets = api.endpoint(&at.workspace, &at.endpoint).await?.config.secrets;
+    let secrets = service.endpoint(&at.workspace, &at.endpoint).await?.config.secrets;
     // If the form is sent twice, the rotation is already finished, and both responses are the same.
-    if secrets.overlap_until_ms(api.now_ms()).is_some() {
+    if secrets.overlap_until_ms(service.now_ms()).is_some() {
         let version = IfMatch::version(form.get("version").parse().unwrap_or_default());
-        api.finish_secret_rotation(&at.workspace, &at.endpoint, &version).await?;
+        service.finish_secret_rotation(&at.workspace, &at.endpoint, &version).await?;
     }
     let signing = format!("{}/signatures", origin(&at, None));
     Ok(Flash::success(page.texts.secret.rotation_finished).redirect(&page, &signing))
@@ -100,17 +100,17 @@ async fn finish_rotation(
 async fn ask_delete(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     Ok(questions::delete(page, &at, &endpoint, origin(&at, params.get("from"))))
 }
 
-async fn delete(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let dropped = api.delete_endpoint(&at.workspace, &at.endpoint, &IfMatch::any()).await?;
+async fn delete(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let dropped = service.delete_endpoint(&at.workspace, &at.endpoint, &IfMatch::any()).await?;
     let text = match dropped {
         0 => page.texts.settings.deleted.to_owned(),
         _ => (page.texts.settings.deleted_and_dropped)(dropped),

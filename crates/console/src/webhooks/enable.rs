@@ -14,7 +14,7 @@ use recadero_api::attempts::Filter;
 use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Code, Problem, audit};
+use recadero_api::{Code, Problem, Service, audit};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
@@ -50,22 +50,27 @@ enum FirstEvent {
     Attempted(Box<AttemptRow>),
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/enable", get(ask).post(enable))
 }
 
-async fn ask(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
+async fn ask(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
     page.require_write()?;
-    api.require_plan(&at.workspace).await?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+    service.require_plan(&at.workspace).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let back = origin(&at, params.get("from"));
     if endpoint.disabled.is_none() {
         return Ok(page.context.redirect(&back));
     }
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.enable;
     let (waiting, dropped) = (endpoint.backlog_events, endpoint.dropped.events);
-    let restorable = api.restorable_events(&at.workspace, &at.endpoint).await?;
+    let restorable = service.restorable_events(&at.workspace, &at.endpoint).await?;
     let (title, effect) = match (endpoint.config.unverified, waiting + restorable) {
         (true, _) => (texts.verify, texts.verify_effect),
         (false, 0) => (texts.question, texts.effect_without_events),
@@ -75,13 +80,13 @@ async fn ask(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: 
     effects.extend((dropped > restorable).then(|| (texts.not_restorable)(dropped - restorable)));
     effects.extend((endpoint.dropped.gone > 0).then(|| (texts.gone)(endpoint.dropped.gone)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
-    let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, api.now_ms()));
+    let figures = Figures::new(page.texts, path, Undelivered::of(&endpoint, service.now_ms()));
     let question = Question {
         title: title(&WebhookName::of(&endpoint.config).text()),
         figures: (waiting + dropped > 0).then_some(figures),
         effects,
         legend: texts.legend,
-        choices: choices(&api, page.texts, waiting, restorable),
+        choices: choices(&service, page.texts, waiting, restorable),
         fields: from_field(&at, &back),
         button: page.texts.enable_label(&endpoint).to_owned(),
         action: format!("{}/enable", endpoint_path(&at)),
@@ -92,7 +97,7 @@ async fn ask(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, params: 
 }
 
 /// The choices that differ for these numbers of events. The one that loses least is first, and selected.
-fn choices(api: &Api, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choice> {
+fn choices(service: &Service, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choice> {
     let texts = &texts.enable;
     let mut choices = Vec::new();
     let mut add = |value, label, hint| {
@@ -103,7 +108,7 @@ fn choices(api: &Api, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choic
         add("all", (texts.all)(restorable + waiting), (texts.all_hint)(restorable, waiting));
     }
     if waiting > 0 {
-        let retention = duration(api.policy.limits.dropped_retention);
+        let retention = duration(service.policy.limits.dropped_retention);
         add("deliver", (texts.deliver)(waiting), without_dropped);
         add("discard", texts.only_new.to_owned(), (texts.discard_hint)(waiting, &retention));
     } else if restorable > 0 {
@@ -115,7 +120,7 @@ fn choices(api: &Api, texts: &Texts, waiting: u64, restorable: u64) -> Vec<Choic
 async fn enable(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
     let backlog = match form.get("backlog") {
@@ -123,9 +128,9 @@ async fn enable(
         "discard" => Backlog::Discard,
         _ => Backlog::Deliver,
     };
-    let before = api.endpoint(&at.workspace, &at.endpoint).await?;
+    let before = service.endpoint(&at.workspace, &at.endpoint).await?;
     let back = origin(&at, Some(form.get("from")));
-    let enabled = match api.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await {
+    let enabled = match service.enable_endpoint_with(&at.workspace, &at.endpoint, backlog).await {
         Err(problem) if problem.code() == Code::UnverifiedUrl => {
             audit::describe_void();
             return Ok(Flash::failure(explain(page.texts, &problem).text).redirect(&page, &back));
@@ -134,23 +139,24 @@ async fn enable(
     };
     let first = match before.disabled {
         // The endpoint is enabled even if its log cannot be read.
-        Some(_) => await_first_event(&api, &at, &before).await.unwrap_or(FirstEvent::Pending),
+        Some(_) => await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending),
         None => FirstEvent::None,
     };
-    Ok(summary(&api, page.texts, &before, &enabled, &first).redirect(&page, &back))
+    Ok(summary(&service, page.texts, &before, &enabled, &first).redirect(&page, &back))
 }
 
 /// Waits for the first attempt that the endpoint did not have `before`. A split batch is none: its first event is sent again.
-async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> Result<FirstEvent, Problem> {
+async fn await_first_event(service: &Service, at: &EndpointPath, before: &Endpoint) -> Result<FirstEvent, Problem> {
     let known = before.last_attempt.as_ref().map(|attempt| attempt.number);
     let is_new = |attempt: &Attempt| Some(attempt.number) > known;
-    let deadline = Instant::now() + (before.config.timeout_under(&api.policy) + WORKER_DELAY_MAX).min(WAIT_MAX);
+    let deadline = Instant::now() + (before.config.timeout_under(&service.policy) + WORKER_DELAY_MAX).min(WAIT_MAX);
     while Instant::now() < deadline {
-        let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
+        let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
         if let Some(last) = endpoint.last_attempt.filter(is_new) {
             // Other attempts may have followed the first one since the last poll.
-            let earlier =
-                api.attempts(&at.workspace, &at.endpoint, &Filter::default(), Some(last.number), PAGE_ROWS_MAX).await?;
+            let earlier = service
+                .attempts(&at.workspace, &at.endpoint, &Filter::default(), Some(last.number), PAGE_ROWS_MAX)
+                .await?;
             let counts = |it: &Attempt| is_new(it) && !it.is_test() && !it.row.outcome.is_skip() && !it.row.is_split();
             if let Some(first) = std::iter::once(last).chain(earlier).rfind(counts) {
                 return Ok(FirstEvent::Attempted(Box::new(first.row)));
@@ -165,7 +171,7 @@ async fn await_first_event(api: &Api, at: &EndpointPath, before: &Endpoint) -> R
 }
 
 /// The message about the result. It is a success only if nothing has failed and no event was left out.
-fn summary(api: &Api, all_texts: &Texts, endpoint: &Endpoint, enabled: &Enabled, first: &FirstEvent) -> Flash {
+fn summary(service: &Service, all_texts: &Texts, endpoint: &Endpoint, enabled: &Enabled, first: &FirstEvent) -> Flash {
     let texts = &all_texts.enable;
     let (first, is_well) = match first {
         FirstEvent::None => (None, true),
@@ -174,7 +180,7 @@ fn summary(api: &Api, all_texts: &Texts, endpoint: &Endpoint, enabled: &Enabled,
             (Some(texts.first_delivered.to_owned()), true)
         }
         FirstEvent::Attempted(row) => (
-            Some((texts.first_failed)(&result::label(all_texts, row, endpoint.config.timeout_under(&api.policy)))),
+            Some((texts.first_failed)(&result::label(all_texts, row, endpoint.config.timeout_under(&service.policy)))),
             false,
         ),
     };

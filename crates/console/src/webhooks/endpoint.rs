@@ -11,7 +11,7 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 
 use super::endpoint_head::Tab;
 use super::endpoint_tab::EndpointTab;
@@ -46,37 +46,37 @@ struct EndpointPage {
     panel: Panel,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}", get(endpoint)).merge(live::routes())
 }
 
 async fn endpoint(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    let live = Live::find(&api, &page, &at.workspace, &endpoint).await?;
-    let hours = api.hours(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
+    let hours = service.hours(&at.workspace, &at.endpoint).await?;
     let tab = EndpointTab::new(&page, &at, &endpoint, live.state, Tab::Overview);
     Ok(show(&EndpointPage {
         texts,
         panel: Panel::new(texts, &tab.path, &params),
         tab,
-        certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), api.now_ms()),
+        certificate: expiry(texts, endpoint.config.client_certificate.as_ref(), service.now_ms()),
         exclusions: match live.state {
             // The headline says it.
             WebhookState::Excluding => None,
-            _ => Exclusions::find(&api, &page, &at.workspace, &endpoint).await?,
+            _ => Exclusions::find(&service, &page, &at.workspace, &endpoint).await?,
         },
         live,
         has_attempts: hours.iter().any(|hour| hour.delivered + hour.failed > 0),
         attempts_per_hour: chart::attempts_per_hour(texts, &hours),
         durations: chart::durations(texts, &hours),
-        snippets: endpoint.config.unverified.then(|| Snippets::new(texts, api.policy.signature.as_deref())),
+        snippets: endpoint.config.unverified.then(|| Snippets::new(texts, service.policy.signature.as_deref())),
         page,
     }))
 }

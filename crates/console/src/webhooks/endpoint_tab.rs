@@ -3,7 +3,7 @@
 //! The template of a tab extends `endpoint_tab.html`.
 
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::{EndpointHead, Tab};
@@ -23,13 +23,13 @@ pub struct EndpointTab {
 
 impl EndpointTab {
     pub async fn find(
-        api: &Api,
+        service: &Service,
         page: &Page,
         at: &EndpointPath,
         endpoint: &Endpoint,
         tab: Tab,
     ) -> Result<Self, Problem> {
-        Ok(Self::new(page, at, endpoint, State::find(api, &at.workspace, endpoint).await?, tab))
+        Ok(Self::new(page, at, endpoint, State::find(service, &at.workspace, endpoint).await?, tab))
     }
 
     /// `page` is that of the endpoint's workspace.

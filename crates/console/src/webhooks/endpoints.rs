@@ -11,7 +11,7 @@ use axum::routing::get;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
@@ -92,24 +92,24 @@ struct Row {
     actions: Option<EndpointActions>,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}", get(list))
 }
 
 async fn list(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    Shared(api): Shared<Arc<Api>>,
+    Shared(service): Shared<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let page = page.in_workspace(&api, &workspace).await?;
+    let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
     let seek = list_page::seek(&params, Position::parse)?;
     let selection = Selection::of(&params);
     let path = format!("{}/workspaces/{workspace}", page.base());
     let href = |sort, cursor: &str| format!("{path}?{}", selection.to_query(sort, cursor));
-    let total = api.endpoint_ids(&workspace).await?.len();
-    let (endpoints, matches) = selection.read(&api, &workspace, &seek, PAGE_ROWS + 1, total).await?;
+    let total = service.endpoint_ids(&workspace).await?.len();
+    let (endpoints, matches) = selection.read(&service, &workspace, &seek, PAGE_ROWS + 1, total).await?;
     let Some(list) = ListPage::new(&seek, endpoints, PAGE_ROWS, |(position, _)| position.to_text()) else {
         return Ok(page.context.redirect_back(&href(selection.sort, "")));
     };
@@ -124,7 +124,7 @@ async fn list(
         heading(Column::ResponseTime, texts.webhooks.response_time, "w-time"),
     ];
     let endpoints = list.rows.into_iter().map(|(_, endpoint)| endpoint);
-    let rows = stream::iter(endpoints).map(|endpoint| row(&api, &page, &workspace, endpoint));
+    let rows = stream::iter(endpoints).map(|endpoint| row(&service, &page, &workspace, endpoint));
     let mut rows: Vec<_> = rows.buffered(CONCURRENT_READS).try_collect().await?;
     // On several pages, this would break the order from one page to the next.
     if selection.sort == Column::DEFAULT && total <= PAGE_ROWS {
@@ -134,11 +134,11 @@ async fn list(
     match selection.text.trim() {
         "" => {}
         id if matches == 0 || params.get("logs").is_some() => {
-            found_in_logs = search::find_in_logs(&api, texts, &workspace, id).await;
+            found_in_logs = search::find_in_logs(&service, texts, &workspace, id).await;
         }
         _ => log_search = Some(href(selection.sort, "") + "&logs=1"),
     }
-    let quota = if total == 0 { None } else { Quota::of_workspace(&api, &page, &workspace).await? };
+    let quota = if total == 0 { None } else { Quota::of_workspace(&service, &page, &workspace).await? };
     let (is_entitled, plan) =
         page.workspace.as_ref().map_or((false, ""), |workspace| (workspace.has_webhooks, workspace.plan.as_str()));
     Ok(show(&Endpoints {
@@ -159,23 +159,23 @@ async fn list(
         is_empty: total == 0,
         is_entitled,
         current_plan: (texts.webhooks.current_plan)(plan),
-        entitled_plans: (texts.webhooks.available_plans)(&api.policy.plans.entitled.join(", ")),
+        entitled_plans: (texts.webhooks.available_plans)(&service.policy.plans.entitled.join(", ")),
         quota,
         page,
     }))
 }
 
-async fn row(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: Endpoint) -> Result<Row, Problem> {
+async fn row(service: &Service, page: &Page, workspace: &WorkspaceId, endpoint: Endpoint) -> Result<Row, Problem> {
     let texts = page.texts;
-    let hours = api.hours(workspace, &endpoint.id).await?;
-    let state = State::find(api, workspace, &endpoint).await?;
+    let hours = service.hours(workspace, &endpoint.id).await?;
+    let state = State::find(service, workspace, &endpoint).await?;
     Ok(Row {
         path: format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id),
         name: WebhookName::of(&endpoint.config),
-        events: event_summary(texts, &api.event_types, &endpoint),
-        state: StateWithCause::new(api, texts, state, &endpoint),
+        events: event_summary(texts, &service.event_types, &endpoint),
+        state: StateWithCause::new(service, texts, state, &endpoint),
         is_urgent: state == State::DisabledAutomatically,
-        undelivered: Undelivered::of(&endpoint, api.now_ms()),
+        undelivered: Undelivered::of(&endpoint, service.now_ms()),
         chart: chart::small(texts, &hours),
         actions: EndpointActions::of(page, workspace, &endpoint, FROM_LIST_QUERY),
     })

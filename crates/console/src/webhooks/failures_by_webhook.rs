@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 
@@ -20,17 +20,17 @@ const CONCURRENT_READS: usize = 4;
 /// Names the webhooks with their failures, most first: "This webhook 15, /recovering 10". `own` of the `total` failures are
 /// those of the endpoint, which was disabled at `at_ms`.
 pub async fn describe(
-    api: &Api,
+    service: &Service,
     page: &Page,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
     at_ms: u64,
     (own, total): (u32, u32),
 ) -> Result<String, Problem> {
-    let ids = api.endpoint_ids(workspace).await?;
+    let ids = service.endpoint_ids(workspace).await?;
     let others = ids.into_iter().filter(|other| *other != endpoint.id).take(ENDPOINTS_MAX);
     let count = async |other: EndpointId| {
-        let failures = api.recent_failures(workspace, &other, at_ms).await?;
+        let failures = service.recent_failures(workspace, &other, at_ms).await?;
         Ok::<_, Problem>((other, u32::try_from(failures.len()).unwrap_or(total)))
     };
     let others: Vec<_> = others.collect();
@@ -38,7 +38,7 @@ pub async fn describe(
     counts.retain(|(_, count)| *count > 0);
     counts.sort_by_key(|(_, count)| Reverse(*count));
     let ids: Vec<_> = counts.iter().map(|(id, _)| id.clone()).collect();
-    let endpoints = api.endpoints_among(workspace, &ids).await?;
+    let endpoints = service.endpoints_among(workspace, &ids).await?;
     let texts = &page.texts.quota;
     let name = WebhookName::of(&endpoint.config);
     let mut shares = vec![format!("{} {own}", texts.this_webhook)];

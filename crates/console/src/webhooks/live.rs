@@ -16,7 +16,7 @@ use recadero_api::attempts::Filter;
 use recadero_api::endpoints::health::Health;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
@@ -68,18 +68,18 @@ pub struct Live {
 /// The template escapes its values.
 impl HtmlSafe for Live {}
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/live", get(poll))
 }
 
 async fn poll(
     page: Page,
     at: EndpointPath,
-    Shared(api): Shared<Arc<Api>>,
+    Shared(service): Shared<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let mut live = Live::find(&api, &page, &at.workspace, &endpoint).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let mut live = Live::find(&service, &page, &at.workspace, &endpoint).await?;
     if params.get("state") != Some(live.state.as_str()) {
         let head = EndpointHead::new(&page, &at.workspace, &endpoint, live.state, Tab::Overview);
         live.change = Some((head.into_update(), (page.texts.state.changed)(live.state.label(page.texts))));
@@ -88,32 +88,37 @@ async fn poll(
 }
 
 impl Live {
-    pub async fn find(api: &Api, page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Self, Problem> {
+    pub async fn find(
+        service: &Service,
+        page: &Page,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+    ) -> Result<Self, Problem> {
         let texts = page.texts;
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
-        let state = State::find(api, workspace, endpoint).await?;
-        let attempts = api.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
-        let health = Health::of(endpoint, api.now_ms());
+        let state = State::find(service, workspace, endpoint).await?;
+        let attempts = service.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
+        let health = Health::of(endpoint, service.now_ms());
         let round_trip_ms =
-            limiting_round_trip_ms(endpoint, &health, &attempts, api.now_ms()).filter(|_| state != State::Retrying);
+            limiting_round_trip_ms(endpoint, &health, &attempts, service.now_ms()).filter(|_| state != State::Retrying);
         let may_hide_failures = attempts.iter().any(|attempt| may_hide_failures(&attempt.row));
         let log = EventLog::new(attempts, &Filter::default());
-        let events = log.page(api, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
+        let events = log.page(service, texts, endpoint, &path, (&Seek::First, Column::DEFAULT), EVENTS);
         let mut events = events.map_or(Vec::new(), |page| page.rows);
         let at = EndpointPath { workspace: workspace.clone(), endpoint: endpoint.id.clone() };
-        contacts::complete(api, page, (&at, endpoint), &mut events).await?;
-        let figures = Figures::new(texts, path.clone(), Undelivered::of(endpoint, api.now_ms()));
+        contacts::complete(service, page, (&at, endpoint), &mut events).await?;
+        let figures = Figures::new(texts, path.clone(), Undelivered::of(endpoint, service.now_ms()));
         Ok(Self {
             texts,
             state,
-            story: Story::tell(api, page, workspace, endpoint, state).await?,
-            figures: figures.with_attempts(&api.hours(workspace, &endpoint.id).await?),
+            story: Story::tell(service, page, workspace, endpoint, state).await?,
+            figures: figures.with_attempts(&service.hours(workspace, &endpoint.id).await?),
             delay: Delay::of(texts, &health),
             suggestion: round_trip_ms.map(|ms| (texts.batches.suggestion)(&duration_ms(ms))),
             may_hide_failures,
             may_write: page.may_write(),
-            retries: retries(api, texts, workspace, endpoint).await?,
-            quota: Quota::of_endpoint(api, page, workspace, endpoint).await?,
+            retries: retries(service, texts, workspace, endpoint).await?,
+            quota: Quota::of_endpoint(service, page, workspace, endpoint).await?,
             headings: [Heading::plain(texts.log.time, "w-3"), Heading::plain(texts.terms.duration, "w-2 number")],
             events,
             change: None,

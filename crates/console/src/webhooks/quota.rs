@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::decide::policy::QuotaScope;
 use recadero_core::store::records::{Endpoint, QuotaUse};
@@ -52,7 +52,7 @@ struct Share {
 impl Quota {
     /// The quota that an endpoint's failures count towards.
     pub async fn of_endpoint(
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
@@ -60,27 +60,31 @@ impl Quota {
         if endpoint.disabled.is_some() || endpoint.paused {
             return Ok(None);
         }
-        let mut quota = api.quota(workspace).await?;
-        if api.policy.quota.scope == QuotaScope::Endpoint {
+        let mut quota = service.quota(workspace).await?;
+        if service.policy.quota.scope == QuotaScope::Endpoint {
             quota.by_endpoint.retain(|(id, _)| *id == endpoint.id);
             quota.used = quota.by_endpoint.iter().map(|(_, count)| count).sum();
             // This may be the time of another endpoint.
             quota.next_leaves_ms = None;
         }
-        Self::new(api, page, workspace, quota, Some(endpoint)).await
+        Self::new(service, page, workspace, quota, Some(endpoint)).await
     }
 
     /// The quota that all endpoints of a workspace share. `None` if each has its own.
-    pub async fn of_workspace(api: &Api, page: &Page, workspace: &WorkspaceId) -> Result<Option<Self>, Problem> {
-        if api.policy.quota.scope == QuotaScope::Endpoint {
+    pub async fn of_workspace(
+        service: &Service,
+        page: &Page,
+        workspace: &WorkspaceId,
+    ) -> Result<Option<Self>, Problem> {
+        if service.policy.quota.scope == QuotaScope::Endpoint {
             return Ok(None);
         }
-        let quota = api.quota(workspace).await?;
-        Self::new(api, page, workspace, quota, None).await
+        let quota = service.quota(workspace).await?;
+        Self::new(service, page, workspace, quota, None).await
     }
 
     async fn new(
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         mut quota: QuotaUse,
@@ -89,10 +93,10 @@ impl Quota {
         if quota.used == 0 {
             return Ok(None);
         }
-        let (texts, rule) = (page.texts, api.policy.quota);
+        let (texts, rule) = (page.texts, service.policy.quota);
         quota.by_endpoint.sort_by_key(|(_, count)| Reverse(*count));
         let others = quota.by_endpoint.split_off(quota.by_endpoint.len().min(LISTED_MAX));
-        let mut shares = shares(api, page, workspace, current, quota.by_endpoint).await?;
+        let mut shares = shares(service, page, workspace, current, quota.by_endpoint).await?;
         let others: u32 = others.iter().map(|(_, count)| count).sum();
         let other_webhooks = || Share { count: others, name: texts.quota.other_webhooks.to_owned(), link: None };
         shares.extend((others > 0).then(other_webhooks));
@@ -108,7 +112,7 @@ impl Quota {
 }
 
 async fn shares(
-    api: &Api,
+    service: &Service,
     page: &Page,
     workspace: &WorkspaceId,
     current: Option<&Endpoint>,
@@ -116,7 +120,7 @@ async fn shares(
 ) -> Result<Vec<Share>, Problem> {
     let is_current = |id: &EndpointId| current.is_some_and(|current| current.id == *id);
     let others: Vec<_> = counts.iter().map(|(id, _)| id.clone()).filter(|id| !is_current(id)).collect();
-    let others = api.endpoints_among(workspace, &others).await?;
+    let others = service.endpoints_among(workspace, &others).await?;
     let current_name = current.map(|current| WebhookName::of(&current.config));
     let share = |(id, count): (EndpointId, u32)| {
         if is_current(&id) {

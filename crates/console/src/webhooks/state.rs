@@ -5,7 +5,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::WorkspaceId;
@@ -53,11 +53,12 @@ impl State {
     ];
 
     /// The state of an endpoint.
-    pub async fn find(api: &Api, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Self, Problem> {
+    pub async fn find(service: &Service, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Self, Problem> {
         let state = Self::of(endpoint);
         // The last attempt says nothing about the other lanes.
         let has_other_lanes = endpoint.config.lanes > 1 && endpoint.backlog_events > 0;
-        if state == Self::Healthy && has_other_lanes && !api.retrying(workspace, &endpoint.id, 1).await?.is_empty() {
+        if state == Self::Healthy && has_other_lanes && !service.retrying(workspace, &endpoint.id, 1).await?.is_empty()
+        {
             return Ok(Self::Retrying);
         }
         let is_missing_events = matches!(state, Self::New | Self::Healthy) && endpoint.dropped.missed() > 0;
@@ -65,7 +66,7 @@ impl State {
             return Ok(Self::Dropped);
         }
         let may_exclude = matches!(state, Self::New | Self::Healthy) && !endpoint.config.conditions.is_empty();
-        if may_exclude && api.condition_counts(workspace, &endpoint.id).await?.excludes_all() {
+        if may_exclude && service.condition_counts(workspace, &endpoint.id).await?.excludes_all() {
             return Ok(Self::Excluding);
         }
         Ok(state)
@@ -134,13 +135,13 @@ pub struct StateWithCause {
 impl HtmlSafe for StateWithCause {}
 
 impl StateWithCause {
-    pub fn new(api: &Api, texts: &Texts, state: State, endpoint: &Endpoint) -> Self {
+    pub fn new(service: &Service, texts: &Texts, state: State, endpoint: &Endpoint) -> Self {
         let last = endpoint.last_attempt.as_ref();
         let last_failure = last.filter(|last| last.row.outcome != Outcome::Delivered);
         let failure =
-            || last_failure.map(|last| result::label(texts, &last.row, endpoint.config.timeout_under(&api.policy)));
+            || last_failure.map(|last| result::label(texts, &last.row, endpoint.config.timeout_under(&service.policy)));
         let next_ms = endpoint.next_probe_ms.or(last_failure.and_then(|last| last.next_attempt_ms));
-        let next_ms = next_ms.filter(|at_ms| *at_ms > api.now_ms());
+        let next_ms = next_ms.filter(|at_ms| *at_ms > service.now_ms());
         let next = next_ms.map(|at_ms| (texts.terms.next_attempt, Timestamp(at_ms)));
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {

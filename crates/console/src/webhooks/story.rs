@@ -3,7 +3,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::audit_log::AuditFilter;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::audit::{AuditAction, AuditEntry};
 use recadero_core::decide::ids::{EventId, WorkspaceId};
 use recadero_core::decide::notice::DisableReason;
@@ -71,7 +71,7 @@ struct ExceededQuota {
 
 impl Story {
     pub async fn tell(
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
@@ -83,18 +83,18 @@ impl Story {
             texts: page.texts,
             state,
             title: String::new(),
-            failure: Failure::of_last_attempt(api, page, &path, endpoint).filter(|_| is_about_failure),
+            failure: Failure::of_last_attempt(service, page, &path, endpoint).filter(|_| is_about_failure),
             facts: Vec::new(),
             times: Vec::new(),
             actions: Vec::new(),
             quota: None,
         };
         match endpoint.disabled.filter(|_| state != State::Paused) {
-            Some(disabled) => story.tell_disabled(api, page, workspace, endpoint, disabled).await?,
-            None => story.tell_enabled(api, page, &path, endpoint),
+            Some(disabled) => story.tell_disabled(service, page, workspace, endpoint, disabled).await?,
+            None => story.tell_enabled(service, page, &path, endpoint),
         }
         if state == State::Excluding {
-            let (texts, counts) = (&page.texts.exclusions, api.condition_counts(workspace, &endpoint.id).await?);
+            let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
             story.facts.push((texts.all)(counts.excluded));
             story.actions.push(Action::Link { label: texts.review, path: format!("{path}/settings") });
         }
@@ -109,7 +109,7 @@ impl Story {
         self.state == State::DisabledAutomatically
     }
 
-    fn tell_enabled(&mut self, api: &Api, page: &Page, path: &str, endpoint: &Endpoint) {
+    fn tell_enabled(&mut self, service: &Service, page: &Page, path: &str, endpoint: &Endpoint) {
         let (texts, dropped) = (&page.texts.overview, endpoint.dropped.events);
         let missing = (texts.missing)(dropped);
         let (title, next) = match self.state {
@@ -119,7 +119,7 @@ impl Story {
             State::Excluding => (page.texts.exclusions.title, None),
             State::Retrying => (texts.retrying, None),
             State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
-            State::Failing if was_last_attempt(api, endpoint) => (texts.dropped, None),
+            State::Failing if was_last_attempt(service, endpoint) => (texts.dropped, None),
             State::Failing => (texts.failed, None),
             State::DisabledAutomatically | State::DisabledManually | State::Unverified => {
                 (texts.disabled_manually, None)
@@ -134,7 +134,7 @@ impl Story {
                 self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
             }
             (Some(last), State::Retrying | State::Failing) => {
-                self.add_next_attempt(api, endpoint.next_probe_ms.or(last.next_attempt_ms));
+                self.add_next_attempt(service, endpoint.next_probe_ms.or(last.next_attempt_ms));
             }
             _ => {}
         }
@@ -148,7 +148,7 @@ impl Story {
 
     async fn tell_disabled(
         &mut self,
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
@@ -168,11 +168,11 @@ impl Story {
         self.actions.push(Action::Link { label: page.texts.enable_label(endpoint), path: format!("{path}/enable") });
         match reason {
             DisableReason::Quota => {
-                self.quota = Some(ExceededQuota::find(api, page, workspace, endpoint, at_ms).await?);
+                self.quota = Some(ExceededQuota::find(service, page, workspace, endpoint, at_ms).await?);
             }
-            DisableReason::Manual => self.facts.extend(disabled_by(api, page.texts, workspace, endpoint).await?),
+            DisableReason::Manual => self.facts.extend(disabled_by(service, page.texts, workspace, endpoint).await?),
             DisableReason::Exhausted => {
-                if let Some(held) = held_event(api, workspace, endpoint, at_ms).await? {
+                if let Some(held) = held_event(service, workspace, endpoint, at_ms).await? {
                     self.facts.push(texts.disabled_by_event_next.to_owned());
                     let path = format!("{path}/events/{}/skip", path_segment(&held));
                     self.actions.push(Action::Link { label: texts.skip, path });
@@ -183,25 +183,25 @@ impl Story {
         // The endpoint is tried again automatically.
         if endpoint.health.probe.is_some() {
             self.facts.push(texts.recovers.to_owned());
-            self.add_next_attempt(api, endpoint.next_probe_ms);
+            self.add_next_attempt(service, endpoint.next_probe_ms);
         }
         Ok(())
     }
 
-    fn add_next_attempt(&mut self, api: &Api, at_ms: Option<u64>) {
-        let future_ms = at_ms.filter(|at_ms| *at_ms > api.now_ms());
+    fn add_next_attempt(&mut self, service: &Service, at_ms: Option<u64>) {
+        let future_ms = at_ms.filter(|at_ms| *at_ms > service.now_ms());
         self.times.extend(future_ms.map(|at_ms| (self.texts.terms.next_attempt, Timestamp(at_ms))));
     }
 }
 
 impl Failure {
-    fn of_last_attempt(api: &Api, page: &Page, endpoint_path: &str, endpoint: &Endpoint) -> Option<Self> {
+    fn of_last_attempt(service: &Service, page: &Page, endpoint_path: &str, endpoint: &Endpoint) -> Option<Self> {
         let last = endpoint.last_attempt.as_ref()?;
         let (row, has_response) = (&last.row, last.row.status.is_some());
         let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.detail) };
         Some(Self {
-            explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&api.policy))?,
-            label: result::label(page.texts, row, endpoint.config.timeout_under(&api.policy)),
+            explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?,
+            label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),
             has_response,
             text: body::format_text(text.trim()).text,
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), last.number),
@@ -212,14 +212,14 @@ impl Failure {
 impl ExceededQuota {
     /// `at_ms` is the time at which the endpoint was disabled.
     async fn find(
-        api: &Api,
+        service: &Service,
         page: &Page,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         at_ms: u64,
     ) -> Result<Self, Problem> {
-        let (texts, rule) = (&page.texts.overview, api.policy.quota);
-        let failures = api.recent_failures(workspace, &endpoint.id, at_ms).await?;
+        let (texts, rule) = (&page.texts.overview, service.policy.quota);
+        let failures = service.recent_failures(workspace, &endpoint.id, at_ms).await?;
         let total = rule.limit + 1;
         // Attempts that overlap are in the log, but count only once.
         let own = u32::try_from(failures.len()).unwrap_or(total).min(total);
@@ -229,37 +229,38 @@ impl ExceededQuota {
         }
         if rule.scope == QuotaScope::Workspace && own < total {
             facts.push(page.texts.quota.shared.to_owned());
-            facts.push(failures_by_webhook::describe(api, page, workspace, endpoint, at_ms, (own, total)).await?);
+            facts.push(failures_by_webhook::describe(service, page, workspace, endpoint, at_ms, (own, total)).await?);
         }
-        let error =
-            |(cause, count)| (count, result::failure(page.texts, cause, endpoint.config.timeout_under(&api.policy)));
+        let error = |(cause, count)| {
+            (count, result::failure(page.texts, cause, endpoint.config.timeout_under(&service.policy)))
+        };
         Ok(Self { facts, errors: count_causes(&failures).into_iter().map(error).collect() })
     }
 }
 
 /// The event whose last attempt disabled an endpoint at `at_ms`, unless it has been skipped since.
 async fn held_event(
-    api: &Api,
+    service: &Service,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
     at_ms: u64,
 ) -> Result<Option<EventId>, Problem> {
-    let failures = api.recent_failures(workspace, &endpoint.id, at_ms).await?;
+    let failures = service.recent_failures(workspace, &endpoint.id, at_ms).await?;
     // Other lanes may have failed in the same millisecond, at an earlier attempt.
     let last = failures.into_iter().max_by_key(|failure| (failure.at_ms, failure.row.attempt));
     let Some(event) = last.map(|failure| failure.row.event_id) else { return Ok(None) };
-    let located = api.locate_event(workspace, &endpoint.id, &event).await?;
+    let located = service.locate_event(workspace, &endpoint.id, &event).await?;
     Ok(located.and_then(|located| located.place).map(|_| event))
 }
 
 /// Who disabled an endpoint, if the audit log still says so.
 async fn disabled_by(
-    api: &Api,
+    service: &Service,
     texts: &Texts,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
 ) -> Result<Option<String>, Problem> {
-    let rows = api.audit_log(Some(workspace), &AuditFilter::default(), Seek::First, AUDIT_ENTRIES).await?;
+    let rows = service.audit_log(Some(workspace), &AuditFilter::default(), Seek::First, AUDIT_ENTRIES).await?;
     let mut entries = rows.into_iter().map(|row| row.entry);
     let entry = entries
         .find(|entry| entry.action == AuditAction::EndpointDisabled && entry.endpoint.as_ref() == Some(&endpoint.id));
@@ -274,6 +275,6 @@ fn endpoint_path(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> S
 }
 
 /// Whether the last attempt was the last one of its event.
-fn was_last_attempt(api: &Api, endpoint: &Endpoint) -> bool {
-    endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(api))
+fn was_last_attempt(service: &Service, endpoint: &Endpoint) -> bool {
+    endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(service))
 }

@@ -11,7 +11,7 @@ use axum::routing::get;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::sample::EditedSample;
-use recadero_api::{Api, Problem, audit};
+use recadero_api::{Problem, Service, audit};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::ids::EventId;
 use recadero_core::decide::subscription::is_subscribed;
@@ -54,67 +54,72 @@ struct Draft {
 
 impl Draft {
     /// The sample of a type. Empty if it has none.
-    fn sample(api: &Api, event_type: &str, id: &str) -> Self {
-        let description = api.event_types.description(event_type);
+    fn sample(service: &Service, event_type: &str, id: &str) -> Self {
+        let description = service.event_types.description(event_type);
         let sample = description.map(|description| description.sample_with_id(&EventId::trusted(id)));
         Self { event_type: event_type.to_owned(), id: id.to_owned(), body: indent(&sample.unwrap_or_default()) }
     }
 
     /// The event that was sent in a form. The body is a sample of another type if only the type was changed since.
-    fn of(api: &Api, form: &FormData) -> Self {
+    fn of(service: &Service, form: &FormData) -> Self {
         let (event_type, id) = (form.get("event_type"), form.get("event_id"));
         let (body, body_type) = (form.get("body"), form.get("body_type"));
         if body.is_empty() || (!body_type.is_empty() && body_type != event_type) {
-            return Self::sample(api, event_type, id);
+            return Self::sample(service, event_type, id);
         }
         Self { event_type: event_type.to_owned(), id: id.to_owned(), body: body.replace("\r\n", "\n") }
     }
 
     /// What the user has changed. A sample is sent without the whitespace that the form shows, like other events.
-    fn edited(&self, api: &Api) -> Option<EditedSample<'_>> {
-        let is_edited = self.body != Self::sample(api, &self.event_type, &self.id).body;
+    fn edited(&self, service: &Service) -> Option<EditedSample<'_>> {
+        let is_edited = self.body != Self::sample(service, &self.event_type, &self.id).body;
         is_edited.then_some(EditedSample { body: &self.body, id: &self.id })
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/test", get(choose).post(send))
 }
 
 async fn choose(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&api, &endpoint));
-    let event = Draft::sample(&api, event_type, "test");
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    show_event(&api, page, &at, &endpoint, event, None).await
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let event_type = params.get("event_type").unwrap_or_else(|| sample_type(&service, &endpoint));
+    let event = Draft::sample(&service, event_type, "test");
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    show_event(&service, page, &at, &endpoint, event, None).await
 }
 
-async fn send(page: Page, at: EndpointPath, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let mut page = page.in_workspace(&api, &at.workspace).await?;
-    let (texts, mut event) = (page.texts, Draft::of(&api, &form));
-    let edited = event.edited(&api);
+async fn send(
+    page: Page,
+    at: EndpointPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let mut page = page.in_workspace(&service, &at.workspace).await?;
+    let (texts, mut event) = (page.texts, Draft::of(&service, &form));
+    let edited = event.edited(&service);
     if edited.is_some() && !is_object(&event.body) {
         audit::describe_void();
         page.context.flash = Some(Flash::failure(texts.test.not_an_object));
-        return show_event(&api, page, &at, &endpoint, event, None).await;
+        return show_event(&service, page, &at, &endpoint, event, None).await;
     }
-    let (sent, attempt) = api.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
-    page.context.flash = Some(summary(texts, &api, &endpoint, &attempt.row));
+    let (sent, attempt) = service.send_test_event(&at.workspace, &at.endpoint, &event.event_type, edited).await?;
+    page.context.flash = Some(summary(texts, &service, &endpoint, &attempt.row));
     (event.id, event.body) = (sent.id.to_string(), indent(&String::from_utf8_lossy(&sent.body)));
     let path = format!("{}{}", page.base(), endpoint_path(&at));
-    let attempt = AttemptDetails::new(&api, &page, &path, &endpoint, Some(&sent), attempt, true);
-    show_event(&api, page, &at, &endpoint, event, Some(attempt)).await
+    let attempt = AttemptDetails::new(&service, &page, &path, &endpoint, Some(&sent), attempt, true);
+    show_event(&service, page, &at, &endpoint, event, Some(attempt)).await
 }
 
 async fn show_event(
-    api: &Api,
+    service: &Service,
     page: Page,
     at: &EndpointPath,
     endpoint: &Endpoint,
@@ -122,11 +127,11 @@ async fn show_event(
     attempt: Option<AttemptDetails>,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
-    let mut samples = event_names::choices(texts, &api.event_types, std::slice::from_ref(&event.event_type));
+    let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
     samples.retain(|choice| !choice.sample.is_empty());
     Ok(show(&TestPage {
         texts,
-        tab: EndpointTab::find(api, &page, at, endpoint, Tab::Test).await?,
+        tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,
         blocked: match (endpoint.paused, endpoint.config.unverified) {
             (true, _) => Some(texts.overview.paused),
             (_, true) => Some(texts.overview.unverified),
@@ -140,8 +145,8 @@ async fn show_event(
 }
 
 /// The first event type with a sample that the endpoint is subscribed to, or any with a sample.
-fn sample_type<'a>(api: &'a Api, endpoint: &Endpoint) -> &'a str {
-    let types = api.event_types.descriptions();
+fn sample_type<'a>(service: &'a Service, endpoint: &Endpoint) -> &'a str {
+    let types = service.event_types.descriptions();
     let subscribed = types.iter().find(|it| is_subscribed(&endpoint.config.events, &it.event_type));
     subscribed.or(types.first()).map_or("", |it| it.event_type.as_str())
 }
@@ -156,11 +161,11 @@ fn is_object(text: &str) -> bool {
     serde_json::from_str::<BTreeMap<String, IgnoredAny>>(text).is_ok()
 }
 
-fn summary(texts: &Texts, api: &Api, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
+fn summary(texts: &Texts, service: &Service, endpoint: &Endpoint, row: &AttemptRow) -> Flash {
     match row.outcome {
         Outcome::Delivered => Flash::success((texts.test.delivered)(row.duration_ms)),
         _ => Flash::failure((texts.test.failed)(
-            &result::label(texts, row, endpoint.config.timeout_under(&api.policy)),
+            &result::label(texts, row, endpoint.config.timeout_under(&service.policy)),
             row.duration_ms,
         )),
     }

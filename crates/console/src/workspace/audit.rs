@@ -13,7 +13,7 @@ use recadero_api::audit_log::AuditFilter;
 use recadero_api::auth::Admin;
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, WorkspacePath};
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::audit::{ActorKind, AuditAction};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
@@ -74,41 +74,46 @@ struct AuditLog {
 /// The template escapes its values.
 impl HtmlSafe for AuditLog {}
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/audit", get(list_platform))
         .route("/console/workspaces/{workspace}/audit", get(list_workspace))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/activity", get(list_endpoint))
 }
 
-async fn list_platform(page: Page, _: Admin, State(api): State<Arc<Api>>, params: Params) -> Result<Response, Problem> {
-    list(&api, page, None, None, &params).await
+async fn list_platform(
+    page: Page,
+    _: Admin,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    list(&service, page, None, None, &params).await
 }
 
 async fn list_workspace(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let page = page.in_workspace(&api, &workspace).await?;
-    list(&api, page, Some(&workspace), None, &params).await
+    let page = page.in_workspace(&service, &workspace).await?;
+    list(&service, page, Some(&workspace), None, &params).await
 }
 
 async fn list_endpoint(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
-    let tab = EndpointTab::find(&api, &page, &at, &endpoint, Tab::Activity).await?;
-    list(&api, page, Some(&at.workspace), Some((tab, &at.endpoint)), &params).await
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
+    let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Activity).await?;
+    list(&service, page, Some(&at.workspace), Some((tab, &at.endpoint)), &params).await
 }
 
 async fn list(
-    api: &Api,
+    service: &Service,
     page: Page,
     workspace: Option<&WorkspaceId>,
     endpoint: Option<(EndpointTab, &EndpointId)>,
@@ -124,12 +129,12 @@ async fn list(
     let seek = list_page::seek(params, |text| text.parse().ok())?;
     let of_endpoint = endpoint.as_ref().map(|(_, id)| id.to_string());
     let selected = AuditFilter { endpoint: of_endpoint.or(filter.endpoint.clone()), ..filter.clone() };
-    let rows = api.audit_log(workspace, &selected, seek, PAGE_ROWS + 1).await?;
+    let rows = service.audit_log(workspace, &selected, seek, PAGE_ROWS + 1).await?;
     let Some(list) = ListPage::new(&seek, rows, PAGE_ROWS, |row| row.number.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };
     let names = match workspace.filter(|_| endpoint.is_none()) {
-        Some(workspace) => webhook_names(api, workspace, &list.rows).await?,
+        Some(workspace) => webhook_names(service, workspace, &list.rows).await?,
         None => BTreeMap::new(),
     };
     let log = AuditLog {
@@ -152,12 +157,12 @@ async fn list(
 }
 
 async fn webhook_names(
-    api: &Api,
+    service: &Service,
     workspace: &WorkspaceId,
     rows: &[AuditRow],
 ) -> Result<BTreeMap<EndpointId, WebhookName>, Problem> {
     let ids: BTreeSet<_> = rows.iter().filter_map(|row| row.entry.endpoint.clone()).collect();
-    let endpoints = api.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
+    let endpoints = service.endpoints_among(workspace, &Vec::from_iter(ids)).await?;
     Ok(endpoints.into_iter().map(|endpoint| (endpoint.id, WebhookName::of(&endpoint.config))).collect())
 }
 

@@ -13,7 +13,7 @@ use axum::routing::get;
 use recadero_api::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 
 use crate::access::form::FormData;
 use crate::frame::page::{Breadcrumb, Page, show, show_as};
@@ -44,17 +44,17 @@ struct Receipt {
     ended: Timestamp,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/erase", get(form).post(erase))
 }
 
 async fn form(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
     page.require_write()?;
-    let page = page.in_workspace(&api, &workspace).await?;
+    let page = page.in_workspace(&service, &workspace).await?;
     Ok(show_form(page, format!("/workspaces/{workspace}/erase"), false))
 }
 
@@ -70,11 +70,11 @@ fn show_form(page: Page, path: String, is_refused: bool) -> Response {
 async fn erase(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     params: Params,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let page = page.in_workspace(&api, &workspace).await?;
+    let page = page.in_workspace(&service, &workspace).await?;
     let texts = page.texts;
     let path = format!("/workspaces/{workspace}/erase");
     let contact = form.secret("contact_id").to_owned();
@@ -97,14 +97,14 @@ async fn erase(
         let breadcrumbs = page.breadcrumbs(vec![title]);
         return Ok(question.show(page, breadcrumbs));
     }
-    let receipt = api.erase_contact(&workspace, &contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
+    let receipt = service.erase_contact(&workspace, &contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
     Ok(show(&Receipt {
         breadcrumbs: page.breadcrumbs(vec![title, Breadcrumb::current(texts.erasure.receipt)]),
         texts,
         path: format!("{}{path}", page.base()),
         contact,
         receipt,
-        ended: Timestamp(api.now_ms()),
+        ended: Timestamp(service.now_ms()),
         page,
     }))
 }

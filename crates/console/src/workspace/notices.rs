@@ -9,7 +9,7 @@ use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::path::{NoticePath, WorkspacePath};
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::notice::Channel;
 
@@ -53,7 +53,7 @@ struct Change {
     error: Option<Problem>,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/notices", get(list))
         .route("/console/workspaces/{workspace}/notices/{channel}", post(set))
@@ -64,34 +64,40 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn list(
     page: Page,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
-    show(page, &api, &workspace, Change::default()).await
+    show(page, &service, &workspace, Change::default()).await
 }
 
-async fn set(page: Page, at: NoticePath, State(api): State<Arc<Api>>, form: FormData) -> Result<Response, Problem> {
+async fn set(
+    page: Page,
+    at: NoticePath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
     let value = form.get("url").to_owned();
     let channel = Some(at.channel);
-    match api.set_notice_url(&at.workspace, at.channel, &value).await {
+    match service.set_notice_url(&at.workspace, at.channel, &value).await {
         // The secret is shown only now, so there is no redirect.
         Ok(set) if set.secret.is_some() => {
-            show(page, &api, &at.workspace, Change { channel, secret: set.secret, ..Change::default() }).await
+            show(page, &service, &at.workspace, Change { channel, secret: set.secret, ..Change::default() }).await
         }
         Ok(_) => Ok(Flash::success(page.texts.notices.saved).redirect(&page, &notices_path(&at.workspace))),
         Err(problem) if problem.field().is_some() => {
-            show(page, &api, &at.workspace, Change { channel, value, error: Some(problem), ..Change::default() }).await
+            show(page, &service, &at.workspace, Change { channel, value, error: Some(problem), ..Change::default() })
+                .await
         }
         Err(problem) => Err(problem),
     }
 }
 
-async fn remove(page: Page, at: NoticePath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    api.remove_notice_url(&at.workspace, at.channel).await?;
+async fn remove(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    service.remove_notice_url(&at.workspace, at.channel).await?;
     Ok(Flash::success(page.texts.notices.removed).redirect(&page, &notices_path(&at.workspace)))
 }
 
-async fn test(page: Page, at: NoticePath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    let flash = match api.send_test_notice(&at.workspace, at.channel).await? {
+async fn test(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    let flash = match service.send_test_notice(&at.workspace, at.channel).await? {
         Ok(_) => Flash::success(page.texts.notices.test_sent),
         Err(failure) => Flash::failure((page.texts.notices.test_failed)(&(page.texts.remarks)(&failure.detail))),
     };
@@ -102,10 +108,10 @@ fn notices_path(workspace: &WorkspaceId) -> String {
     format!("/workspaces/{workspace}/notices")
 }
 
-async fn show(page: Page, api: &Api, workspace: &WorkspaceId, change: Change) -> Result<Response, Problem> {
-    let urls = api.notice_urls(workspace).await?;
-    let addresses = api.workspace(workspace).await?.record.notify;
-    let page = page.in_workspace(api, workspace).await?;
+async fn show(page: Page, service: &Service, workspace: &WorkspaceId, change: Change) -> Result<Response, Problem> {
+    let urls = service.notice_urls(workspace).await?;
+    let addresses = service.workspace(workspace).await?.record.notify;
+    let page = page.in_workspace(service, workspace).await?;
     let texts = page.texts;
     let form = |channel: Channel| {
         let is_changed = change.channel == Some(channel);

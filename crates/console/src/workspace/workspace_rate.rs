@@ -11,7 +11,7 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::auth::Admin;
 use recadero_api::path::WorkspacePath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::WorkspaceId;
 
 use crate::access::form::FormData;
@@ -30,7 +30,7 @@ struct WorkspaceRate {
     rate: RateFields,
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new().route("/console/workspaces/{workspace}/rate", get(form).post(save))
 }
 
@@ -38,10 +38,10 @@ async fn form(
     page: Page,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
 ) -> Result<Response, Problem> {
-    let rate = api.existing_workspace(&workspace).await?.rate;
-    let page = page.in_workspace(&api, &workspace).await?;
+    let rate = service.existing_workspace(&workspace).await?.rate;
+    let page = page.in_workspace(&service, &workspace).await?;
     Ok(show_form(page, workspace, &RateValues::from_rate(rate), None))
 }
 
@@ -49,17 +49,17 @@ async fn save(
     page: Page,
     _: Admin,
     WorkspacePath(workspace): WorkspacePath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
     let values = RateValues::from_form(&form);
     match values.parse() {
         Ok(rate) => {
-            api.set_workspace_rate(&workspace, rate).await?;
+            service.set_workspace_rate(&workspace, rate).await?;
             Ok(Flash::success((page.texts.rate.saved)(workspace.as_str())).redirect(&page, "/workspaces"))
         }
         Err(problem) => {
-            let page = page.in_workspace(&api, &workspace).await?;
+            let page = page.in_workspace(&service, &workspace).await?;
             Ok(show_form(page, workspace, &values, Some(&problem)))
         }
     }

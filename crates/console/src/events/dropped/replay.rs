@@ -9,7 +9,7 @@ use axum::routing::post;
 use recadero_api::idempotency::IdempotencyKey;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem, audit, fields};
+use recadero_api::{Problem, Service, audit, fields};
 use recadero_core::decide::ids::ContactHash;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use uuid::Uuid;
@@ -66,8 +66,8 @@ impl ReplayForm {
         self.error.is_some()
     }
 
-    fn filter(&self, api: &Api, offset: &str) -> Result<ReplayFilter, Problem> {
-        let known = |name| fields::known_event_type(&api.event_types, "event_type", name);
+    fn filter(&self, service: &Service, offset: &str) -> Result<ReplayFilter, Problem> {
+        let known = |name| fields::known_event_type(&service.event_types, "event_type", name);
         let event_type = Some(self.event_type.as_str()).filter(|name| !name.is_empty()).map(known).transpose()?;
         // The field has no fractions of a second, so the last second is included.
         let until_ms = time_field::parse("until", &self.until, offset)?.map(|until_ms| until_ms + 1_000);
@@ -96,9 +96,9 @@ pub struct Progress {
 
 impl Progress {
     /// The progress of the last replay. `None` if it ended some time ago.
-    pub async fn find(api: &Api, page: &Page, at: &EndpointPath) -> Result<Option<Self>, Problem> {
-        let last = api.find_replay(&at.workspace, &at.endpoint).await?;
-        let is_recent = |replay: &Replay| api.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
+    pub async fn find(service: &Service, page: &Page, at: &EndpointPath) -> Result<Option<Self>, Problem> {
+        let last = service.find_replay(&at.workspace, &at.endpoint).await?;
+        let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
         let shown = last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay));
         Ok(shown.map(|Replay { state, resent, matched, .. }| {
             let texts = &page.texts.replay;
@@ -112,7 +112,7 @@ impl Progress {
     }
 }
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay", post(replay))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay/cancel", post(cancel))
@@ -121,17 +121,17 @@ pub fn routes() -> Router<Arc<Api>> {
 async fn replay(
     page: Page,
     at: EndpointPath,
-    State(api): State<Arc<Api>>,
+    State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let endpoint = api.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    let endpoint = service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
     let (texts, values) = (page.texts, ReplayForm::of(&form));
     let refuse = async |page, field: &str, error| {
         audit::describe_void();
         let sent = ReplayForm { error: Some((field.to_owned(), error)), ..ReplayForm::of(&form) };
-        show_list(&api, page, &at, &Params::default(), Some(sent)).await
+        show_list(&service, page, &at, &Params::default(), Some(sent)).await
     };
-    let filter = match values.filter(&api, form.get("offset")) {
+    let filter = match values.filter(&service, form.get("offset")) {
         Ok(filter) => filter,
         Err(problem) => {
             let error = explain(texts, &problem).text;
@@ -143,16 +143,16 @@ async fn replay(
         // With the key, a form that is sent twice only starts one replay.
         let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
         let key = IdempotencyKey(Some(key.to_string()));
-        let replay = api.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
+        let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
         let started = (texts.replay.started)(replay.matched);
         let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
         return Ok(flash.redirect(&page, &dropped));
     }
-    let (events, _) = api.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+    let (events, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
     if events == 0 {
         return refuse(page, "state", texts.replay.no_matches.to_owned()).await;
     }
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let mut effects = vec![texts.replay.order.to_owned()];
     effects.extend(endpoint.disabled.map(|_| texts.replay.while_disabled.to_owned()));
     let names = ["state", "event_type", "contact_id", "since", "until", "offset"];
@@ -173,7 +173,7 @@ async fn replay(
     Ok(question.show(page, above))
 }
 
-async fn cancel(page: Page, at: EndpointPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    api.cancel_replay(&at.workspace, &at.endpoint).await?;
+async fn cancel(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    service.cancel_replay(&at.workspace, &at.endpoint).await?;
     Ok(page.context.redirect(&format!("{}/dropped", endpoint_path(&at))))
 }

@@ -2,7 +2,7 @@
 
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::batch::BATCH_EVENTS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow};
@@ -49,13 +49,14 @@ impl BatchDetails {
     /// Looks for the complete row of the batch before the row with this number.
     pub async fn find_first(
         &mut self,
-        api: &Api,
+        service: &Service,
         (at, path): (&EndpointPath, &str),
         number: u64,
     ) -> Result<(), Problem> {
         // Earlier requests with the same events have the same id, but they failed.
         let filter = Filter { batch: Some(&self.id), outcome: Some(Outcome::Delivered.as_str()), ..Filter::default() };
-        let rows = api.attempts(&at.workspace, &at.endpoint, &filter, Some(number), BATCH_EVENTS_MAX.into()).await?;
+        let rows =
+            service.attempts(&at.workspace, &at.endpoint, &filter, Some(number), BATCH_EVENTS_MAX.into()).await?;
         let first = rows.iter().find(|attempt| !attempt.row.is_summary());
         self.first_path =
             first.map(|it| format!("{path}/events/{}?attempt={}", path_segment(&it.row.event_id), it.number));

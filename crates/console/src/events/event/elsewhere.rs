@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::attempts::Filter;
 use recadero_api::path::EventPath;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;
 
@@ -32,14 +32,19 @@ pub struct Delivery {
 }
 
 /// Finds the event in the logs of other webhooks.
-pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType) -> Result<Elsewhere, Problem> {
-    let mut others = api.subscribers(&at.workspace, event_type).await?;
+pub async fn find(
+    service: &Service,
+    page: &Page,
+    at: &EventPath,
+    event_type: &EventType,
+) -> Result<Elsewhere, Problem> {
+    let mut others = service.subscribers(&at.workspace, event_type).await?;
     others.retain(|other| *other != at.endpoint);
     let count = others.len();
     others.truncate(ENDPOINTS_MAX);
     let filter = Filter { event_id: Some(at.event.as_str()), ..Filter::default() };
     let find = async |endpoint: EndpointId| {
-        let latest = api.attempts(&at.workspace, &endpoint, &filter, None, 1).await?.pop();
+        let latest = service.attempts(&at.workspace, &endpoint, &filter, None, 1).await?.pop();
         Ok::<_, Problem>(latest.map(|latest| (endpoint, latest)))
     };
     let found: Vec<_> = stream::iter(others).map(find).buffered(CONCURRENT_READS).try_collect().await?;
@@ -47,11 +52,11 @@ pub async fn find(api: &Api, page: &Page, at: &EventPath, event_type: &EventType
     let ids: Vec<_> = latest.keys().cloned().collect();
     let delivery = |endpoint: Endpoint| {
         let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, endpoint.id);
-        let latest = AttemptSummary::new(api, page.texts, &endpoint, &path, latest.remove(&endpoint.id)?);
+        let latest = AttemptSummary::new(service, page.texts, &endpoint, &path, latest.remove(&endpoint.id)?);
         Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
     };
     let mut deliveries: Vec<_> =
-        api.endpoints_among(&at.workspace, &ids).await?.into_iter().filter_map(delivery).collect();
+        service.endpoints_among(&at.workspace, &ids).await?.into_iter().filter_map(delivery).collect();
     deliveries.sort_by_key(|delivery| delivery.webhook.text());
     let searched = (count > ENDPOINTS_MAX).then(|| (page.texts.event.elsewhere_searched)(ENDPOINTS_MAX, count));
     Ok(Elsewhere { deliveries, searched })

@@ -1,6 +1,6 @@
 //! An event's body, and the request and the response of an attempt.
 
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_api::events::visible_headers;
 use recadero_core::decide::text::is_invisible;
 use recadero_core::failures::Explanation;
@@ -69,7 +69,7 @@ impl Body {
 impl AttemptDetails {
     /// `endpoint_path` is the path of the endpoint's page, and `event` the event if its body is still stored.
     pub fn new(
-        api: &Api,
+        service: &Service,
         page: &Page,
         endpoint_path: &str,
         endpoint: &Endpoint,
@@ -81,18 +81,19 @@ impl AttemptDetails {
         let url = endpoint.config.url_in(attempt.row.config_version).unwrap_or(texts.event.unknown_url).to_owned();
         let is_summary = attempt.row.is_summary();
         let was_sent = !attempt.row.outcome.is_skip() && !is_summary;
-        let signature = api.policy.signature.as_deref().zip(page.workspace.as_ref().map(|workspace| &workspace.id));
+        let signature = service.policy.signature.as_deref().zip(page.workspace.as_ref().map(|workspace| &workspace.id));
         let headers = visible_headers(page.may_write(), signature, &endpoint.id, &attempt, event, &endpoint.config);
         let headers =
             headers.iter().map(|(name, value)| format!("{name}: {}", String::from_utf8_lossy(value.as_bytes())));
         let headers: Vec<_> = headers.collect();
         let sent_body = event.filter(|_| was_sent && is_open).and_then(|it| reconstructed_headers::body(&attempt, it));
         let batch = BatchDetails::of(texts, endpoint_path, &attempt);
-        let (summary, row) = (AttemptSummary::new(api, texts, endpoint, endpoint_path, attempt.clone()), attempt.row);
+        let (summary, row) =
+            (AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt.clone()), attempt.row);
         Self {
             summary,
             is_open,
-            explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&api.policy)),
+            explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&service.policy)),
             error: body::format_text(&(texts.remarks)(&row.detail)).text,
             curl: sent_body.map(|body| curl(&url, &headers, &body)),
             batch,

@@ -1,6 +1,6 @@
 //! The place of a waiting event in the queue, and what it waits for.
 
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::records::Endpoint;
 
@@ -19,7 +19,7 @@ pub struct QueuePlaceView {
 }
 
 impl QueuePlaceView {
-    pub fn new(api: &Api, texts: &Texts, endpoint: &Endpoint, place: &QueuePlace) -> Self {
+    pub fn new(service: &Service, texts: &Texts, endpoint: &Endpoint, place: &QueuePlace) -> Self {
         let is_held = is_held(endpoint, &place.lane);
         let held = match (endpoint.paused, endpoint.disabled.is_some()) {
             (true, _) => Some(texts.queue.held_by_plan),
@@ -33,7 +33,7 @@ impl QueuePlaceView {
         Self {
             lane: has_several_lanes.then(|| (texts.queue.lane)(place.lane.index + 1)),
             ahead: (texts.queue.ahead)(place.events_ahead),
-            retry: first.map(|first| (retry(texts, first, false, is_held, api.now_ms()), place.events_ahead == 0)),
+            retry: first.map(|first| (retry(texts, first, false, is_held, service.now_ms()), place.events_ahead == 0)),
             held,
         }
     }

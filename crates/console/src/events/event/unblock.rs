@@ -7,7 +7,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::path::{EndpointPath, EventPath};
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::store::records::Unblock;
 
 use crate::events::attempt_summary::path_segment;
@@ -18,28 +18,28 @@ use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::duration;
 use crate::widgets::webhook_name::WebhookName;
 
-pub fn routes() -> Router<Arc<Api>> {
+pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/retry", post(retry))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/skip", get(ask_skip).post(skip))
 }
 
-async fn retry(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    api.unblock(&at, Unblock::Retry).await?;
+async fn retry(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    service.unblock(&at, Unblock::Retry).await?;
     Ok(Flash::success(page.texts.event.retried).redirect(&page, &event_path(&at)))
 }
 
-async fn ask_skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
+async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     page.require_write()?;
-    let endpoint = api.endpoint(&at.workspace, &at.endpoint).await?;
-    let page = page.in_workspace(&api, &at.workspace).await?;
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let page = page.in_workspace(&service, &at.workspace).await?;
     let texts = &page.texts.event;
     let name = WebhookName::of(&endpoint.config).text();
     let parent = EndpointPath { workspace: at.workspace.clone(), endpoint: at.endpoint.clone() };
     let breadcrumbs = page.breadcrumbs(vec![Breadcrumb { name, path: Some(endpoint_path(&parent)) }]);
     let question = Question {
         title: (texts.skip_question)(at.event.as_str()),
-        effects: vec![(texts.skip_effect)(&duration(api.policy.limits.dropped_retention))],
+        effects: vec![(texts.skip_effect)(&duration(service.policy.limits.dropped_retention))],
         button: texts.skip.to_owned(),
         action: format!("{}/skip", event_path(&at)),
         cancel: event_path(&at),
@@ -48,10 +48,10 @@ async fn ask_skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Res
     Ok(question.show(page, breadcrumbs))
 }
 
-async fn skip(page: Page, at: EventPath, State(api): State<Arc<Api>>) -> Result<Response, Problem> {
-    api.unblock(&at, Unblock::Skip).await?;
+async fn skip(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    service.unblock(&at, Unblock::Skip).await?;
     // The next step is to enable the endpoint, which its first page offers.
-    if api.endpoint(&at.workspace, &at.endpoint).await?.disabled.is_some() {
+    if service.endpoint(&at.workspace, &at.endpoint).await?.disabled.is_some() {
         let parent = EndpointPath { workspace: at.workspace, endpoint: at.endpoint };
         return Ok(
             Flash::success(page.texts.event_list.skipped_while_disabled).redirect(&page, &endpoint_path(&parent))

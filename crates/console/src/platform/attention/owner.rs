@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::clock::millis;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::notice::DisableReason;
@@ -15,7 +15,7 @@ const WAITING_MAX: Duration = Duration::from_secs(24 * 60 * 60);
 
 /// What became of the notice on each of the workspace's channels.
 pub async fn notices(
-    api: &Api,
+    service: &Service,
     texts: &Texts,
     workspace: &WorkspaceId,
     endpoint: &Endpoint,
@@ -24,9 +24,9 @@ pub async fn notices(
     let Some(disabled) = endpoint.disabled.filter(|disabled| disabled.reason != DisableReason::Unverified) else {
         return Ok(Vec::new());
     };
-    let is_recent = api.now_ms().saturating_sub(disabled.at_ms) < millis(WAITING_MAX);
+    let is_recent = service.now_ms().saturating_sub(disabled.at_ms) < millis(WAITING_MAX);
     let mut notices = Vec::new();
-    for (channel, status) in api.disabling_notices(workspace, endpoint).await? {
+    for (channel, status) in service.disabling_notices(workspace, endpoint).await? {
         if status.is_some() || is_recent {
             notices.push((texts.attention.notice)(channel, status));
         }

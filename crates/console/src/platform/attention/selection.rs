@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use recadero_api::Api;
+use recadero_api::Service;
 use recadero_api::page::Params;
 use recadero_core::decide::attempt::FailureReason;
 use recadero_core::decide::ids::WorkspaceId;
@@ -88,7 +88,7 @@ impl Selection {
     /// The webhooks by the cause of their last failure.
     pub fn count_causes(
         &self,
-        api: &Api,
+        service: &Service,
         texts: &Texts,
         path: &str,
         endpoints: &[&(WorkspaceId, Endpoint)],
@@ -97,7 +97,7 @@ impl Selection {
         let timeouts_differ = endpoints.iter().any(|(_, endpoint)| endpoint.config.timeout_seconds.is_some());
         let label = |cause: FailureCause| match cause.reason {
             FailureReason::Timeout if timeouts_differ => texts.endpoint_form.timeout.to_owned(),
-            _ => result::failure(texts, cause, api.policy.timeout),
+            _ => result::failure(texts, cause, service.policy.timeout),
         };
         let causes = causes.map(|cause| (cause_param(cause), label(cause)));
         self.count(texts.attention.others, path, Criterion::Cause, causes)

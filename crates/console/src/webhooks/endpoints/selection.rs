@@ -2,7 +2,7 @@
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::page::Params;
-use recadero_api::{Api, Problem};
+use recadero_api::{Problem, Service};
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
@@ -79,7 +79,7 @@ impl Position {
     }
 
     async fn find(
-        api: &Api,
+        service: &Service,
         workspace: &WorkspaceId,
         endpoint: &Endpoint,
         sort: Sort<Column>,
@@ -91,15 +91,15 @@ impl Position {
             Column::Created => value = endpoint.config.created_ms,
             Column::Name => name = WebhookName::of(&endpoint.config).text().to_lowercase(),
             Column::Status => {
-                let state = State::find(api, workspace, endpoint).await?;
+                let state = State::find(service, workspace, endpoint).await?;
                 value = BY_URGENCY.iter().position(|other| *other == state).unwrap_or_default() as u64;
             }
             Column::Delivered => {
-                let share = chart::delivered_permille(&api.hours(workspace, &endpoint.id).await?);
+                let share = chart::delivered_permille(&service.hours(workspace, &endpoint.id).await?);
                 value = share.map_or(unknown, |share| share + 1);
             }
             Column::ResponseTime => {
-                let bucket = chart::percentile_bucket(&api.hours(workspace, &endpoint.id).await?, 95);
+                let bucket = chart::percentile_bucket(&service.hours(workspace, &endpoint.id).await?, 95);
                 value = bucket.map_or(unknown, |bucket| bucket as u64 + 1);
             }
             Column::Queued => value = endpoint.backlog_events,
@@ -158,7 +158,7 @@ impl Selection {
     /// number is limited.
     pub async fn read(
         &self,
-        api: &Api,
+        service: &Service,
         workspace: &WorkspaceId,
         seek: &Seek<Position>,
         limit: usize,
@@ -167,19 +167,19 @@ impl Selection {
         let sort = self.sort;
         let with_position = async |endpoint: Endpoint| {
             let is_selected = match self.state {
-                Some(state) => State::find(api, workspace, &endpoint).await? == state,
+                Some(state) => State::find(service, workspace, &endpoint).await? == state,
                 None => true,
             };
-            let position = Position::find(api, workspace, &endpoint, sort).await?;
+            let position = Position::find(service, workspace, &endpoint, sort).await?;
             Ok::<_, Problem>(is_selected.then_some((position, endpoint)))
         };
         let is_plain = !self.has_filter() && sort == Column::DEFAULT;
         let endpoints = match is_plain {
             true => {
                 let seek = seek.as_ref().try_map(|position| Some((position.value, position.id.clone())));
-                api.endpoints_at(workspace, &seek.unwrap_or(Seek::First), limit).await?
+                service.endpoints_at(workspace, &seek.unwrap_or(Seek::First), limit).await?
             }
-            false => api.endpoints(workspace).await?,
+            false => service.endpoints(workspace).await?,
         };
         let endpoints = endpoints.into_iter().filter(|endpoint| self.matches_text(endpoint));
         let selected: Vec<_> =
