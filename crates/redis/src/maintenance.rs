@@ -238,7 +238,15 @@ impl RedisStore {
             self.run_begin(partition, true).await?;
         }
         self.clock_watch().record(partition, reading);
-        step.has_shortened_waits = number(late_notices)? > 0;
+        let mut shortened = number(late_notices)?;
+        step.has_shortened_waits = shortened > 0;
+        for _ in 1..MAINTAIN_STEPS_MAX {
+            if shortened < EVENTS_PER_STEP as u64 {
+                break;
+            }
+            let [_, _, _, _, late_notices] = array_of(self.run_begin(partition, false).await?)?;
+            shortened = number(late_notices)?;
+        }
         step.ids_bytes = number(ids_bytes)?;
         for path in array(releasing)? {
             let (workspace, endpoint) = split_path(&string(path)?)?;

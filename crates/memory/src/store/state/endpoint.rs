@@ -227,7 +227,11 @@ impl EndpointState {
         let mut dropped = NumberedEvents::new();
         for lane in self.lanes.values_mut() {
             let can_drop_current = can_drop_current(lane);
-            if let Some(current) = lane.current.take_if(|current| can_drop_current && must_drop(&current.event)) {
+            // After the clock has stepped back, a later event can look older. It does not overtake one that could be dropped.
+            if lane.current.as_ref().is_some_and(|current| can_drop_current && !must_drop(&current.event)) {
+                continue;
+            }
+            if let Some(current) = lane.current.take_if(|_| can_drop_current) {
                 dropped.insert(current.seq, current.event);
                 lane.lease = None;
             }
