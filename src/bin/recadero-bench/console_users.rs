@@ -76,6 +76,14 @@ impl Readers {
         }
         Ok(self.pages.load(Ordering::Relaxed))
     }
+
+    /// Waits until more pages are loaded. Deliveries come first, so on a busy machine a short run can end before any page.
+    pub async fn wait_for_more_than(&mut self, pages: u64) -> anyhow::Result<()> {
+        while self.pages()? <= pages {
+            tokio::time::sleep(REFRESH_INTERVAL / 100).await;
+        }
+        Ok(())
+    }
 }
 
 async fn refresh(address: SocketAddr, path: &str, cookie: &str, pages: &AtomicU64) -> anyhow::Result<()> {

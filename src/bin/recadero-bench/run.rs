@@ -164,6 +164,11 @@ impl Measurement<'_> {
             publisher.publish_at_rate(schedule, events, &self.clock).await?;
             publisher.finish().await?;
             self.wait_for(&tally, self.run.plan.deliveries(events)?).await?;
+            if let Some((readers, pages)) = self.readers.as_mut().zip(from.pages) {
+                tokio::time::timeout(IDLE_MAX, readers.wait_for_more_than(pages))
+                    .await
+                    .context("the console loads no page")??;
+            }
             from
         };
         tokio::time::sleep(self.run.load.receiver_delay + SETTLE_TIME).await;
