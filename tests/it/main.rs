@@ -60,5 +60,6 @@ mod ssrf;
 mod store;
 mod subscriptions;
 mod tenant_attacks;
+mod timeouts;
 mod traces;
 mod virtual_time;

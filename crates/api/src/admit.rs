@@ -26,8 +26,11 @@ use crate::{Caller, Code, Problem, ProblemReason, Service, auth, body};
 
 mod share;
 
-/// The maximum time that a request may take, including the arrival of its body.
+/// The maximum time that a request may take, including the arrival of its body, unless attempts may take long.
 pub const REQUEST_TIME_MAX: Duration = Duration::from_secs(20);
+
+/// The time that a request has besides the wait for a receiver, such as that of a test event.
+const TIME_BESIDE_ATTEMPT: Duration = Duration::from_secs(15);
 
 /// The maximum time that the body of a client without a token or session may take to arrive.
 const ANONYMOUS_BODY_TIME_MAX: Duration = Duration::from_secs(5);
@@ -43,6 +46,7 @@ const CONCURRENT_REQUESTS_MAX: usize = 4;
 /// The limits that requests are admitted by.
 pub struct Admission {
     event_bytes_max: usize,
+    request_time_max: Duration,
     /// Request bodies that are being received.
     uploads: Shares,
     /// The memory for request bodies, in bytes.
@@ -56,9 +60,10 @@ pub struct Admission {
 }
 
 impl Admission {
-    pub fn new(event_bytes_max: usize) -> Arc<Self> {
+    pub fn new(event_bytes_max: usize, longest_timeout: Duration) -> Arc<Self> {
         Arc::new(Self {
             event_bytes_max,
+            request_time_max: REQUEST_TIME_MAX.max(longest_timeout + TIME_BESIDE_ATTEMPT),
             uploads: share::UPLOADS.shares(1),
             // Room for two of the largest events: a buffer grows by doubling its size.
             body_bytes: share::BODY_BYTES.shares(2 * event_bytes_max),
@@ -81,7 +86,7 @@ impl Admission {
     /// otherwise.
     async fn admit(&self, client: Client, mut request: Request, next: Next) -> Response {
         DefaultBodyLimit::max(body::BODY_BYTES_MAX).apply(&mut request);
-        let result = tokio::time::timeout(REQUEST_TIME_MAX, self.process(client, request, next)).await;
+        let result = tokio::time::timeout(self.request_time_max, self.process(client, request, next)).await;
         let mut response = result.unwrap_or_else(|_| Err(timed_out())).unwrap_or_else(Problem::into_response);
         response.headers_mut().entry(header::CACHE_CONTROL).or_insert(HeaderValue::from_static("no-store"));
         response

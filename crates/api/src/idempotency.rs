@@ -12,6 +12,7 @@ use std::time::Duration;
 use axum::extract::FromRequestParts;
 use axum::http::HeaderName;
 use axum::http::request::Parts;
+use recadero_core::clock::millis;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::store::ephemeral::EphemeralKey;
 
@@ -108,7 +109,9 @@ impl Service {
         }
         let id = EndpointId::trusted(id);
         let begun_ms: u64 = begun_ms.parse().unwrap_or(0);
-        if begun_ms + CREATION_MS_MAX <= now_ms && self.store.endpoint(workspace, &id).await?.is_none() {
+        // The check of the URL is part of the creation.
+        let creation_ms_max = CREATION_MS_MAX.max(2 * millis(self.policy.longest_timeout()));
+        if begun_ms + creation_ms_max <= now_ms && self.store.endpoint(workspace, &id).await?.is_none() {
             return Err(refused("created an endpoint that has been deleted since; use a new key"));
         }
         Ok(ClaimedId { id, key: Some(name) })

@@ -118,7 +118,7 @@ impl Service {
 
     /// Sends a request outside the lanes. The endpoint is prepared for that request only.
     pub(crate) fn unprepared_endpoints(&self) -> PreparedEndpoints {
-        PreparedEndpoints::new(self.sender.clone()).with_signature(self.policy.signature.clone())
+        PreparedEndpoints::new(self.sender.clone()).with_policy(&self.policy)
     }
 
     /// Returns the number of the row, if the log has it. The event was sent, so its result is shown even if the store fails.

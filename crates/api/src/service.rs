@@ -74,7 +74,7 @@ impl Service {
     pub fn new(api: &Api) -> Self {
         let api = api.clone();
         Self {
-            policy: api.policy,
+            policy: api.policy.clone(),
             event_types: api.event_types,
             guard: api.guard,
             public_url: api.public_url,
@@ -91,7 +91,7 @@ impl Service {
             tokens: api.tokens,
             telemetry: api.telemetry,
             limiters: Limiters {
-                admission: Admission::new(api.event_bytes_max),
+                admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),
                 published: PublishLimiter::default(),
                 switches: RateLimiter::new(SWITCHES),

@@ -69,7 +69,7 @@ fn code(response: &Response) -> Option<Code> {
 
 #[tokio::test(start_paused = true)]
 async fn a_client_at_its_limit_of_requests_is_refused_and_others_are_served() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     for (client, other, share) in [(address(1), address(2), 8), (workspace("a"), workspace("b"), 56)] {
         let hanging = in_progress(&admission, &client, "/console/hang", Body::empty, share).await;
         let refused = send(&admission, &client, "/console/echo", Body::empty()).await;
@@ -96,7 +96,7 @@ async fn a_client_at_its_limit_of_requests_is_refused_and_others_are_served() {
 
 #[tokio::test(start_paused = true)]
 async fn clients_without_a_token_leave_permits_to_those_with_one() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     let mut hanging = Vec::new();
     for last in 0..4 {
         hanging.extend(in_progress(&admission, &address(last), "/console/hang", Body::empty, 8).await);
@@ -109,7 +109,7 @@ async fn clients_without_a_token_leave_permits_to_those_with_one() {
 
 #[tokio::test(start_paused = true)]
 async fn a_body_that_does_not_arrive_takes_no_permit_and_times_out() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     for (client, limit, uploads) in [(address(1), ANONYMOUS_BODY_TIME_MAX, 16), (workspace("a"), REQUEST_TIME_MAX, 64)]
     {
         let begun = tokio::time::Instant::now();
@@ -132,7 +132,7 @@ async fn a_body_that_does_not_arrive_takes_no_permit_and_times_out() {
 
 #[tokio::test(start_paused = true)]
 async fn the_memory_for_request_bodies_is_limited_for_each_client() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     // The body never ends.
     let unfinished = || {
         let begun = stream::iter([Ok::<_, std::io::Error>(Bytes::from(vec![b'x'; 128 << 10]))]);
@@ -151,7 +151,7 @@ async fn the_memory_for_request_bodies_is_limited_for_each_client() {
 
 #[tokio::test(start_paused = true)]
 async fn the_memory_for_unread_responses_is_limited_for_each_client() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     let mut unread = Vec::new();
     let long = || Body::from(vec![b'x'; 512 << 10]);
     for _ in 0..16 {
@@ -168,7 +168,7 @@ async fn the_memory_for_unread_responses_is_limited_for_each_client() {
 
 #[tokio::test]
 async fn the_handler_refuses_a_body_that_is_too_large_or_incomplete() {
-    let admission = Admission::new(EVENT_BYTES_MAX);
+    let admission = Admission::new(EVENT_BYTES_MAX, Duration::ZERO);
     let large = send(&admission, &workspace("a"), "/v1/echo", Body::from(vec![b'x'; body::BODY_BYTES_MAX + 1])).await;
     assert_eq!(large.status(), StatusCode::PAYLOAD_TOO_LARGE);
     let broken = Body::from_stream(stream::iter([Ok("x"), Err(std::io::Error::other("broken connection"))]));

@@ -67,7 +67,7 @@ impl Service {
         }
         if backlog == Backlog::All {
             let Restored { events: count, gone } =
-                restore(&*self.store, workspace, endpoint, self.policy.timeout).await?;
+                restore(&*self.store, workspace, endpoint, self.policy.longest_timeout()).await?;
             let left = self.endpoint(workspace, endpoint).await?.dropped.events;
             self.telemetry.emit(&TelemetryEvent::Restored { workspace, endpoint, count, left, gone });
             enabled = Enabled { restored: count, left, gone, ..enabled };
@@ -120,7 +120,7 @@ impl Service {
             removed += count;
             self.telemetry.emit(&TelemetryEvent::HandedOver { workspace, endpoint, count });
         };
-        if try_hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.timeout, count).await? {
+        if try_hand_over(&*self.store, workspace, endpoint, last_seq, self.policy.longest_timeout(), count).await? {
             self.telemetry.emit(&TelemetryEvent::Enabled { workspace, endpoint, reason: EnableReason::Manual });
         } else if removed == 0 {
             // It may also have been deleted.
