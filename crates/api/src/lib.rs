@@ -152,7 +152,7 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
         .routes(routes!(endpoints::public_key::get))
         .routes(routes!(endpoints::matching::try_condition))
         .routes(routes!(sample::send))
-        .routes(routes!(verify::verify))
+        .routes(routes!(verify::check_signatures))
         .routes(routes!(stats::list))
         .routes(routes!(attempts::list))
         .routes(routes!(sequence::list))

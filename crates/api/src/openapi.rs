@@ -15,7 +15,7 @@ use utoipa::openapi::path::{Operation, ParameterIn};
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
 
-use crate::{Code, Service, documented_routes, schemas};
+use crate::{Code, documented_routes, schemas};
 
 mod webhooks;
 
@@ -154,7 +154,7 @@ fn complete(operation: &mut Operation, optional: &BTreeSet<String>) {
 }
 
 /// Serves the document, and a page that shows it.
-pub fn pages(installation: &Installation<'_>, explorer: Router<Arc<Service>>) -> Router<Arc<Service>> {
+pub fn pages<S: Clone + Send + Sync + 'static>(installation: &Installation<'_>, explorer: Router<S>) -> Router<S> {
     let document = Arc::new(document_of(installation));
     let pages = explorer.route(DOCUMENT, get(async move || Json(document)));
     pages.layer(axum::middleware::map_response(async |mut response: Response| {

@@ -25,6 +25,7 @@ use utoipa::openapi::{RefOr, Schema};
 use utoipa::{PartialSchema, ToSchema};
 
 use crate::body::Body;
+use crate::library::Api;
 use crate::path::EndpointPath;
 use crate::{Code, Problem, Service, schemas, time};
 
@@ -117,7 +118,7 @@ impl From<&Verdict> for SignatureVerdict {
     request_body = ReceivedRequest,
     responses((status = 200, body = SignatureCheck)),
 )]
-pub async fn verify(
+pub(crate) async fn check_signatures(
     State(service): State<Arc<Service>>,
     at: EndpointPath,
     Body(request): Body<ReceivedRequest>,
@@ -139,6 +140,15 @@ pub async fn verify(
     let received_ms = received_ms.unwrap_or_else(|| service.now_ms());
     let diagnosis = service.diagnose_signatures(&at.workspace, &at.endpoint, headers, body, received_ms).await?;
     Ok(Json((&diagnosis).into()))
+}
+
+/// The handler of `verify_signatures`, for a router whose state is an [`Api`].
+pub async fn verify(
+    State(api): State<Arc<Api>>,
+    at: EndpointPath,
+    request: Body<ReceivedRequest>,
+) -> Result<Json<SignatureCheck>, Problem> {
+    check_signatures(State(Arc::new(Service::new(&api))), at, request).await
 }
 
 /// The headers that matter for signatures, of names and values that a person may have copied from anywhere.

@@ -1,0 +1,69 @@
+//! Programs that are written against the library of a release still compile.
+//!
+//! Each release has a file that uses every documented item under `recadero::`, with its signature, fields, variants and
+//! traits. `record_library.py` writes it. The compiler is the test, and none of that code runs. After an error in it,
+//! restore the item, or re-export it at its path. Added items, fields, variants and methods pass.
+//!
+//! Rejected: comparing the JSON of rustdoc in every run. It is unstable, and takes minutes to build.
+
+/// A value of any type.
+fn any<T>() -> T {
+    unreachable!("this code is only compiled")
+}
+
+/// The function takes these arguments and returns this type.
+macro_rules! call {
+    ($function:expr, ($($argument:ty),*) -> $result:ty) => {
+        let _: $result = $function($(any::<$argument>()),*);
+    };
+}
+
+/// Like `call`, for an asynchronous function.
+macro_rules! awaits {
+    ($function:expr, ($($argument:ty),*) -> $result:ty) => {
+        let _: $result = $function($(any::<$argument>()),*).await;
+    };
+}
+
+/// Like `call`, for a function that returns `impl Trait`.
+macro_rules! opaque {
+    ($function:expr, ($($argument:ty),*) -> $traits:ty) => {
+        let _: &$traits = &$function($(any::<$argument>()),*);
+    };
+}
+
+/// The struct has at least these public fields.
+macro_rules! fields {
+    ($struct:ty { $($name:tt: $type:ty),* }) => {
+        $(let _: $type = any::<$struct>().$name;)*
+    };
+}
+
+/// The variant has at least these fields.
+macro_rules! variant {
+    ($($path:ident)::+ { $($name:ident: $type:ty),* }) => {
+        if let $($path)::+ { $($name,)* .. } = &any() {
+            $(let _: $type = *$name;)*
+        }
+    };
+}
+
+/// The enum has at least these variants without fields.
+macro_rules! units {
+    ($enum:ty: $($name:ident)*) => {
+        $(let _: $enum = <$enum>::$name;)*
+    };
+}
+
+/// The type implements at least these traits.
+macro_rules! implements {
+    ($type:ty: $($traits:tt)*) => {{
+        fn check<Type: ?Sized + $($traits)*>() {}
+        check::<$type>();
+    }};
+}
+
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "generated, and never called")]
+#[path = "d4e8a08/library.rs"]
+mod d4e8a08;
