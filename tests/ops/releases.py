@@ -71,7 +71,7 @@ def digest(data):
 class Broker:
     """A RabbitMQ with an empty virtual host for each installation."""
 
-    VIRTUAL_HOSTS = 12
+    VIRTUAL_HOSTS = 16
 
     def __enter__(self):
         self.port, self.hosts = free_port(), iter(range(self.VIRTUAL_HOSTS))

@@ -56,6 +56,8 @@ FIRST = Dump("d1a6fd7/dump")
 FIRST_WITH_1024_PARTITIONS = Dump("d1a6fd7/dump-1024-partitions")
 SECOND = Dump("b1b2d17/dump")
 SECOND_ENCRYPTED = Dump("b1b2d17/dump-encrypted")
+THIRD = Dump("d4e8a08/dump")
+THIRD_ENCRYPTED = Dump("d4e8a08/dump-encrypted")
 
 
 def migrate(store, settings, *options):
@@ -268,6 +270,18 @@ class SecondReleaseEncryptedBeforeMigrate(Promises, unittest.TestCase):
 
 class SecondReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
     dump, store, migrations, migrates_meanwhile = SECOND, Cluster, [], True
+
+
+class ThirdReleaseBeforeMigrate(Promises, unittest.TestCase):
+    dump, migrations, final_format = THIRD, [], 4
+
+
+class ThirdReleaseAfterMigrate(Promises, unittest.TestCase):
+    dump = THIRD_ENCRYPTED
+
+
+class ThirdReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
+    dump, store, migrations, migrates_meanwhile, is_long = THIRD, Cluster, [], True, True
 
 
 class OnADump(unittest.TestCase):
