@@ -9,11 +9,11 @@ use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::policy::Policy;
-use recadero_core::failures::{Explanation, recent_failures};
+use recadero_core::failures::recent_failures;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::records::Attempt;
-use recadero_core::wording::Locale;
+use recadero_texts::{Explanation, Locale};
 use serde::Serialize;
 use utoipa::ToSchema;
 

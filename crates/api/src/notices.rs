@@ -14,7 +14,7 @@ use recadero_core::store::notice_status::{self, NoticeStatus};
 use recadero_core::store::notice_urls::NoticeUrl;
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::notice_post::{NoticePost, PostFailure};
-use recadero_core::wording::Locale;
+use recadero_texts::Locale;
 use serde::{Deserialize, Serialize};
 use url::Url;
 use utoipa::ToSchema;

@@ -1,8 +1,5 @@
 //! The failed attempts of an endpoint and their causes, which e-mails and the console show.
 
-mod explanation;
-
-pub use self::explanation::Explanation;
 use crate::clock::millis;
 use crate::decide::attempt::{FailureReason, Outcome};
 use crate::decide::ids::{EndpointId, WorkspaceId};

@@ -8,7 +8,6 @@
 pub mod attempts;
 pub mod credentials;
 pub mod decide;
-mod event_texts;
 pub mod events;
 pub mod failures;
 pub mod flow;
@@ -27,7 +26,6 @@ pub mod settings;
 pub mod store;
 pub mod testing;
 pub mod webhook;
-pub mod wording;
 
 pub use crate::events::message;
 pub use crate::flow::{backoff, batching, keyed_permits, rate_limiter};

@@ -1,5 +1,6 @@
 //! All groups of texts, and the choice of a language.
 
+use recadero_core::attempts::remark::Remark;
 use recadero_core::store::records::Endpoint;
 
 use crate::console::audit::Audit;
@@ -20,6 +21,8 @@ use crate::console::receiver::{Auth, Certificate, Signing};
 use crate::console::remarks;
 use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
+use crate::explanation::sentences::Explanations;
+use crate::locale::Wording;
 use crate::{Locale, Mail, Text};
 
 texts! {
@@ -28,8 +31,10 @@ texts! {
         /// The language's tag, for the attribute `lang`.
         language { en: "en", es: "es" }
         language_name { en: "English", es: "Español" }
-        /// The remarks that the log has on an attempt, in English.
-        remarks(text: &str) { en: text, es: remarks::remarks(text) }
+        /// The remarks that the log has on an attempt, and their English text.
+        remarks(_remarks: &[Remark], detail: &str) { en: detail, es: remarks::spanish(_remarks, detail) }
+        wording: Wording,
+        explanations: Explanations,
         problems: Problems,
         mistakes: Mistakes,
         actions: Actions,

@@ -37,13 +37,15 @@ mod declare;
 
 mod catalogue;
 mod console;
+mod explanation;
+mod locale;
 mod mail;
 mod problem_reason;
 mod words;
 
-pub use recadero_core::wording::Locale;
-
 pub use self::catalogue::{Spanish, Texts};
+pub use self::explanation::Explanation;
+pub use self::locale::Locale;
 pub use self::mail::{Mail, Occasion};
 pub use self::problem_reason::ProblemReason;
 use self::words::{count, plan_names};

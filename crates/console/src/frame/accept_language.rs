@@ -1,6 +1,6 @@
 //! The language that a browser prefers.
 
-use recadero_core::wording::Locale;
+use recadero_texts::Locale;
 
 /// Selects a language by the header `Accept-Language` (RFC 9110): English unless the browser prefers Spanish.
 pub fn preferred_locale(accept_language: &str) -> Locale {

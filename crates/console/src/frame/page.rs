@@ -10,7 +10,7 @@ use recadero_api::console_session::Session;
 use recadero_api::{Caller, Problem, Service, WorkspaceState};
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::text::{escape_invisible, is_invisible};
-use recadero_core::wording::Locale;
+use recadero_texts::Locale;
 
 use super::assets;
 use super::flash::{self, Flash};

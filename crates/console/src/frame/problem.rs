@@ -1,7 +1,7 @@
 //! Problems in a person's language.
 
 use recadero_api::{Code, Problem, ProblemReason};
-use recadero_core::wording::Locale;
+use recadero_texts::Locale;
 
 use crate::texts::{Texts, sentence_case};
 

@@ -12,7 +12,7 @@ use recadero_api::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Caller, ConsoleOptions, Problem, Service};
 use recadero_core::decide::input::typed;
-use recadero_core::wording::Locale;
+use recadero_texts::Locale;
 use url::Url;
 
 use super::accept_language::preferred_locale;

@@ -8,9 +8,10 @@ use recadero_core::decide::audit::{AuditAction, AuditEntry};
 use recadero_core::decide::ids::{EventId, WorkspaceId};
 use recadero_core::decide::notice::DisableReason;
 use recadero_core::decide::policy::QuotaScope;
-use recadero_core::failures::{Explanation, count_causes};
+use recadero_core::failures::count_causes;
 use recadero_core::store::records::{Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
+use recadero_texts::Explanation;
 
 use super::failures_by_webhook;
 use super::state::State;
@@ -198,7 +199,7 @@ impl Failure {
     fn of_last_attempt(service: &Service, page: &Page, endpoint_path: &str, endpoint: &Endpoint) -> Option<Self> {
         let last = endpoint.last_attempt.as_ref()?;
         let (row, has_response) = (&last.row, last.row.status.is_some());
-        let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.detail) };
+        let text = if has_response { row.excerpt.clone() } else { (page.texts.remarks)(&row.remarks, &row.detail) };
         Some(Self {
             explanation: Explanation::of_row(page.context.locale, row, &endpoint.config.policy_under(&service.policy))?,
             label: result::label(page.texts, row, endpoint.config.timeout_under(&service.policy)),

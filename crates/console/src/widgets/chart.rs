@@ -268,7 +268,7 @@ pub fn percentile_bucket(hours: &[HourStats], percent: u64) -> Option<usize> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use recadero_core::wording::Locale;
+    use recadero_texts::Locale;
 
     #[test]
     fn the_rate_is_rounded_down_and_100_means_all() {

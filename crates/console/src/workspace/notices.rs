@@ -99,7 +99,9 @@ async fn remove(page: Page, at: NoticePath, State(service): State<Arc<Service>>)
 async fn test(page: Page, at: NoticePath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
     let flash = match service.send_test_notice(&at.workspace, at.channel).await? {
         Ok(_) => Flash::success(page.texts.notices.test_sent),
-        Err(failure) => Flash::failure((page.texts.notices.test_failed)(&(page.texts.remarks)(&failure.detail))),
+        Err(failure) => {
+            Flash::failure((page.texts.notices.test_failed)(&(page.texts.remarks)(&failure.remarks, &failure.detail)))
+        }
     };
     Ok(flash.redirect(&page, &notices_path(&at.workspace)))
 }

@@ -11,6 +11,7 @@
 //! The catalogue is built once at the start, and passed to whatever needs it.
 
 mod known;
+mod names;
 mod plans;
 mod schema;
 
@@ -22,7 +23,6 @@ pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
 pub use self::plans::PlansByType;
 pub use self::schema::relocate_references;
 use super::event::{RejectReason, Rejection};
-use crate::event_texts::{self, ENGLISH, SPANISH};
 use crate::ids::{EventId, EventType};
 
 /// What is known about an event type.
@@ -80,12 +80,12 @@ impl Description {
 
 impl From<&KnownEventType> for Description {
     fn from(known: &KnownEventType) -> Self {
-        let [en, es] = [ENGLISH, SPANISH].map(|catalogue| event_texts::find(catalogue, known.event_type));
-        let translations = |en: &str, es: &str| Translations { en: en.to_owned(), es: es.to_owned() };
+        let texts = names::find(known.event_type);
+        let translations = |[en, es]: [&str; 2]| Translations { en: en.to_owned(), es: es.to_owned() };
         Self {
             event_type: EventType::trusted(known.event_type),
-            names: translations(en.name, es.name),
-            uses: translations(en.uses, es.uses),
+            names: translations(texts.name),
+            uses: translations(texts.uses),
             sample: known.sample.to_owned(),
             schema: None,
             deprecated: false,

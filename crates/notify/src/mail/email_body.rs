@@ -9,8 +9,9 @@ use askama::Template;
 use recadero_core::decide::notice::Notice;
 use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::decide::text::{escape_invisible, one_line};
-use recadero_core::failures::{Explanation, FailureCause};
+use recadero_core::failures::FailureCause;
 use recadero_core::store::records::Endpoint;
+use recadero_texts::Explanation;
 use recadero_texts::{Locale, Mail, Occasion, Texts, fill};
 use url::Url;
 

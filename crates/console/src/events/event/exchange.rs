@@ -3,10 +3,10 @@
 use recadero_api::Service;
 use recadero_api::events::visible_headers;
 use recadero_core::decide::text::is_invisible;
-use recadero_core::failures::Explanation;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use recadero_core::webhook::reconstructed_headers;
+use recadero_texts::Explanation;
 
 use super::batch::BatchDetails;
 use crate::events::attempt_summary::AttemptSummary;
@@ -94,7 +94,7 @@ impl AttemptDetails {
             summary,
             is_open,
             explanation: Explanation::of_row(page.context.locale, &row, &endpoint.config.policy_under(&service.policy)),
-            error: body::format_text(&(texts.remarks)(&row.detail)).text,
+            error: body::format_text(&(texts.remarks)(&row.remarks, &row.detail)).text,
             curl: sent_body.map(|body| curl(&url, &headers, &body)),
             batch,
             shares_request: row.shares_request(),

@@ -29,7 +29,7 @@ macro_rules! known {
     };
 }
 
-/// The platform's event types. Each has a sample in `events/`, and texts in `event_texts`.
+/// The platform's event types. Each has a sample in `events/`, and texts in `names.rs`.
 pub const KNOWN_EVENT_TYPES: &[KnownEventType] = &[
     known!("conversation.closed"),
     known!("contact.created"),
@@ -53,7 +53,7 @@ pub(super) fn sample_with_id(sample: &str, id: &EventId) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::event_texts::{ENGLISH, SPANISH};
+    use crate::events::event_types::names::NAMES;
     use crate::ids::EventType;
 
     #[test]
@@ -69,9 +69,7 @@ mod tests {
     #[test]
     fn each_language_has_texts_for_exactly_the_known_types() {
         let known: Vec<_> = KNOWN_EVENT_TYPES.iter().map(|known| known.event_type).collect();
-        for catalogue in [ENGLISH, SPANISH] {
-            assert_eq!(catalogue.iter().map(|texts| texts.event_type).collect::<Vec<_>>(), known);
-        }
+        assert_eq!(NAMES.iter().map(|texts| texts.event_type).collect::<Vec<_>>(), known);
     }
 
     #[test]
