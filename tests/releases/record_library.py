@@ -189,7 +189,8 @@ class Writer:
         names = [p["name"] for p in parameters if "lifetime" in p["kind"]] + list(types)
         names += [f"I{number}: {bounds}" for number, bounds in enumerate(self.anonymous, 1)]
         clauses = [f"{name}: {self.bounds(bounds)}" for name, bounds in types.items() if bounds]
-        predicates = [p["bound_predicate"] for one in generics for p in one["where_predicates"] if "bound_predicate" in p]
+        conditions = [p for one in generics for p in one["where_predicates"]]
+        predicates = [p["bound_predicate"] for p in conditions if "bound_predicate" in p]
         clauses += [f"{self.type(p['type'])}: {self.bounds(p['bounds'])}" for p in predicates]
         where = f" where {', '.join(clauses)}" if clauses else ""
         return f"{{ async fn f{enclosed(names)}(){where} {{ {check} }} }}"
