@@ -11,7 +11,7 @@
 //!
 //! - A cookie without a record, because a copy of it would outlive the sign-out.
 //! - A new record for each sign-in, because anyone with a token could fill the store. Instead, each workspace has
-//!   [`SESSIONS_MAX`] slots for records.
+//!   `SESSIONS_MAX` slots for records.
 
 use std::time::Duration;
 

@@ -139,7 +139,7 @@ impl Message {
         self.body.len() + self.properties.memory_bytes()
     }
 
-    /// The fields that [`event`](crate::events::event) checks.
+    /// The fields that [`event`] checks.
     pub fn as_published(&self) -> PublishedMessage<'_> {
         PublishedMessage {
             routing_key: &self.routing_key,
