@@ -118,7 +118,7 @@ impl TopologyKeeper {
             } else if self.declare {
                 match state.bound.insert(exchange.clone(), true) {
                     None => tracing::info!(exchange, "source bound"),
-                    Some(false) => _ = state.restored.insert(format!("the bindings of the exchange {exchange}")),
+                    Some(false) => _ = state.restored.insert(bindings_of(&exchange)),
                     Some(true) => {}
                 }
             }
@@ -137,15 +137,16 @@ impl TopologyKeeper {
     async fn restore(&self, channel: &mut ReusedChannel<'_>, state: &mut State) -> Result<(), BrokerError> {
         self.find_lost(channel, state).await?;
         let [_, canary_binding] = self.topology.canary();
-        let mut bindings = self.topology.entities();
-        bindings.retain(Entity::is_binding);
-        bindings.extend(state.has_seen_canary.then_some(canary_binding));
-        for binding in bindings {
+        let bindings = self.topology.entities().into_iter().filter(Entity::is_binding);
+        let mut bindings = Vec::from_iter(bindings.map(|binding| (binding.to_string(), binding)));
+        // The canary stands for all bindings of the exchange, also if it was lost after `find_lost` had seen it.
+        bindings.extend(state.has_seen_canary.then(|| (bindings_of(&self.topology.exchange), canary_binding)));
+        for (name, binding) in bindings {
             if !state.lost.is_empty() {
                 break;
             }
             match channel.declare(&binding, false).await {
-                Err(error) if error.is(Refusal::NotFound) => _ = state.lost.insert(binding.to_string()),
+                Err(error) if error.is(Refusal::NotFound) => _ = state.lost.insert(name),
                 result => result?,
             }
         }
@@ -170,7 +171,6 @@ impl TopologyKeeper {
         let [canary, _] = self.topology.canary();
         let mut entities = self.topology.entities();
         entities.retain(|entity| !entity.is_binding());
-        let bindings_of = |exchange: &str| format!("the bindings of the exchange {exchange}");
         for (entity, is_canary) in
             entities.iter().map(|entity| (entity, false)).chain([(&canary, true)]).collect::<Vec<_>>()
         {
@@ -197,6 +197,10 @@ impl TopologyKeeper {
     fn unroutable(&self) -> std::sync::MutexGuard<'_, BTreeSet<String>> {
         self.unroutable.lock().unwrap_or_else(std::sync::PoisonError::into_inner)
     }
+}
+
+fn bindings_of(exchange: &str) -> String {
+    format!("the bindings of the exchange {exchange}")
 }
 
 /// One channel for all declarations of a check. It is replaced after a refusal, because RabbitMQ closes it.
