@@ -113,6 +113,8 @@ class Promises:
     migrations = [[]]
     migrates_meanwhile = False
     final_format = NEWEST_FORMAT
+    # The seconds between the dump and the upgrade.
+    pause = 0
     # The differences that the upgrade guide names, as patterns.
     known_differences = [OWN_VERSION]
 
@@ -121,6 +123,8 @@ class Promises:
         settings = cls.dump.settings | cls.settings
         cls.broker.wait()
         with cls.dump.loaded(cls.store) as store, Installation(BINARY, store, cls.broker, settings) as site:
+            if cls.pause:
+                store.clock.advance(cls.pause)
             for options in cls.migrations:
                 migrate(store, settings, *options)
             seen = observe(site, cls.dump.facts, lambda: cls.migrates_meanwhile and migrate(store, settings))
@@ -277,7 +281,8 @@ class ThirdReleaseBeforeMigrate(Promises, unittest.TestCase):
 
 
 class ThirdReleaseAfterMigrate(Promises, unittest.TestCase):
-    dump = THIRD_ENCRYPTED
+    # A process that was killed counts as running for ten seconds.
+    dump, pause = THIRD_ENCRYPTED, 10
 
 
 class ThirdReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
