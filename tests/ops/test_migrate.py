@@ -113,8 +113,6 @@ class Promises:
     migrations = [[]]
     migrates_meanwhile = False
     final_format = NEWEST_FORMAT
-    # The seconds between the dump and the upgrade.
-    pause = 0
     # The differences that the upgrade guide names, as patterns.
     known_differences = [OWN_VERSION]
 
@@ -123,8 +121,6 @@ class Promises:
         settings = cls.dump.settings | cls.settings
         cls.broker.wait()
         with cls.dump.loaded(cls.store) as store, Installation(BINARY, store, cls.broker, settings) as site:
-            if cls.pause:
-                store.clock.advance(cls.pause)
             for options in cls.migrations:
                 migrate(store, settings, *options)
             seen = observe(site, cls.dump.facts, lambda: cls.migrates_meanwhile and migrate(store, settings))
@@ -281,8 +277,9 @@ class ThirdReleaseBeforeMigrate(Promises, unittest.TestCase):
 
 
 class ThirdReleaseAfterMigrate(Promises, unittest.TestCase):
-    # A process that was killed counts as running for ten seconds.
-    dump, pause = THIRD_ENCRYPTED, 10
+    """The dump still lists a process that was killed."""
+
+    dump = THIRD_ENCRYPTED
 
 
 class ThirdReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):

@@ -22,7 +22,7 @@ use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;
 
-/// The pause between two looks at a deliverer that may have just stopped.
+/// The pause between two looks at a process that may have just stopped.
 const LOOK_EVERY: Duration = Duration::from_millis(200);
 /// The maximum number of processes in a message.
 const NAMED_MAX: usize = 5;
@@ -95,9 +95,25 @@ impl Migration {
                 _ => found.unseen.push(format!("{} refuses CLIENT LIST, so only deliverers show", primary.address)),
             }
         }
+        // One that has just stopped is still listed. It is alive if its heartbeat is renewed, or does not age.
+        let mut listed = self.old_heartbeats().await?;
+        let deadline = Instant::now() + Duration::from_millis(MEMBER_TIMEOUT_MS.max(PROCESS_TIMEOUT_MS)) + LOOK_EVERY;
+        while !listed.is_empty() && found.seen.is_empty() {
+            tokio::time::sleep(LOOK_EVERY).await;
+            let (is_late, live) = (Instant::now() >= deadline, self.old_heartbeats().await?);
+            listed.retain(|id, _| live.contains_key(id));
+            let alive = listed.iter().filter(|(id, heartbeat)| is_late || live[*id] != **heartbeat);
+            found.seen.extend(alive.map(|(_, (name, _))| name.clone()));
+        }
+        Ok(found)
+    }
+
+    /// The old processes with a recent heartbeat, by their ids: their names, and its time.
+    async fn old_heartbeats(&self) -> Result<BTreeMap<String, (String, u64)>> {
         // A deliverer registers before its heartbeat, so the members are read first.
         let mut deliverers = self.live_members().await?;
         let now_ms = self.time_at(&self.keys.meta()).await?;
+        let mut old = BTreeMap::new();
         for (field, stored) in self.fields(&self.keys.meta()).await?.0 {
             let stored = String::from_utf8_lossy(&stored);
             let Some(process) = ProcessText::parse(&stored).filter(|_| field.starts_with(PROCESS_PREFIX)) else {
@@ -105,19 +121,14 @@ impl Migration {
             };
             deliverers.remove(process.member);
             if process.newest_format < SCHEMA_VERSION && now_ms < process.seen_ms + PROCESS_TIMEOUT_MS {
-                found.seen.insert(format!("{} (version {})", process.name, process.version));
+                old.insert(field, (format!("{} (version {})", process.name, process.version), process.seen_ms));
             }
         }
-        // One that has just stopped is still listed. It is alive if its heartbeat is renewed, or does not age.
-        let deadline = Instant::now() + Duration::from_millis(MEMBER_TIMEOUT_MS) + LOOK_EVERY;
-        while !deliverers.is_empty() && found.seen.is_empty() {
-            tokio::time::sleep(LOOK_EVERY).await;
-            let (is_late, live) = (Instant::now() >= deadline, self.live_members().await?);
-            deliverers.retain(|name, _| live.contains_key(name));
-            let alive = deliverers.iter().filter(|(name, seen_ms)| is_late || live[*name] != **seen_ms);
-            found.seen.extend(alive.map(|(name, _)| format!("the deliverer {name}")));
+        for (name, seen_ms) in deliverers {
+            let heartbeat = (format!("the deliverer {name}"), seen_ms);
+            old.insert(name, heartbeat);
         }
-        Ok(found)
+        Ok(old)
     }
 
     /// The deliverers with a recent heartbeat, and its time.
