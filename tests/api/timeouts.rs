@@ -60,6 +60,9 @@ async fn a_timeout_is_from_1_up_to_the_maximum_of_the_operator(kind: StoreKind) 
             assert!(refused.problem().starts_with(expected), "{refused:?}");
         }
     }
+    // The body is checked before the version.
+    let refused = service.send_with("PATCH", &path, "If-Match: \"7\"\r\n", r#"{"timeout_seconds": 0}"#).await;
+    assert_eq!(refused.status, 422, "{refused:?}");
 }
 
 async fn a_timeout_above_a_lowered_maximum_does_not_block_other_changes(kind: StoreKind) {

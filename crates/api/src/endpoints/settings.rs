@@ -116,6 +116,12 @@ impl Settings {
         if let Some(rule) = on_exhausted {
             config.on_exhausted = *rule;
         }
+        if let Some(seconds) = timeout_seconds {
+            let seconds = seconds.map(|seconds| seconds.0);
+            // An endpoint may keep a timeout above the maximum, and an unknown one may have it already.
+            let stored = if target == Target::Unknown { seconds } else { config.timeout_seconds };
+            config.timeout_seconds = errors.check(check_timeout(service, seconds, stored));
+        }
         // An imported key turns the signatures on.
         if let (Some(is_on), None | Some(None)) = (ed25519, ed25519_key) {
             set_ed25519(config, *is_on, version);
@@ -123,10 +129,6 @@ impl Settings {
         if target != Target::Unknown {
             if let Some(rule) = success {
                 config.success = errors.check(check_success(service, *rule, config.success));
-            }
-            if let Some(seconds) = timeout_seconds {
-                let seconds = seconds.map(|seconds| seconds.0);
-                config.timeout_seconds = errors.check(check_timeout(service, seconds, config.timeout_seconds));
             }
             errors.check(receiver_auth::check_headers(config));
             errors.check(client_certificate::change(config, client_certificate.clone(), now_ms));
@@ -254,7 +256,7 @@ fn check_success(
 fn check_timeout(service: &Service, seconds: Option<u32>, current: Option<u32>) -> Result<Option<u32>, Problem> {
     let Some(new) = seconds else { return Ok(None) };
     let limit = u32::try_from(service.policy.longest_timeout().as_secs()).unwrap_or(u32::MAX);
-    if (1..=limit).contains(&new) || seconds == current {
+    if new > 0 && (new <= limit || seconds == current) {
         return Ok(seconds);
     }
     let (code, sentence) = if new == 0 {
