@@ -29,6 +29,11 @@ pub struct Recorded {
     pub excused: bool,
 }
 
+/// The two limits above include the default timeout. An attempt with a longer one may take that much longer to connect.
+fn extra_timeout_ms(lease: &Lease) -> u64 {
+    lease.timeout_ms.saturating_sub(super::TIMEOUT_MS)
+}
+
 impl Model {
     /// The copy of an event that is leased, and whether its endpoint wants it.
     pub fn leased_copy(&self, endpoint: &str, event: &str, resend: bool) -> (DeliveryKey, bool) {
@@ -75,9 +80,12 @@ impl Model {
         let (skew_ms, since_ms) = self.clock_skews.get(process).copied().unwrap_or((0, 0));
         let clock_ms = i64::try_from(START_UNIX_MS + self.now_ms).unwrap() + skew_ms;
         let age_ms = clock_ms - i64::try_from(timestamp * 1000).unwrap();
+        let unfinished = self.leases.iter().filter(|lease| lease.process == process && lease.ended.is_none());
+        let extra_ms = unfinished.map(extra_timeout_ms).max().unwrap_or(0);
+        let age_ms_max = TIMESTAMP_AGE_MS + i64::try_from(extra_ms).unwrap();
         // A request that was signed before the clock was moved may still arrive.
-        let is_clock_steady = since_ms == 0 || self.now_ms > since_ms + START_WITHIN_MS;
-        if is_clock_steady && !(0..=TIMESTAMP_AGE_MS).contains(&age_ms) {
+        let is_clock_steady = since_ms == 0 || self.now_ms > since_ms + START_WITHIN_MS + extra_ms;
+        if is_clock_steady && !(0..=age_ms_max).contains(&age_ms) {
             self.violation(Invariant::Timestamp, format!("webhook-timestamp is {age_ms} ms old"));
         }
     }
@@ -114,6 +122,7 @@ impl Model {
             self.violation(Invariant::Subscriptions, text);
         }
         let lease = &mut self.leases[number];
+        let start_within_ms = START_WITHIN_MS + extra_timeout_ms(lease);
         let is_repeated = lease.requested_ms.replace(now_ms).is_some();
         let (delay_ms, key, endpoint_id) = (now_ms - lease.granted_ms, lease.delivery.clone(), lease.endpoint.clone());
         let endpoint = self.endpoint(&endpoint_id);
@@ -123,7 +132,7 @@ impl Model {
         if is_repeated {
             self.violation(Invariant::Repeats, format!("{event} is sent to {url} twice under one lease"));
         }
-        if delay_ms > START_WITHIN_MS {
+        if delay_ms > start_within_ms {
             let text = format!("{event} is sent to {url} {delay_ms} ms after it was claimed");
             self.violation(Invariant::Attempts, text);
         }
