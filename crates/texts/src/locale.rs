@@ -6,7 +6,7 @@ use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::clock::{TimeUnit, in_whole_unit, rfc3339};
 use recadero_core::failures::FailureCause;
 
-use crate::{Text, Texts};
+use crate::{Text, Texts, count};
 
 /// The language of e-mails and of the console.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -51,10 +51,10 @@ texts! {
             en: format!("Notices about the webhooks of {name} will arrive here."),
             es: format!("Los avisos sobre los webhooks de {name} llegarán aquí."),
         }
-        event { en: "event", es: "evento" }
-        second { en: "second", es: "segundo" }
-        minute { en: "minute", es: "minuto" }
-        hour { en: "hour", es: "hora" }
+        events(n: u64) { en: count(n, "event", "events"), es: count(n, "evento", "eventos") }
+        seconds(n: u64) { en: count(n, "second", "seconds"), es: count(n, "segundo", "segundos") }
+        minutes(n: u64) { en: count(n, "minute", "minutes"), es: count(n, "minuto", "minutos") }
+        hours(n: u64) { en: count(n, "hour", "hours"), es: count(n, "hora", "horas") }
         date_and_time(date: &str, time: &str) {
             en: format!("{date} at {time} UTC"),
             es: format!("{date} a las {time} UTC"),
@@ -81,7 +81,7 @@ impl Locale {
 
     /// A number of events, such as "1 event" or "12 events".
     pub fn events(self, count: u64) -> String {
-        counted(count, self.wording().event)
+        (self.wording().events)(count)
     }
 
     /// A duration in the largest unit that gives a whole number.
@@ -89,9 +89,9 @@ impl Locale {
         let (count, unit) = in_whole_unit(time, TimeUnit::Hour);
         match unit {
             TimeUnit::Millisecond => format!("{count} ms"),
-            TimeUnit::Second => counted(count, self.wording().second),
-            TimeUnit::Minute => counted(count, self.wording().minute),
-            TimeUnit::Hour => counted(count, self.wording().hour),
+            TimeUnit::Second => (self.wording().seconds)(count),
+            TimeUnit::Minute => (self.wording().minutes)(count),
+            TimeUnit::Hour => (self.wording().hours)(count),
         }
     }
 
@@ -104,11 +104,6 @@ impl Locale {
     fn wording(self) -> &'static Wording {
         &Texts::of(self).wording
     }
-}
-
-/// A number with a noun whose plural ends in *s*.
-fn counted(count: u64, noun: Text) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }
 
 #[cfg(test)]
