@@ -29,7 +29,7 @@ pub struct Recorded {
     pub excused: bool,
 }
 
-/// The two limits above include the default timeout. An attempt with a longer one may take that much longer to connect.
+/// How much longer than the default the timeout is. The limits on the arrival and the timestamp of a request grow by it.
 fn extra_timeout_ms(lease: &Lease) -> u64 {
     lease.timeout_ms.saturating_sub(super::TIMEOUT_MS)
 }
