@@ -73,6 +73,8 @@ services:
       # The service `gateway` is in one of Docker's networks.
       RECADERO_TRUSTED_PROXIES: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
       RECADERO_SHUTDOWN_GRACE: 20s
+      RECADERO_ARCHIVE_URL: file:///var/lib/recadero/archive
+    volumes: ["archive:/var/lib/recadero/archive"]
     depends_on:
       rabbitmq: {condition: service_healthy}
       redis: {condition: service_healthy}
@@ -162,6 +164,7 @@ services:
       prometheus: {condition: service_healthy}
 
 volumes:
+  archive: {}
   rabbitmq: {}
   redis: {}
   prometheus: {}

@@ -42,6 +42,7 @@ COPY crates crates
 RUN --mount=type=cache,target=/usr/local/cargo/registry \
     --mount=type=cache,target=/build/target,sharing=locked \
     find src crates -type f -exec touch {} + \
+    && mkdir /archive \
     && CARGO_PROFILE_DIST_STRIP=symbols cargo auditable build --profile dist --locked --package recadero \
     && cp "target/$CARGO_BUILD_TARGET/dist/recadero" "target/$CARGO_BUILD_TARGET/dist/recadero-bench" /
 
@@ -59,6 +60,8 @@ LABEL org.opencontainers.image.title="Recadero" \
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/
 # `recadero bench` runs the second program.
 COPY --from=build /recadero /recadero-bench /usr/local/bin/
+# A volume that is mounted here gets the same owner.
+COPY --from=build --chown=10001:10001 /archive /var/lib/recadero/archive
 COPY LICENSE README.md /usr/share/doc/recadero/
 COPY crates/core/events/platform.yaml /usr/share/recadero/
 

@@ -3,9 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use recadero_archive::{Archive, Owner};
 use recadero_core::broker::Broker;
 use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::EventTypes;
+use recadero_core::decide::ids::{LaneId, Partition};
 use recadero_core::decide::notice::Channel;
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::{IntakeStop, Telemetry, TelemetryEvent};
@@ -89,7 +91,18 @@ pub struct Options {
 ///
 /// While the store has lost its data, there are no routers and no deliverer. New ones start afterwards, so nothing that the
 /// previous ones had cached is applied to other data.
-pub async fn run(mut options: Options, components: Components, stop: CancellationToken) {
+pub async fn run(options: Options, components: Components, stop: CancellationToken) {
+    run_with_archive(options, components, None, stop).await;
+}
+
+/// Like [`run`], and fills an archive. Its store must be that of the components.
+#[doc(hidden)]
+pub async fn run_with_archive(
+    mut options: Options,
+    components: Components,
+    archive: Option<Arc<Archive>>,
+    stop: CancellationToken,
+) {
     let store = &components.store;
     loop {
         let is_lost = store.is_data_lost();
@@ -98,7 +111,7 @@ pub async fn run(mut options: Options, components: Components, stop: Cancellatio
             round.run_until_cancelled(store.watch_data(is_lost)).await;
             round.cancel();
         };
-        tokio::join!(biased; run_round(&options, &components, is_lost, round.clone()), watching);
+        tokio::join!(biased; run_round(&options, &components, archive.clone(), is_lost, round.clone()), watching);
         if stop.is_cancelled() {
             return;
         }
@@ -111,7 +124,13 @@ pub async fn run(mut options: Options, components: Components, stop: Cancellatio
 }
 
 /// Runs the components until `stop` is cancelled. `is_lost` leaves out those that would use the wrong data.
-async fn run_round(options: &Options, components: &Components, is_lost: bool, stop: CancellationToken) {
+async fn run_round(
+    options: &Options,
+    components: &Components,
+    archive: Option<Arc<Archive>>,
+    is_lost: bool,
+    stop: CancellationToken,
+) {
     let routes = options.router && !is_lost;
     let delivers = options.deliverer && !is_lost;
     let member_name = delivers.then(|| options.name.clone());
@@ -160,6 +179,11 @@ async fn run_round(options: &Options, components: &Components, is_lost: bool, st
         let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
         background.spawn(recadero_notify::run(options.partitions, store, channels, telemetry, background_stop.clone()));
     }
+    if let Some(archive) = archive.filter(|_| !is_lost) {
+        let owner = delivers.then(|| ArchiveOwner { members: members.clone(), announcer: announcer.clone() });
+        let stop = background_stop.clone();
+        background.spawn(async move { archive.run(owner.as_ref().map(|owner| owner as _), &stop).await });
+    }
     if let Some(deliverer) = deliverer {
         tasks.spawn(deliverer.run(stop.clone()));
     }
@@ -184,6 +208,22 @@ async fn run_round(options: &Options, components: &Components, is_lost: bool, st
         biased;
         () = background.wait() => {}
         _ = deadline => tracing::warn!("background tasks did not stop within the shutdown grace period; aborting"),
+    }
+}
+
+/// The deliverer that owns a partition also writes its files.
+struct ArchiveOwner {
+    members: Arc<Members>,
+    announcer: Announcer,
+}
+
+impl Owner for ArchiveOwner {
+    fn owns(&self, partition: Partition) -> bool {
+        self.members.is_mine(partition)
+    }
+
+    fn notify_ready(&self, lanes: Vec<LaneId>) {
+        self.announcer.notify_ready(lanes);
     }
 }
 

@@ -1,6 +1,7 @@
 //! The commands of the `recadero` binary (contract, section 7): one file each, and their shared error handling.
 
 mod adopt;
+mod archive;
 mod asyncapi;
 mod bench;
 mod completions;
@@ -12,6 +13,7 @@ mod listen;
 mod man;
 mod migrate;
 mod openapi;
+mod progress;
 pub mod publish;
 mod rejected;
 mod scripts;
@@ -54,6 +56,7 @@ enum Command {
     Health(health::Options),
     Doctor(doctor::Options),
     Endpoints(endpoints::Options),
+    Archive(archive::Options),
     Keys(keys::Options),
     Migrate(migrate::Options),
     Adopt(adopt::Options),
@@ -69,7 +72,7 @@ enum Command {
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology", "migrate", "adopt"]),
-    ("Manage and measure it", &["endpoints", "rejected", "keys", "bench"]),
+    ("Manage and measure it", &["endpoints", "rejected", "archive", "keys", "bench"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
 
@@ -113,6 +116,7 @@ pub fn main() -> ExitCode {
         Command::Health(options) => health::run(options),
         Command::Doctor(options) => doctor::run(options),
         Command::Endpoints(options) => endpoints::run(options),
+        Command::Archive(options) => archive::run(options),
         Command::Keys(options) => keys::run(options),
         Command::Migrate(options) => migrate::run(options),
         Command::Adopt(options) => adopt::run(options),

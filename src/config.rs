@@ -5,6 +5,7 @@
 //! therefore a line on the terminal at startup, not a failure in the middle of the night. Problems that only appear in
 //! use, such as an address that is already in use, become a [`ConfigError`] too.
 
+mod archive;
 mod check;
 mod credentials;
 mod event_rules;
@@ -22,6 +23,7 @@ mod spelling;
 use std::net::SocketAddr;
 use std::time::Duration;
 
+pub(crate) use archive::{StoredDataOptions, open_archive};
 pub use event_rules::{EventRuleOptions, EventRules};
 use humantime::format_duration;
 use ipnet::IpNet;
@@ -30,6 +32,7 @@ pub use raw_options::{ConfigError, RawOptions};
 use recadero_amqp::AmqpUrl;
 use recadero_amqp::topology::Topology;
 use recadero_api::ConsoleOptions;
+use recadero_archive::Location;
 use recadero_core::decide::event_types::{Description, EventTypes};
 use recadero_core::decide::policy::{Limits, Plans, Policy, Quota};
 use recadero_core::decide::sources::Sources;
@@ -63,6 +66,9 @@ pub struct Settings {
     pub prefetch: u16,
     /// Redis.
     pub store: StoreSettings,
+    /// Where the archive is, if there is one. Its rules are in the policy.
+    #[doc(hidden)]
+    pub archive: Option<Location>,
     /// The address of the API and the console.
     pub http_addr: SocketAddr,
     /// The address of metrics and health checks.
@@ -181,7 +187,8 @@ impl ServeOptions {
             event_bytes_max: options.rules.max_event_bytes as usize,
             inflight_max: options.limits.max_inflight,
             slow_max: options.limits.max_slow,
-            policy: policy(options.rules, options.limits)?,
+            policy: Policy { archive: options.archive.policy(), ..policy(options.rules, options.limits)? },
+            archive: options.archive.archive_url,
             egress: Egress {
                 guard: Guard {
                     allow_http: options.deliveries.allow_http,
@@ -342,6 +349,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         evict_behind: limits.evict_behind,
         id_conflicts: rules.id_conflicts,
         user_agent: rules.user_agent,
+        archive: None,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

@@ -20,10 +20,11 @@ use axum::Router;
 use recadero_api::library::Api;
 use recadero_api::serve::{listen, serve};
 use recadero_api::{AdminTokens, WorkspaceTokens, serve};
+use recadero_archive::{Archive, Parts, Storage};
 use recadero_core::clock::Clock;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
-use recadero_core::decide::policy::Policy;
+use recadero_core::decide::policy::{ArchivePolicy, Policy};
 use recadero_core::decide::signing::Secrets;
 use recadero_core::observe::telemetry::{Sink, Telemetry};
 use recadero_core::publisher::DEFAULT_EXCHANGE;
@@ -88,7 +89,10 @@ struct Timing {
 
 impl Timing {
     fn new(fast: bool) -> Self {
-        let mut policy = Policy::default();
+        // The files are in memory, where more of them cost nothing.
+        let mut archive = ArchivePolicy::default();
+        archive.interval = Duration::from_secs(2);
+        let mut policy = Policy { archive: Some(archive), ..Policy::default() };
         if !fast {
             return Self { policy, slow_delay: Duration::from_secs(2), event_interval: Duration::from_secs(3) };
         }
@@ -175,7 +179,19 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         clock: clock.clone(),
         telemetry: telemetry.clone(),
     });
-    let routes = public_port::routes(api, explorer).layer(axum::middleware::from_fn(origin_guard::guard));
+    let archive = Arc::new(Archive::new(Parts {
+        storage: Storage::in_memory(),
+        store: store.clone(),
+        partitions: PARTITIONS,
+        policy: timing.policy.archive.unwrap_or_default(),
+        limits: timing.policy.limits.clone(),
+        cipher: None,
+        clock: clock.clone(),
+        telemetry: telemetry.clone(),
+        seed: rand::random(),
+    }));
+    let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()))
+        .layer(axum::middleware::from_fn(origin_guard::guard));
     let components = Components {
         store: store.clone(),
         broker: Arc::new(broker.clone()),
@@ -190,7 +206,7 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
     tokio::spawn(traffic::publish_samples(broker, workspace.clone(), timing.event_interval, stop.clone()));
     let policy = timing.policy.clone();
     tokio::spawn(async move { printer.run(workspace, &policy, store, curl, Clock::system()).await });
-    app::run(app_options(&timing), components, stop).await;
+    app::run_with_archive(app_options(&timing), components, Some(archive), stop).await;
     Ok(())
 }
 

@@ -30,6 +30,8 @@ pub mod dev;
 mod input;
 pub mod public_port;
 
+#[doc(hidden)]
+pub use recadero_archive as archive;
 pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, tls, webhook};
 pub use recadero_notify as notify;
 pub use recadero_sender::dns;

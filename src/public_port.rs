@@ -5,11 +5,18 @@ use std::sync::Arc;
 use axum::{Router, middleware};
 use recadero_api::library::Api;
 use recadero_api::{Service, admit, problem, request_metrics};
+use recadero_archive::Archive;
 
 /// The routes of the API, its OpenAPI document and the console. `explorer` serves the page `/docs`, where people can
 /// try the API.
 pub fn routes(api: Arc<Api>, explorer: Router<Arc<Api>>) -> Router {
-    let service = Arc::new(Service::new(&api));
+    routes_with_archive(api, explorer, None)
+}
+
+/// The same routes, whose logs reach into an archive.
+#[doc(hidden)]
+pub fn routes_with_archive(api: Arc<Api>, explorer: Router<Arc<Api>>, archive: Option<Arc<Archive>>) -> Router {
+    let service = Arc::new(Service::new(&api).with_archive(archive.map(|archive| archive as _)));
     recadero_api::routes(&service, explorer.with_state(api))
         .merge(recadero_console::routes(&service))
         .fallback(problem::no_such_route)

@@ -264,6 +264,18 @@ config:
   # Number of delivered events per lane whose payload is kept.
   # @schema {minimum: 0, maximum: 100000}
   log-payloads: 50
+  # Where the history of events and attempts is kept: s3://bucket/prefix. See `s3` and existingSecrets.archive.
+  # @schema {pattern: "^(?<an_s3_or_file_URL>(s3://|file:///).+)?$"}
+  archive-url: ""
+  # How long the archive keeps events and attempts.
+  # @schema {$ref: "#/definitions/duration"}
+  archive-retention: 30d
+  # How long records wait in Redis to share a file of the archive.
+  # @schema {$ref: "#/definitions/duration"}
+  archive-interval: 60s
+  # Maximum size of the records that wait in Redis while the archive's storage is away.
+  # @schema {$ref: "#/definitions/size"}
+  archive-buffer-bytes: 256MiB
   # How long event ids are remembered to detect duplicates.
   # @schema {$ref: "#/definitions/duration"}
   dedupe-window: 1h
@@ -318,6 +330,14 @@ replaceBuiltInEventTypes: false
 # @schema {items: {type: object, required: [exchange, workspace]}}
 sources: []
 
+# The storage of config.archive-url.
+s3:
+  # Region of the bucket.
+  region: ""
+  # URL of an S3 server other than Amazon's. The NetworkPolicy allows it.
+  # @schema {$ref: "#/definitions/webUrl"}
+  endpoint: ""
+
 # Name of an existing Secret to use instead of `secrets`. Its keys are environment variables.
 existingSecret: ""
 # Existing Secrets of single servers, with keys of your choice. They can be combined with the other ways.
@@ -366,6 +386,14 @@ existingSecrets:
     usernameKey: ""
     # Key of the password, as it is.
     passwordKey: ""
+  # Secret for the archive's storage. With workload identity, use serviceAccount.annotations instead.
+  archive:
+    # Name of the Secret.
+    name: ""
+    # Key of the access key's id.
+    accessKeyIdKey: ""
+    # Key of the secret access key.
+    secretAccessKeyKey: ""
 # Mount the `existingSecrets` of RabbitMQ, Redis and the SMTP server as files, so that they can change without a restart.
 mountExistingSecrets: false
 # Values that the chart stores in a Secret.
@@ -619,7 +647,7 @@ networkPolicy:
   dns:
     - namespaceSelector: {}
     - ipBlock: {cidr: 169.254.20.10/32}
-  # Egress rules for RabbitMQ, Redis, the SMTP server, the proxy and the OpenTelemetry collector. If empty, they follow
+  # Egress rules for RabbitMQ, Redis, the archive, the SMTP server, the proxy and the OpenTelemetry collector. If empty, they follow
   # from the URLs.
   servers: []
   # Peers with the Redis servers that the URL does not name: the other nodes of a Cluster, and the primaries that Sentinels

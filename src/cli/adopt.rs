@@ -1,22 +1,17 @@
 //! `recadero adopt`: continues with the data that Redis has now. It only needs Redis.
 
-use std::sync::{Mutex, PoisonError};
-use std::time::Duration;
-
 use anyhow::anyhow;
 use recadero_api::console_session::end_platform_access;
-use recadero_core::clock::{Clock, rfc3339};
+use recadero_core::clock::rfc3339;
 use recadero_core::decide::audit::AuditAction;
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::OUTCOMES;
 use recadero_redis::{Adoption, RedisStore};
 
+use super::progress::Progress;
 use super::serve::{refused, store_options};
 use crate::config::ServeOptions;
-
-/// The shortest time between two lines about the progress.
-const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
 /// What lost data can have undone, with the entries of the audit log that record it.
 const TO_REPEAT: [(&str, &[AuditAction]); 4] = [
@@ -51,15 +46,8 @@ pub struct Options {
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     let settings = options.serve.check_store("adopt")?;
-    let clock = Clock::system();
-    let printed_at = Mutex::new(clock.monotonic());
-    let report = |so_far: &Adoption| {
-        let mut printed_at = printed_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if clock.monotonic() >= *printed_at + PROGRESS_EVERY {
-            *printed_at = clock.monotonic();
-            eprintln!("{} workspaces so far", so_far.workspaces);
-        }
-    };
+    let progress = Progress::default();
+    let report = |so_far: &Adoption| progress.report(|| format!("{} workspaces so far", so_far.workspaces));
     let adoption = super::block_on(async {
         let options = store_options(&settings, &Policy::default());
         let store = RedisStore::open(options, Telemetry::default()).await.map_err(refused)?;

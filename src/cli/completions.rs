@@ -1,6 +1,6 @@
 //! `recadero completions`: prints a completion script.
 
-use std::io;
+use std::io::{self, Write as _};
 
 use clap::CommandFactory;
 use clap_complete::{Shell, generate};
@@ -14,6 +14,12 @@ pub struct Options {
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
-    generate(options.shell, &mut super::Cli::command(), "recadero", &mut io::stdout());
-    Ok(())
+    let mut script = Vec::new();
+    generate(options.shell, &mut super::Cli::command(), "recadero", &mut script);
+    let mut script = String::from_utf8(script)?;
+    if options.shell == Shell::Bash {
+        // Linux limits an argument or a variable to 128 KiB, and almost half of this script is indentation.
+        script = script.replace("    ", " ");
+    }
+    Ok(io::stdout().write_all(script.as_bytes())?)
 }

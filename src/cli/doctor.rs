@@ -1,5 +1,6 @@
 //! `recadero doctor`: checks the configuration and every server that it names, and says what to do.
 
+mod archive;
 mod network;
 
 use std::io::Write;
@@ -23,8 +24,10 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 /// Check the configuration and everything that the service needs
 ///
 /// Checks the options, RabbitMQ (exchanges and queues, permissions, alarms, policies), Redis (version, persistence,
-/// eviction, permissions, memory, latency), whether each role works, the SMTP server, name resolution, the clock and, with
-/// `--egress`, a delivery. Run it where the service runs, with the same options and variables. It changes nothing.
+/// eviction, permissions, memory, latency), whether each role works, the keys of sources, ignored event types, the
+/// archive's storage, the SMTP server, name resolution, the clock and, with `--egress`, a delivery. Run it where the service
+/// runs, with the same options and variables. It changes nothing, apart from a small object that it writes to the archive
+/// and deletes.
 ///
 /// Prints one line for each finding, with what to do. The exit status is 0 if there are no problems, 1 if there are, and 2
 /// if the configuration is invalid. Warnings do not count.
@@ -161,6 +164,7 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     let smtp = async { if is_valid("smtp-") { Some(network::check_smtp(settings).await) } else { None } };
     let dns = network::check_dns(settings, options.egress.as_ref());
     let egress = network::check_egress(settings, options.egress.as_ref(), &clock);
-    let (rabbitmq, redis, smtp, dns, egress) = tokio::join!(rabbitmq, redis, smtp, dns, egress);
-    rabbitmq.into_iter().chain(redis).chain(smtp).chain([dns, egress]).collect()
+    let archive = async { Some(archive::check_storage(settings.archive.as_ref()?).await) };
+    let (rabbitmq, redis, archive, smtp, dns, egress) = tokio::join!(rabbitmq, redis, archive, smtp, dns, egress);
+    rabbitmq.into_iter().chain(redis).chain(archive).chain(smtp).chain([dns, egress]).collect()
 }

@@ -1,10 +1,14 @@
-//! `recadero keys`: changes the keys that encrypt data in Redis. It only needs Redis.
+//! `recadero keys`: changes the keys that encrypt data in Redis. It needs Redis, and the archive if there is one.
 
-use recadero_core::decide::policy::Policy;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::archive::BlockCipher;
 use recadero_redis::{RedisStore, Rotation};
 
-use crate::config::{ConfigError, StoreOptions};
+use super::serve::{refused, store_options};
+use crate::config::{ConfigError, StoredDataOptions, open_archive};
 
 /// Manage the keys that encrypt data in Redis
 #[derive(clap::Args, Clone)]
@@ -24,27 +28,41 @@ enum Command {
 /// RECADERO_ENCRYPT_PAYLOADS, when all processes have the new values. The service continues to run. The command can be
 /// interrupted and run again.
 ///
-/// When it is done, it names the keys that can be removed.
+/// When it is done, it names the keys that can be removed, and those that the archive still needs.
 #[derive(clap::Args, Clone)]
 struct Rotate {
     #[command(flatten)]
-    store: StoreOptions,
+    data: StoredDataOptions,
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     let Command::Rotate(options) = options.command;
-    let settings = options.store.check("keys")?;
-    if !settings.encryption.is_on() {
+    let (settings, policy, location) = options.data.check("keys")?;
+    let Some(first) = settings.encryption.key_id() else {
         return Err(ConfigError::new("encryption-keys", "is missing").into());
-    }
+    };
     super::block_on(async {
-        let options = super::serve::store_options(&settings, &Policy::default());
-        let rotate = async { RedisStore::open(options, Telemetry::default()).await?.rotate_keys().await };
-        let Rotation { values, retired } = rotate.await.map_err(super::serve::refused)?;
+        let store = RedisStore::open(store_options(&settings, &policy), Telemetry::default()).await.map_err(refused)?;
+        let mut needed = BTreeSet::new();
+        let rotation = match &location {
+            None => store.rotate_keys().await,
+            Some(location) => {
+                let archive =
+                    open_archive(location, Arc::new(store.clone()), &settings, &policy, Telemetry::default())?;
+                needed = archive.inventory().await?.keys;
+                needed.remove(first);
+                store.rotate_keys_except(&needed.iter().map(String::as_str).collect::<Vec<_>>()).await
+            }
+        };
+        let Rotation { values, retired } = rotation.map_err(refused)?;
         println!("{values} values encrypted with the first key");
-        match retired.is_empty() {
-            true => println!("no other key is in use"),
-            false => println!("no longer in use, can be removed from RECADERO_ENCRYPTION_KEYS: {}", retired.join(", ")),
+        if !retired.is_empty() {
+            println!("no longer in use, can be removed from RECADERO_ENCRYPTION_KEYS: {}", retired.join(", "));
+        } else if needed.is_empty() {
+            println!("no other key is in use");
+        }
+        for key in &needed {
+            println!("the archive still needs {key}; run `recadero archive clean` or wait a week, then run this again");
         }
         Ok(())
     })

@@ -19,7 +19,7 @@ use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::security::renewal::Renewal;
 use recadero_core::store::MembershipStore;
 use recadero_core::store::StoreError;
-use recadero_core::store::format::FORMAT_HOLDING;
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_HOLDING};
 use recadero_core::webhook::Sender;
 use recadero_intake::router::WHOLE_LANES_MAX;
 use recadero_notify::NotificationChannel;
@@ -44,7 +44,7 @@ use tokio_util::sync::CancellationToken;
 use self::api_threads::ApiThreads;
 use crate::app::{self, Components};
 use crate::command::stop_on_signals_with;
-use crate::config::{ConfigError, Mail, ServeOptions, Settings, StoreSettings};
+use crate::config::{ConfigError, Mail, ServeOptions, Settings, StoreSettings, open_archive};
 use crate::public_port;
 
 /// The first and the longest delay between attempts to connect to the store at startup.
@@ -167,6 +167,11 @@ async fn serve_components(
     health: &Health,
     stop: CancellationToken,
 ) -> anyhow::Result<()> {
+    let mut archive = None;
+    if let Some(location) = &settings.archive {
+        let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
+        archive = Some(Arc::new(open_archive(location, store, &settings.store, &settings.policy, telemetry)?));
+    }
     tracing::info!("recadero started");
     let api = Arc::new(Api {
         store: components.store.clone(),
@@ -189,14 +194,15 @@ async fn serve_components(
         clock: components.clock.clone(),
         telemetry: components.telemetry.clone(),
     });
-    let routes = public_port::routes(api, swagger_ui::routes());
+    let routes = public_port::routes_with_archive(api, swagger_ui::routes(), archive.clone());
     let options =
         serve::Options { proxies: TrustedProxies::new(settings.trusted_proxies.clone()), ..serve::Options::default() };
     let api_threads = ApiThreads::start().context("cannot start the API's threads")?;
     let (stop_api, grace) = (stop.clone(), settings.shutdown_grace);
     let serve_api = move |listener, routes| serve(listener, routes, options, stop_api, grace);
     let http = http_listener.map(|listener| api_threads.spawn(listener, routes, serve_api)).transpose()?;
-    let mut service = tokio::spawn(app::run(app_options(settings, name), components, stop.clone()));
+    let mut service =
+        tokio::spawn(app::run_with_archive(app_options(settings, name), components, archive, stop.clone()));
     tokio::select! {
         biased;
         () = stop.cancelled() => {}
@@ -260,9 +266,13 @@ async fn open_store(
     telemetry: Telemetry,
 ) -> Result<RedisStore, StoreError> {
     let holds = options.policy.on_exhausted == OnExhausted::Hold;
+    let archives = options.policy.archive.is_some();
     let store = RedisStore::open_renewing(options, renewal, telemetry).await?;
     if holds && store.format() < FORMAT_HOLDING {
         tracing::warn!("RECADERO_ON_EXHAUSTED has no effect until `recadero migrate` has finished the upgrade");
+    }
+    if archives && store.format() < FORMAT_ARCHIVE {
+        tracing::warn!("RECADERO_ARCHIVE_URL has no effect until `recadero migrate` has finished the upgrade");
     }
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),

@@ -24,15 +24,16 @@ use recadero_sender::EgressProxy;
 use recadero_telemetry::log::LogFormat;
 use url::Url;
 
+use super::archive::ArchiveOptions;
 use super::event_types_file::EventTypesFile;
 use super::parse::{choice, count, duration, size};
 use super::{check, event_types_file, signature};
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(60 * 60);
-const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+pub const DAY: Duration = Duration::from_secs(24 * 60 * 60);
 /// 365.25 days, which humantime shows as `1year`.
-const YEAR: Duration = Duration::from_secs(31_557_600);
+pub const YEAR: Duration = Duration::from_secs(31_557_600);
 
 /// The content of a file. Clap would take `Vec<u8>` for a list.
 pub type Pem = Vec<u8>;
@@ -48,6 +49,8 @@ pub struct Serve {
     pub intake: Intake,
     #[command(flatten)]
     pub store: Store,
+    #[command(flatten)]
+    pub archive: ArchiveOptions,
     #[command(flatten)]
     pub api: Api,
     #[command(flatten)]

@@ -27,6 +27,7 @@ macro_rules! promises {
 }
 
 mod access;
+mod archive;
 mod audit;
 mod batches;
 mod client_certificates;
@@ -68,6 +69,8 @@ mod searching;
 mod service;
 mod sessions;
 mod staff;
+#[path = "../it/rig/storage.rs"]
+mod storage;
 mod success;
 mod timeouts;
 mod tokens;

@@ -8,6 +8,7 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use recadero::api::{AdminTokens, Api, WorkspaceTokens, serve};
+use recadero::archive::Archive;
 use recadero::clock::{Clock, TimeSource};
 use recadero::consume::local::LocalBroker;
 use recadero::decide::attempt::{AttemptResult, ConnectTimes, FailureReason, FinishedAttempt, Outcome, Postponed};
@@ -207,8 +208,13 @@ impl Service {
             telemetry: Telemetry::new([Arc::new(seen.clone()) as Arc<dyn Sink>]),
         });
         let stop = CancellationToken::new();
-        let (address, serving) = listen(Arc::clone(&api), &stop).await;
+        let (address, serving) = listen(Arc::clone(&api), None, &stop).await;
         Self { address, api, broker, receivers, server, store, seen, stop, serving, time }
+    }
+
+    /// Serves the API with an archive from now on.
+    pub async fn serve_with(&mut self, archive: Arc<Archive>) {
+        (self.address, self.serving) = listen(Arc::clone(&self.api), Some(archive), &self.stop).await;
     }
 
     /// The URL of the store's Redis.
@@ -223,7 +229,7 @@ impl Service {
 
     /// Serves another replica on the same store, with the settings of `change`, and returns its address.
     pub async fn replica(&self, change: impl FnOnce(&mut Api)) -> SocketAddr {
-        listen(self.another_api(change), &self.stop).await.0
+        listen(self.another_api(change), None, &self.stop).await.0
     }
 
     /// The API of another replica on the same store, which is not served yet.
@@ -421,10 +427,14 @@ pub fn token_keys(keys: &[&str]) -> WorkspaceTokens {
 }
 
 /// Serves an API on a free port.
-async fn listen(api: Arc<Api>, stop: &CancellationToken) -> (SocketAddr, JoinHandle<()>) {
+async fn listen(
+    api: Arc<Api>,
+    archive: Option<Arc<Archive>>,
+    stop: &CancellationToken,
+) -> (SocketAddr, JoinHandle<()>) {
     let listener = serve::listen("127.0.0.1:0".parse().unwrap()).await.unwrap();
     let address = listener.local_addr().unwrap();
-    let routes = recadero::public_port::routes(api, axum::Router::new());
+    let routes = recadero::public_port::routes_with_archive(api, axum::Router::new(), archive);
     let (options, grace) = (serve::Options::default(), Duration::from_secs(60));
     (address, tokio::spawn(serve::serve(listener, routes, options, stop.clone(), grace)))
 }

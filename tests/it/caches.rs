@@ -98,6 +98,7 @@ fn lease(endpoint: &str, config: Config) -> Lease {
         traceparent: None,
         at_ms: 0,
         resend: false,
+        original_seq: None,
         body: "{}".into(),
     };
     Lease {

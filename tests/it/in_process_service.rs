@@ -127,7 +127,7 @@ pub struct InProcessService {
     pub receivers: Arc<ScriptedReceivers>,
     pub policy: Policy,
     stops: Vec<CancellationToken>,
-    clock: Clock,
+    pub clock: Clock,
 }
 
 impl InProcessService {

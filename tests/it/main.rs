@@ -9,6 +9,7 @@
 
 mod alarms;
 mod api;
+mod archive;
 mod attack_fixture;
 mod batches;
 mod bench;

@@ -24,9 +24,11 @@ pub mod recadero;
 pub mod receiver;
 pub mod redis;
 pub mod redis_cluster;
+pub mod s3;
 mod selftest;
 pub mod sentinel;
 pub mod smtp;
+pub mod storage;
 mod wait;
 
 use std::time::Duration;

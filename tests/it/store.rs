@@ -29,7 +29,7 @@ macro_rules! promises {
     };
 }
 
-mod backends;
+pub mod backends;
 mod contract;
 mod differential;
 mod operations;

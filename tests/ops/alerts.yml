@@ -47,6 +47,12 @@ healthy:
   recadero_intake_queue_lag_seconds{S,instance="a",queue="recadero.events.3"}: 2x120
   recadero_intake_queue_lag_seconds{S,instance="c",queue="recadero.events.2"}: 0x120
   recadero_events_rejected_total{S,instance="a",reason="not_json"}: 5x120
+  recadero_archive_lag_seconds{S,instance="a"}: 95x120
+  recadero_archive_waiting_bytes{S,instance="a"}: 600x120
+  recadero_archive_waiting_max_bytes{S,instance="a"}: 1000x120
+  # A process without an archive.
+  recadero_archive_waiting_bytes{S,instance="b"}: 0x120
+  recadero_archive_waiting_max_bytes{S,instance="b"}: 0x120
   recadero_rejected_queue_messages{S,instance="a"}: 0x120
   recadero_events_expired_total{S,instance="a"}: 3x120
   recadero_events_with_priority_total{S,instance="a"}: 3x120
@@ -262,6 +268,26 @@ cases:
     at: 25m
     fires: [RecaderoEventsRejected]
 
+  - name: the archive's storage is away
+    set: {'recadero_archive_lag_seconds{S,instance="a"}': 30x20 60+60x60}
+    at: 26m
+    fires: [RecaderoArchiveBehind]
+  - name: the archive's storage is slower than the records arrive
+    set: {'recadero_archive_waiting_bytes{S,instance="a"}': 100x20 800x60}
+    at: 26m
+    fires: [RecaderoArchiveBehind]
+  - name: records for the archive are given up
+    set: {'recadero_archive_lost_records_total{S,instance="a"}': 0x20 500x60}
+    at: 25m
+    fires: [RecaderoArchiveGap]
+  - name: each round of cleaning the archive fails
+    set: {'recadero_archive_errors_total{S,instance="a",work="clean"}': 0x9 1x9 2x9 3x9 4x9 5x9}
+    at: 50m
+    fires: [RecaderoArchiveFailing]
+  - name: one read of the archive fails
+    set: {'recadero_archive_errors_total{S,instance="a",work="read"}': 0x9 1x60}
+    at: 50m
+    fires: []
   - name: an id is repeated with other content
     set: {'recadero_events_id_conflicts_total{S,instance="a"}': 0x20 1x60}
     at: 25m

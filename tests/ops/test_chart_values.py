@@ -305,6 +305,19 @@ class NetworkPolicy(unittest.TestCase):
         self.assertIn(("any", 465), egress(GOOD["good-ingress"][0]), "the default port of smtps://")
         self.assertIn(("any", 587), egress(GOOD["good-secret-per-server"][0]), "the default port of STARTTLS")
 
+    def test_the_archive_gets_its_server_its_credentials_and_its_way_out(self):
+        objects, _ = GOOD["good-archive"]
+        variables = service(objects)
+        self.assertEqual({name: value for name, value in variables.items() if re.match("AWS_|RECADERO_ARCHIVE", name)}, {
+            "RECADERO_ARCHIVE_URL": "s3://hooks/history",
+            "RECADERO_ARCHIVE_RETENTION": "90d",
+            "AWS_REGION": "local",
+            "AWS_ENDPOINT_URL": "http://10.7.0.1:8333",
+            "AWS_ACCESS_KEY_ID": {"name": "s3", "key": "id"},
+            "AWS_SECRET_ACCESS_KEY": {"name": "s3", "key": "secret"},
+        })
+        self.assertIn(("10.7.0.1/32", 8333), egress(objects))
+
     def test_the_other_nodes_of_a_redis_cluster_are_allowed(self):
         self.assertEqual(egress(GOOD["good-redis-cluster"][0]), {("cluster", 5672), ("10.4.0.1/32", 7000), ("any", 7000)})
 

@@ -29,6 +29,8 @@ class Restricted(Site):
             "RECADERO_AMQP_URL": self.amqp("recadero"),
             "RECADERO_REDIS_URL": f"redis://recadero:{password}@127.0.0.1:{self.ports['redis']}",
             "RECADERO_DECLARE": "false",
+            "RECADERO_ARCHIVE_URL": (self.etc / "archive").as_uri(),
+            "RECADERO_ARCHIVE_INTERVAL": "1s",
             "RECADERO_ENCRYPTION_KEYS": f"a:{'A' * 43}=",
         }
 
@@ -80,6 +82,8 @@ class Permissions(unittest.TestCase):
         api = {"RECADERO_API_URL": site.url("api"), "RECADERO_API_TOKEN": site.environment()["RECADERO_ADMIN_TOKENS"]}
         file.write_text(run("endpoints", "export", **api))
         run("endpoints", "apply", "--file", str(file), **api)
+        until("the archive", lambda: "over-http" in run("archive", "export"))
+        run("archive", "clean")
         run("health")
         run("doctor")
         run("keys", "rotate")

@@ -155,6 +155,7 @@ fn lease(endpoint: &str, version: u64, url: &str, certificate: &ClientCertificat
         traceparent: None,
         at_ms: 0,
         resend: false,
+        original_seq: None,
         body: Bytes::from_static(b"{}"),
     };
     Lease {

@@ -244,9 +244,9 @@ const PATCHES: &[Patch] = &[
     },
     Patch {
         bug: Bug::ResentUnmarked,
-        file: "crates/memory/src/store/admin.rs",
+        file: "crates/memory/src/store/state/endpoint.rs",
         correct: "resend: «true»",
-        wrong: "from == ResendFrom::Dropped",
+        wrong: "false",
     },
     Patch {
         bug: Bug::DeletedWorkspaceReturns,
@@ -609,6 +609,24 @@ const PATCHES: &[Patch] = &[
         file: "crates/core/src/routing/conditions.rs",
         correct: "includes(name.as_str(), event_type.as_str())",
         wrong: "name.as_str() == event_type.as_str()",
+    },
+    Patch {
+        bug: Bug::TrimsUnstored,
+        file: "crates/archive/src/writer.rs",
+        correct: "writer.finish().await?",
+        wrong: "drop(writer.finish().await)",
+    },
+    Patch {
+        bug: Bug::ArchivedTwice,
+        file: "crates/archive/src/table/scan.rs",
+        correct: "key == entry.key",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::CutsInSilence,
+        file: "crates/memory/src/store/journal.rs",
+        correct: "«lost.first()», last_ms)",
+        wrong: "None",
     },
 ];
 

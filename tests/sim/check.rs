@@ -8,8 +8,10 @@
 //! - [`memory`] follows the memory of the store.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
+//! - [`archive`] compares the archive with the final state.
 //! - [`isolation`] and [`blame`] check who bears the trouble in histories with a small workspace. They do not use the model.
 
+mod archive;
 mod at_end;
 mod attempts;
 mod batches;
@@ -130,6 +132,9 @@ pub enum Invariant {
     /// Section 3, *Batches* and *Failing endpoints*: an event that the receiver would accept alone is dropped or held only by
     /// an outage of its endpoint, or by a limit that is reached. An outage costs many lanes about what it costs one.
     Blame,
+    /// Section 5, *Archive*: it has each routed event, each recorded attempt and each drop once, within two minutes. What it
+    /// lacks is counted in its gaps.
+    Archive,
 }
 
 impl Invariant {
@@ -156,6 +161,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     }
     at_end::check(&mut model);
     let mut violations = model.violations;
+    violations.extend(archive::check(trace));
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());
     }

@@ -17,6 +17,8 @@
 //!
 //! Endpoints have timeouts of their own in the scenarios of [`TIMEOUT_SEEDS`], and these change during attempts.
 //!
+//! The scenarios of [`ARCHIVE_SEEDS`] have an [`archive`].
+//!
 //! The scenarios of [`NEIGHBOUR_SEEDS`] have a small workspace beside difficult neighbours. These have receivers with size
 //! limits, outages or one refused event, more events than the store has room for, or damaged data. The store's clock can step.
 //! Only these scenarios are checked for [`Isolation`](check::Invariant::Isolation) and [`Blame`](check::Invariant::Blame).
@@ -42,6 +44,7 @@
 // Tests may panic.
 #![allow(clippy::unwrap_used)]
 
+mod archive;
 mod batches;
 mod broker;
 mod bugs;
@@ -63,6 +66,7 @@ mod workload;
 
 use std::ops::Range;
 
+use archive::ARCHIVE_SEEDS;
 use check::{QuotaSettings, Settings, Violation};
 use scenario::{BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS};
 use trace::Entry;
@@ -114,7 +118,7 @@ fn check_seeds(seeds: impl Iterator<Item = u64>) {
 
 #[test]
 fn the_same_seed_gives_the_same_trace() {
-    for seed in (0..20).chain(BATCH_SEEDS.take(5)).chain(NEIGHBOUR_SEEDS.take(3)) {
+    for seed in (0..20).chain(BATCH_SEEDS.take(5)).chain(NEIGHBOUR_SEEDS.take(3)).chain(ARCHIVE_SEEDS.take(4)) {
         let scenario = Scenario::from_seed(seed);
         let (first, second) = (simulation::run(&scenario), simulation::run(&scenario));
         assert_eq!(trace::format(&first), trace::format(&second), "seed {seed}");
@@ -149,6 +153,13 @@ mod seeds_with_timeouts_violate_no_invariant {
     use super::{TIMEOUT_SEEDS, check_seeds};
 
     shards!(TIMEOUT_SEEDS.take(120); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_an_archive_violate_no_invariant {
+    use super::{ARCHIVE_SEEDS, check_seeds};
+
+    // Each shard has consecutive seeds, because their last bits choose the rules of the archive.
+    shards!((0..160).map(|n| ARCHIVE_SEEDS.start + n / 8 + n % 8 * 20); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_neighbours_violate_no_invariant {

@@ -3,6 +3,7 @@
 
 use recadero::testing::{self, Bug};
 
+use crate::archive::ARCHIVE_SEEDS;
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
@@ -23,6 +24,8 @@ fn assert_found(bug: Bug, first_seed: u64) {
         NEIGHBOUR_SEEDS.start
     } else if TIMEOUT_SEEDS.contains(&first_seed) {
         TIMEOUT_SEEDS.start
+    } else if ARCHIVE_SEEDS.contains(&first_seed) {
+        ARCHIVE_SEEDS.start
     } else if has_batches(first_seed) {
         BATCH_SEEDS.start
     } else {
@@ -189,4 +192,7 @@ bugs! {
     lease_not_renewed LeaseNotRenewed 500_000_001,
     conflict_unnoticed ConflictUnnoticed 9,
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
+    trims_unstored TrimsUnstored 600_000_000,
+    archived_twice ArchivedTwice 600_000_000,
+    cuts_in_silence CutsInSilence 600_000_003,
 }

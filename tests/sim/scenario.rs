@@ -358,7 +358,10 @@ impl Scenario {
             // An event has up to 64 bytes.
             scenario.backlog_bytes = bytes.range(64, 400) as u64;
         }
-        Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
+        // The archive is compared with the logs, so these must be whole.
+        if !crate::archive::ARCHIVE_SEEDS.contains(&seed) {
+            Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
+        }
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
         }

@@ -6,6 +6,7 @@
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use object_store::memory::InMemory;
 use recadero::app::{self, Components};
 use recadero::clock::Clock;
 use recadero::consume::router::WHOLE_LANES_MAX;
@@ -75,6 +76,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
         id_conflicts: IdConflicts::Reject,
+        archive: crate::archive::policy(scenario.seed),
         ..Policy::default()
     }
 }
@@ -87,10 +89,12 @@ pub struct Simulation {
     pub receivers: Receivers,
     pub workload: Mutex<Workload>,
     seed: u64,
-    partitions: u16,
+    pub partitions: u16,
     roles: Vec<Role>,
     environment: Arc<Environment>,
-    store_clock: StoreClock,
+    pub store_clock: StoreClock,
+    /// The storage of the archive.
+    pub objects: Arc<InMemory>,
     pub policy: Arc<Policy>,
     /// The current process of each slot.
     slots: Vec<Mutex<Arc<Process>>>,
@@ -114,6 +118,7 @@ impl Simulation {
             seed: scenario.seed,
             environment,
             store_clock,
+            objects: Arc::default(),
             policy: Arc::new(policy),
             trace,
         })
@@ -139,6 +144,7 @@ impl Simulation {
         self.settle(scenario).await;
         self.store.trace_memory().await;
         self.trace_final_state(scenario).await;
+        self.trace_archive().await;
     }
 
     /// Runs the processes of a slot, one after another. When one has crashed or stopped, its connections end and the
@@ -186,7 +192,8 @@ impl Simulation {
             grace: SHUTDOWN_GRACE,
             seed: process.service_seed(u8::try_from(slot).unwrap()),
         };
-        tokio::spawn(app::run(options, components, process.stop.clone()))
+        let archive = self.archive_of(process, components.store.clone());
+        tokio::spawn(app::run_with_archive(options, components, archive, process.stop.clone()))
     }
 
     fn process(&self, slot: usize) -> Arc<Process> {

@@ -24,6 +24,7 @@ use recadero::store::audit::AuditRow;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::history::{EventState, History, PastEvent};
+use recadero::store::journal::JournalStore;
 use recadero::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Token,
 };
@@ -373,11 +374,11 @@ impl SimStore {
 #[derive(Clone)]
 pub struct Connection {
     store: SimStore,
-    process: Arc<Process>,
+    pub process: Arc<Process>,
 }
 
 impl Connection {
-    fn memory(&self) -> &MemoryStore {
+    pub fn memory(&self) -> &MemoryStore {
         &self.store.memory
     }
 
@@ -508,6 +509,10 @@ impl MaintenanceStore for Connection {
 
 #[async_trait]
 impl MembershipStore for Connection {
+    fn journal(&self) -> Option<&dyn JournalStore> {
+        self.memory().journal().and(Some(self))
+    }
+
     async fn heartbeat(&self, member: Option<&str>) -> Result<Vec<String>> {
         self.process.call(self.memory().heartbeat(member)).await
     }

@@ -390,6 +390,24 @@ pub enum TraceEvent {
         attempt: u32,
         outcome: &'static str,
     },
+    // What an export of the archive has, and its end.
+    EventArchived {
+        event: String,
+    },
+    RowArchived {
+        endpoint: String,
+        event: String,
+        attempt: u32,
+        outcome: &'static str,
+    },
+    DropArchived {
+        endpoint: String,
+        event: String,
+    },
+    ArchiveGap {
+        records: u64,
+    },
+    ArchiveExported,
     InDroppedList {
         endpoint: String,
         event: String,
@@ -472,6 +490,10 @@ impl Trace {
     pub fn last_ms(&self, matches: impl Fn(&TraceEvent) -> bool) -> Option<u64> {
         let entries = self.entries.lock().unwrap();
         entries.iter().rev().find(|entry| matches(&entry.event)).map(|entry| entry.at_ms)
+    }
+
+    pub fn replace(&self, entries: Vec<Entry>) {
+        *self.entries.lock().unwrap() = entries;
     }
 
     pub fn take(&self) -> Vec<Entry> {

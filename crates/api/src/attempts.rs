@@ -18,13 +18,14 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 pub use self::filter::{FILTER_PARAMS, Filter, OUTCOMES, StatusFilter, time_span};
-use crate::page::{Page, PageParams, Params, TimeSpanParams};
+use crate::archived::ArchiveReach;
+use crate::page::{PageParams, Params, TimeSpanParams, encode_cursor};
 use crate::path::EndpointPath;
 use crate::{Problem, Service};
 
 /// An attempt to deliver an event, or an event that was skipped.
 ///
-/// Of old deliveries, only a summary is left, without the response and the detail. Of a batch, only the row of the
+/// Without an archive, only a summary is left of old deliveries, without the response and the detail. Of a batch, only the row of the
 /// first event has them.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Attempt)]
@@ -141,6 +142,9 @@ pub struct AttemptPage {
     pub next_cursor: Option<String>,
     /// How far back the log reaches, whatever the filters and the page.
     pub reach: ReachView,
+    /// Present and true if older attempts may be missing, because the archive cannot be read at the moment.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub incomplete: bool,
 }
 
 /// How far back the log of an endpoint reaches.
@@ -150,20 +154,54 @@ pub struct ReachView {
     /// No attempt is missing from this time on. Null if the log is empty.
     #[schema(format = DateTime)]
     pub complete_since: Option<String>,
-    /// When the oldest attempt in the log ended. Failed attempts are kept longer than others. Null if the log is empty.
+    /// When the oldest attempt in the log ended. Failed attempts are kept longer than others. With an archive, no attempt
+    /// is older than this. Null if the log is empty.
     #[schema(format = DateTime)]
     pub oldest_at: Option<String>,
     /// When rows or payloads were last deleted early, because the service was short of memory. Null if they never were.
     #[schema(format = DateTime)]
     pub cut_at: Option<String>,
+    /// The period that the archive has. Null without an archive.
+    pub archive: Option<ArchiveReachView>,
 }
 
-impl From<LogReach> for ReachView {
-    fn from(reach: LogReach) -> Self {
+/// The period of which all events and attempts are kept.
+#[derive(Serialize, ToSchema)]
+#[schema(as = ArchiveReach)]
+pub struct ArchiveReachView {
+    /// When it begins.
+    #[schema(format = DateTime)]
+    pub since: String,
+    /// When it ends. Later events and attempts usually arrive within two minutes.
+    #[schema(format = DateTime)]
+    pub until: String,
+    /// The latest time within it of which events or attempts may be missing. Null if there is none.
+    pub gap: Option<GapView>,
+}
+
+/// A time of which events or attempts may be missing.
+#[derive(Serialize, ToSchema)]
+#[schema(as = ArchiveGap)]
+pub struct GapView {
+    /// When it begins.
+    #[schema(format = DateTime)]
+    pub since: String,
+    /// When it ends.
+    #[schema(format = DateTime)]
+    pub until: String,
+}
+
+impl ReachView {
+    fn new(reach: LogReach, archive: Option<ArchiveReach>) -> Self {
         Self {
             complete_since: reach.complete_since_ms.map(rfc3339),
             oldest_at: reach.oldest_ms.map(rfc3339),
             cut_at: reach.cut_ms.map(rfc3339),
+            archive: archive.map(|ArchiveReach { since_ms, until_ms, gap }| ArchiveReachView {
+                since: rfc3339(since_ms),
+                until: rfc3339(until_ms),
+                gap: gap.map(|gap| GapView { since: rfc3339(gap.since_ms), until: rfc3339(gap.until_ms) }),
+            }),
         }
     }
 }
@@ -172,6 +210,9 @@ impl From<LogReach> for ReachView {
 ///
 /// Lists the attempts of an endpoint, newest first. Filters can be combined. New attempts do not shift the pages that
 /// follow.
+///
+/// A page examines a bounded number of attempts. With a filter, it can have fewer items than `limit`, or none, and still
+/// have a `next_cursor`.
 #[utoipa::path(
     get,
     path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/attempts",
@@ -209,16 +250,20 @@ pub async fn list(
     let before = params.cursor(|text| text.parse().ok())?;
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let filter = Filter::from_params(&params, &service.event_types, &endpoint.config)?;
-    let rows = service.attempts(&at.workspace, &at.endpoint, &filter, before, limit + 1).await?;
+    let part = service.log_part(&at.workspace, &at.endpoint, &filter, before, limit).await?;
     let policy = endpoint.config.policy_under(&service.policy);
-    let view = |row| AttemptView::new(row, &policy);
-    let Page { data, next_cursor, .. } = Page::of(rows, limit, |row| row.number.to_string(), view);
-    let reach = service.log_reach(&at.workspace, &at.endpoint).await?.into();
-    Ok(Json(AttemptPage { data, next_cursor, reach }))
+    let (reach, archive) = service.reach(&at.workspace, &endpoint).await?;
+    Ok(Json(AttemptPage {
+        data: part.rows.into_iter().map(|row| AttemptView::new(row, &policy)).collect(),
+        next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
+        reach: ReachView::new(reach, archive),
+        incomplete: part.is_incomplete,
+    }))
 }
 
 impl Service {
-    /// Returns at most `limit` matching rows of an endpoint's log, newest first, with numbers below `before`.
+    /// Returns at most `limit` matching rows that the store has of an endpoint's log, newest first, with numbers below
+    /// `before`.
     pub async fn attempts(
         &self,
         workspace: &WorkspaceId,
@@ -241,11 +286,6 @@ impl Service {
         }
         rows.truncate(limit);
         Ok(rows)
-    }
-
-    /// How far back an endpoint's log is complete.
-    pub async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach, Problem> {
-        Ok(self.store.log_reach(workspace, endpoint).await?)
     }
 
     /// The failed attempts of an endpoint in the window of the error quota that ends at `at_ms`.

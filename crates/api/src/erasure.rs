@@ -4,23 +4,27 @@
 //! background, because the store would have to remember the contact until it ends.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use recadero_core::clock::rfc3339;
+use recadero_core::clock::{millis, rfc3339};
 use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::journal::Erased;
+use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
 use serde::Serialize;
 use utoipa::ToSchema;
 
 use crate::page::Params;
 use crate::path::ContactPath;
-use crate::{Problem, Service};
+use crate::{Code, Problem, Service};
 
 /// The number of steps that a request may take. An endpoint with little data takes one.
 pub const STEPS_MAX: usize = 1_000;
@@ -45,6 +49,11 @@ pub struct ErasureReceipt {
     pub dropped_events: u64,
     /// The number of rows of attempts logs.
     pub attempts: u64,
+    /// When the archive's files will no longer have the data. It is hidden already, and not counted above. Absent without
+    /// an archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    archive_deadline: Option<String>,
     /// The `cursor` of the request that continues the erasure. Null if it is complete.
     pub next_cursor: Option<String>,
 }
@@ -115,6 +124,10 @@ impl Service {
         let contacts = ContactHash::of_typed(contact);
         let mut endpoints = self.store.endpoints(workspace).await?;
         endpoints.sort_by(|one, other| one.id.cmp(&other.id));
+        if from.is_none() {
+            // From here on, no replay brings back what the steps erase.
+            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+        }
         let parts =
             (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
         let start = from.as_ref().map(|from| (&from.endpoint, from.spelling));
@@ -137,6 +150,14 @@ impl Service {
             }
             self.forget_replayed_contact(workspace, &endpoint.id, contact).await?;
         }
+        if from.is_none() || next_cursor.is_none() {
+            // This includes what was recorded during the steps.
+            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+            for contact in &contacts {
+                let logs = endpoints.iter().map(|it| (it.id.clone(), contact.keyed(it.config.contact_key)));
+                self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?;
+            }
+        }
         let events = erased.waiting_events + erased.payloads + erased.dropped_events;
         let (attempts, is_complete) = (erased.attempts, next_cursor.is_none());
         self.telemetry.emit(&TelemetryEvent::ContactErased { workspace, events, attempts, is_complete });
@@ -147,8 +168,42 @@ impl Service {
             payloads: erased.payloads,
             dropped_events: erased.dropped_events,
             attempts: erased.attempts,
+            archive_deadline: self.archive_deadline_ms().map(rfc3339),
             next_cursor,
         })
+    }
+
+    /// When the archive's files will no longer have what is erased now. `None` without an archive.
+    pub fn archive_deadline_ms(&self) -> Option<u64> {
+        self.store.journal().map(|_| self.now_ms() + millis(ERASURE_DEADLINE))
+    }
+
+    /// Hides something in the archive, if there is one, and has it removed from the files.
+    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<(), Problem> {
+        let Some(journal) = self.store.journal() else { return Ok(()) };
+        if journal.mark_erased(workspace, &subject).await?.is_none() {
+            let detail = "too many erasures of this workspace wait for the archive; repeat the request later";
+            return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)));
+        }
+        // It covers its whole millisecond, and must not cover what the caller publishes next.
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        Ok(())
+    }
+
+    async fn erase_archived_events(
+        &self,
+        workspace: &WorkspaceId,
+        endpoints: &[Endpoint],
+        contacts: &[ContactHash],
+    ) -> Result<(), Problem> {
+        // Readers hash once for each key, so a workspace keeps the same one as long as it can.
+        let key = endpoints
+            .first()
+            .map_or_else(|| uuid::Uuid::new_v4().as_u64_pair().1, |it| ContactHash(0).keyed(it.config.contact_key).0);
+        for contact in contacts {
+            self.mark_erased(workspace, Erased::Events { key, contact: contact.keyed(key) }).await?;
+        }
+        Ok(())
     }
 
     /// Removes the contact from the filter of the endpoint's last replay. None of its events are left to resend.

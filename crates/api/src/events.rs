@@ -13,6 +13,7 @@ use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::journal::ArchivedResend;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
@@ -23,6 +24,7 @@ use serde_json::value::RawValue;
 use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
+use crate::archived::merge_attempts;
 use crate::attempts::{AttemptView, Filter};
 use crate::path::{EndpointPath, EventPath};
 use crate::scopes::Scopes;
@@ -30,6 +32,9 @@ use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
 
 /// The maximum number of attempts that are returned for one event.
 const ATTEMPTS_MAX: usize = 1_000;
+
+/// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
+const READS_PER_RESEND_MAX: usize = 4;
 
 /// An event at an endpoint.
 #[derive(Serialize, ToSchema)]
@@ -179,9 +184,21 @@ impl Service {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<(Option<LocatedEvent>, Vec<Attempt>)>, Problem> {
-        let located = self.locate_event(workspace, endpoint, event).await?;
+        let mut located = self.locate_event(workspace, endpoint, event).await?;
         let filter = Filter { event_id: Some(event.as_str()), ..Filter::default() };
-        let attempts = self.attempts(workspace, endpoint, &filter, None, ATTEMPTS_MAX).await?;
+        let mut attempts = self.attempts(workspace, endpoint, &filter, None, ATTEMPTS_MAX).await?;
+        if let Some(archive) = self.archive() {
+            match archive.event(workspace, endpoint, event).await {
+                Ok(archived) => {
+                    located = located.or(archived.event.map(|event| LocatedEvent { event, place: None }));
+                    attempts = merge_attempts(attempts, archived.attempts);
+                    attempts.truncate(ATTEMPTS_MAX);
+                }
+                // A waiting event must be within reach while the archive is not.
+                Err(_) if located.is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
         Ok((located.is_some() || !attempts.is_empty()).then_some((located, attempts)))
     }
 
@@ -197,7 +214,11 @@ impl Service {
 
     /// Returns an event with its payload, or the error `not_found`.
     pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
-        self.store.payload(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)
+        let mut event = self.store.payload(&at.workspace, &at.endpoint, &at.event).await?;
+        if let (None, Some(archive)) = (&event, self.archive()) {
+            event = archive.event(&at.workspace, &at.endpoint, &at.event).await?.event;
+        }
+        event.ok_or_else(Problem::no_event)
     }
 
     /// Returns at most `limit` finished events whose payloads are kept, newest first.
@@ -219,20 +240,53 @@ impl Service {
         endpoint: &EndpointId,
         event: EventId,
     ) -> Result<(), Problem> {
-        for from in [ResendFrom::Kept, ResendFrom::Dropped] {
-            let resent = self.store.resend(workspace, endpoint, from, std::slice::from_ref(&event)).await?;
-            if resent.done == [true] {
-                let event_id = Some(&event);
-                self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: 1, event_id });
-                return Ok(());
+        if !self.resend_stored(workspace, endpoint, &event).await? {
+            // An event that is waiting or being delivered has a payload as well.
+            if self.store.payload(workspace, endpoint, &event).await?.is_some() {
+                let detail = "the event is already waiting for delivery; wait for its attempts";
+                return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventWaiting));
+            }
+            if !self.resend_archived(workspace, endpoint, &event).await? {
+                let detail = "the event's payload is no longer kept, or was never received";
+                return Err(Problem::new(Code::PayloadGone, detail).with_reason(ProblemReason::EventBodyExpired));
             }
         }
-        // An event that is waiting or being delivered has a payload as well.
-        Err(match self.store.payload(workspace, endpoint, &event).await? {
-            Some(_) => Problem::new(Code::Conflict, "the event is already waiting for delivery; wait for its attempts")
-                .with_reason(ProblemReason::EventWaiting),
-            None => Problem::new(Code::PayloadGone, "the event's payload is no longer kept, or was never received")
-                .with_reason(ProblemReason::EventBodyExpired),
-        })
+        self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: 1, event_id: Some(&event) });
+        Ok(())
+    }
+
+    /// Resends a finished or dropped event. Returns whether the store has it.
+    async fn resend_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<bool, Problem> {
+        for from in [ResendFrom::Kept, ResendFrom::Dropped] {
+            if self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?.done == [true] {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Resends an event from the archive. Returns whether that has it.
+    async fn resend_archived(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<bool, Problem> {
+        let (Some(archive), Some(journal)) = (self.archive(), self.store.journal()) else { return Ok(false) };
+        for _ in 0..READS_PER_RESEND_MAX {
+            let archived = archive.event(workspace, endpoint, id).await?;
+            let Some(event) = archived.event else { return Ok(false) };
+            let request = ArchivedResend { events: vec![event], erased_ms: archived.erased_ms, replay: None };
+            if journal.resend_archived(workspace, endpoint, &request).await?.is_some() {
+                return Ok(true);
+            }
+            self.endpoint(workspace, endpoint).await?;
+        }
+        Err(Problem::new(Code::Conflict, "data of this workspace is being erased; try again"))
     }
 }

@@ -46,6 +46,8 @@ mod workspaces;
 #[doc(hidden)]
 pub mod admit;
 #[doc(hidden)]
+pub mod archived;
+#[doc(hidden)]
 pub mod attempts;
 #[doc(hidden)]
 pub mod audit;

@@ -9,7 +9,10 @@ use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::decide::input::typed;
 use recadero_core::decide::notice::DropReason;
 use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::archive::Archive;
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::format::FORMAT_ARCHIVE;
+use recadero_core::store::journal::JournalStatus;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -30,6 +33,9 @@ pub struct NewReplay {
     /// Which events to resend. Without a filter, all events that can be resent.
     #[serde(deserialize_with = "object")]
     filter: FilterFields,
+    /// Resend the events of the archive, however old they are. This needs `filter.since`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    archive: bool,
     /// Only count the events.
     dry_run: bool,
 }
@@ -74,7 +80,7 @@ pub struct ReplayView {
     /// `running`, `done` or `cancelled`. Null for a dry run.
     #[schema(value_type = Option<String>)]
     state: Option<ReplayState>,
-    /// The number of events that matched the filter at the beginning.
+    /// The number of events that matched the filter at the beginning. With `archive`, it is an estimate until the end.
     matched: u64,
     /// The number of events that were added to their lanes so far.
     resent: u64,
@@ -101,6 +107,8 @@ impl From<Replay> for ReplayView {
 /// ends of their lanes in their original order, a few at a time, so they arrive after newer events. The replay continues
 /// in the background; `GET` shows its progress.
 ///
+/// With `archive`, it resends the events of a period from the archive, as fast as the endpoint takes them.
+///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
 #[utoipa::path(
     post,
@@ -115,7 +123,8 @@ impl From<Replay> for ReplayView {
     request_body = NewReplay,
     responses(
         (status = 200, body = ReplayView),
-        (status = 409, description = "`conflict`: another replay is running, or the key was used for an earlier one",
+        (status = 409, description = "`conflict`: another replay is running, the key was used for an earlier one, or there is \
+            no archive",
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
@@ -126,7 +135,14 @@ pub async fn create(
     Body(request): Body<NewReplay>,
 ) -> Result<Json<ReplayView>, Problem> {
     service.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = request.filter.into_filter(&service)?;
+    let filter = ReplayFilter { archive: request.archive, ..request.filter.into_filter(&service)? };
+    if filter.archive && filter.since_ms.is_none() {
+        return Err(Problem::with_field(
+            Code::InvalidBody,
+            "filter.since",
+            "is missing; a replay of the archive needs it",
+        ));
+    }
     if request.dry_run {
         audit::describe_void();
         let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
@@ -179,6 +195,7 @@ impl FilterFields {
             reason: self.reason,
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
             contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
+            archive: false,
         })
     }
 }
@@ -190,10 +207,19 @@ impl Service {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         IdempotencyKey(key): &IdempotencyKey,
-        filter: ReplayFilter,
+        mut filter: ReplayFilter,
     ) -> Result<Replay, Problem> {
         let id = Uuid::new_v4().simple().to_string();
         let last = self.store.replay(workspace, endpoint).await?;
+        let mut created_ms = self.now_ms();
+        if filter.archive {
+            // The store's clock has given the events their times. Later ones are sent anyway.
+            created_ms = self.require_archive(workspace).await?.1.now_ms;
+            filter.until_ms = Some(filter.period().end.min(created_ms + 1));
+        }
+        // A count that fails must not use up the key.
+        let is_free = last.as_ref().is_none_or(|last| last.state != ReplayState::Running);
+        let counted = if is_free { Some(self.count_resendable(workspace, endpoint, &filter).await?) } else { None };
         let claim = key.as_ref().map(|key| EphemeralKey::of(&["replay", workspace.as_str(), endpoint.as_str(), key]));
         if let Some(claim) = &claim
             && let Some(known) = self.store.put_if_absent(claim, &id, KEY_TTL).await?
@@ -203,14 +229,13 @@ impl Service {
             let detail = "was already used for an earlier replay; use a new key";
             return same.ok_or_else(|| Problem::with_field(Code::Conflict, "Idempotency-Key", detail));
         }
-        if last.as_ref().is_none_or(|last| last.state != ReplayState::Running) {
-            let (matched, until) = self.count_resendable(workspace, endpoint, &filter).await?;
+        if let Some((matched, until)) = counted {
             let replay = Replay {
                 version: last.map_or(0, |last| last.version) + 1,
                 id,
+                state: if matched == 0 && !filter.archive { ReplayState::Done } else { ReplayState::Running },
                 filter,
-                state: if matched == 0 { ReplayState::Done } else { ReplayState::Running },
-                created_ms: self.now_ms(),
+                created_ms,
                 matched,
                 resent: 0,
                 after: 0,
@@ -256,6 +281,33 @@ impl Service {
 
     /// Returns how many events match a filter, and the highest number of an event that can be resent.
     pub async fn count_resendable(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<(u64, u64), Problem> {
+        if !filter.archive {
+            return self.count_stored(workspace, endpoint, filter).await;
+        }
+        // The store stands in for what has not reached the archive yet.
+        let (archive, status) = self.require_archive(workspace).await?;
+        let (period, split_ms) = (filter.period(), status.archived_until_ms());
+        let earlier = ReplayFilter { until_ms: Some(period.end.min(split_ms)), ..filter.clone() };
+        let later = ReplayFilter { since_ms: Some(period.start.max(split_ms)), ..filter.clone() };
+        let (stored, until) = self.count_stored(workspace, endpoint, &later).await?;
+        Ok((archive.count(workspace, endpoint, &earlier).await? + stored, until))
+    }
+
+    async fn require_archive(&self, workspace: &WorkspaceId) -> Result<(&dyn Archive, JournalStatus), Problem> {
+        if self.archive.is_some() {
+            self.require_format(FORMAT_ARCHIVE, "archive", "the archive")?;
+        }
+        let sentence = "this installation has no archive; leave the field out to resend the events that are still kept";
+        let archive = self.archive().zip(self.journal_status(workspace).await?);
+        archive.ok_or_else(|| Problem::with_field(Code::Conflict, "archive", sentence))
+    }
+
+    async fn count_stored(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,

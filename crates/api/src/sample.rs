@@ -169,5 +169,5 @@ fn sample_event(description: &Description, edited: Option<EditedSample<'_>>, at_
         None => description.sample_with_id(&id),
     };
     let body = Bytes::from(body);
-    QueuedEvent { id, event_type, contact: None, traceparent: None, at_ms, resend: false, body }
+    QueuedEvent { id, event_type, contact: None, traceparent: None, at_ms, resend: false, original_seq: None, body }
 }

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::extract::State;
 use recadero_core::clock::rfc3339;
 use recadero_core::decide::ids::{EventId, EventType};
-use recadero_core::store::history::{History, PastEvent};
+use recadero_core::store::history::PastEvent;
 use serde::Serialize;
 use utoipa::ToSchema;
 
@@ -83,15 +83,8 @@ pub async fn list(
         text.parse().ok().filter(|after| *after <= SEQUENCE_MAX).ok_or_else(invalid)
     })?;
     let after = params.cursor(|text| text.parse().ok())?.unwrap_or(after);
-    let history = service.history(&at, after, limit).await?;
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let (history, incomplete) = service.history_part(&at.workspace, &at.endpoint, after, limit).await?;
     let data = history.events.into_iter().map(SequenceEntryView::from).collect();
-    Ok(Json(Page::with_cursor(data, history.next.map(|next| next.to_string()))))
-}
-
-impl Service {
-    /// Returns at most `limit` events of an endpoint with numbers above `after`.
-    async fn history(&self, at: &EndpointPath, after: u64, limit: usize) -> Result<History, Problem> {
-        self.endpoint(&at.workspace, &at.endpoint).await?;
-        Ok(self.store.history(&at.workspace, &at.endpoint, after, limit).await?)
-    }
+    Ok(Json(Page { incomplete, ..Page::with_cursor(data, history.next.map(|next| next.to_string())) }))
 }

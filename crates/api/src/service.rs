@@ -15,6 +15,7 @@ use recadero_core::publisher::Publisher;
 use recadero_core::rate_limiter::RateLimiter;
 use recadero_core::rejects::RejectedMessages;
 use recadero_core::store::Store;
+use recadero_core::store::archive::Archive;
 use recadero_core::webhook::Sender;
 use recadero_core::webhook::guard::Guard;
 use url::Url;
@@ -47,6 +48,7 @@ pub struct Service {
     pub demo: Option<Arc<dyn Demo>>,
     pub clock: Clock,
     pub(crate) store: Arc<dyn Store>,
+    pub(crate) archive: Option<Arc<dyn Archive>>,
     pub(crate) sender: Arc<dyn Sender>,
     pub(crate) publisher: Arc<dyn Publisher>,
     pub(crate) rejected_messages: Arc<dyn RejectedMessages>,
@@ -82,6 +84,7 @@ impl Service {
             demo: api.demo,
             clock: api.clock,
             store: api.store,
+            archive: None,
             sender: api.sender,
             publisher: api.publisher,
             rejected_messages: api.rejected_messages,
@@ -98,5 +101,11 @@ impl Service {
                 tests: KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX),
             },
         }
+    }
+
+    /// Lets the logs, resends and replays reach into an archive.
+    #[must_use]
+    pub fn with_archive(self, archive: Option<Arc<dyn Archive>>) -> Self {
+        Self { archive, ..self }
     }
 }

@@ -15,6 +15,7 @@ use recadero_core::decide::policy::Plans;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
+use recadero_core::store::journal::Erased;
 use recadero_core::store::records::{QuotaUse, Retention, Workspace};
 use recadero_core::store::seek::Seek;
 use serde::{Deserialize, Serialize};
@@ -125,6 +126,11 @@ pub struct DeletionReceipt {
     endpoints: usize,
     /// The number of events that were waiting for these endpoints.
     waiting_events: u64,
+    /// When the archive's files will no longer have the workspace's history. It is hidden already. Absent without an
+    /// archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    archive_deadline: Option<String>,
 }
 
 /// The error quota of a workspace. It counts the failed attempts of all endpoints in a sliding time window.
@@ -308,6 +314,10 @@ impl Service {
         let record = settings.check(&self.policy.plans)?;
         let before = self.store.workspace(workspace).await?.unwrap_or_default();
         audit::describe_workspace_change(&before, &record);
+        if before.retention != record.retention && before.retention != Retention::default() {
+            // What the workspace did not keep must not return from files that were not cleaned yet.
+            self.mark_erased(workspace, Erased::Retention(before.retention)).await?;
+        }
         self.store.put_workspace(workspace, &record).await?;
         Ok(self.state_of(Some(record)))
     }
@@ -333,6 +343,7 @@ impl Service {
             ended_at: rfc3339(self.now_ms()),
             endpoints,
             waiting_events: count,
+            archive_deadline: self.archive_deadline_ms().map(rfc3339),
         })
     }
 

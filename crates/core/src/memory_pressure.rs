@@ -4,8 +4,8 @@
 //! therefore gives up, in this order:
 //!
 //! 1. above 70 % of its limit, the [history] of deliveries
-//! 2. above 80 %, which is *memory pressure*, the history of failures
-//! 3. if that is not enough, the dropped and waiting events of inactive endpoints
+//! 2. above 80 %, which is *memory pressure*, the history of failures, and records that the archive is late for
+//! 3. if that is not enough, all records for the archive, and then the dropped and waiting events of inactive endpoints
 //! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind]
 //!
 //! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`].
@@ -81,6 +81,11 @@ pub fn bytes_to_free((used, max): (u64, u64)) -> u64 {
 /// How many bytes a node must free so that the intake is not about to stop, from the bytes used and the limit.
 pub fn critical_bytes((used, max): (u64, u64)) -> u64 {
     excess(used, max, CRITICAL_PERCENT)
+}
+
+/// Whether a node is so close to memory pressure that nothing should wait in it which can leave.
+pub fn is_near_pressure((used, max): (u64, u64)) -> bool {
+    excess(used, max, RELAXED_PERCENT) > 0
 }
 
 /// How many bytes of history a node must free, from the bytes used and the limit.

@@ -76,6 +76,8 @@
 
 mod admin;
 pub mod append;
+#[doc(hidden)]
+pub mod archive;
 pub mod audit;
 pub mod condition_counts;
 pub mod damage;
@@ -89,6 +91,8 @@ pub mod history;
 pub mod identity;
 #[doc(hidden)]
 pub mod ignored_types;
+#[doc(hidden)]
+pub mod journal;
 pub mod lease;
 pub mod maintenance;
 pub mod membership;

@@ -191,6 +191,12 @@ pub enum Bug {
     ConflictUnnoticed,
     /// Conditions for `*` and for wildcards apply to no event.
     WildcardConditionsIgnored,
+    /// A journal is trimmed although its file may not have been stored.
+    TrimsUnstored,
+    /// A record that two files have is read twice.
+    ArchivedTwice,
+    /// Records are given up without a gap.
+    CutsInSilence,
 }
 
 #[cfg(feature = "testing")]

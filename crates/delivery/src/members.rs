@@ -52,7 +52,7 @@ impl Members {
     }
 
     /// Whether this process owns a partition.
-    pub(crate) fn is_mine(&self, partition: Partition) -> bool {
+    pub fn is_mine(&self, partition: Partition) -> bool {
         let Some(own_name) = &self.own_name else { return false };
         let ownership = self.ownership.read().unwrap_or_else(PoisonError::into_inner);
         ownership.owner(partition).is_none_or(|owner| owner == own_name)

@@ -21,12 +21,13 @@ use recadero_core::decide::memory_pressure::forecast::{FORECAST_MAX, Forecast};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
 use recadero_core::decide::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
 use recadero_core::decide::memory_pressure::report::{EndpointMemory, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, history_to_free};
+use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::journal::give_way;
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
@@ -48,6 +49,10 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 
 /// How long after a warning the store is not asked again. It decides whether another one is due.
 const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
+
+/// Under memory pressure, a journal is cut if its first record has waited this long. The archive takes records within
+/// seconds then, unless its storage is slow or away.
+const JOURNAL_LAG_MS_MAX: u64 = 10_000;
 
 /// What the memory of the store requires of maintenance.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -233,17 +238,32 @@ impl Memory {
 
     async fn relieve_node(&mut self, node: &NodeMemory, rule: BehindRule) {
         let relief = Relief::of(node);
+        let freed = self.cut_journals(node, bytes_to_free(node.usage), JOURNAL_LAG_MS_MAX).await;
         self.cutter.cut(node, HistoryKind::Failures, relief.failures).await;
         // A burst of deliveries is not in the reports at once. So events go only if two looks in a row require it.
-        let bytes = relief.events.min(self.node(node).events_due);
+        let bytes = relief.events.saturating_sub(freed).min(self.node(node).events_due);
         self.node(node).events_due = if bytes == 0 { relief.events } else { 0 };
-        let Evictions { losses, includes_behind, warned } = Evictions::of(node, bytes, rule);
+        let mut evictions = Evictions::of(node, bytes, rule);
+        if !evictions.losses.is_empty() {
+            let freed = self.cut_journals(node, bytes, 0).await;
+            evictions = Evictions::of(node, bytes.saturating_sub(freed), rule);
+        }
+        let Evictions { losses, includes_behind, warned } = evictions;
         for holder in warned {
             self.warn(holder).await;
         }
         for (holder, bytes) in losses {
             self.evict(holder, bytes, includes_behind).await;
         }
+    }
+
+    /// Frees up to `bytes` in the journals of a node whose first record has waited for `lag_ms`. Returns how many.
+    async fn cut_journals(&self, node: &NodeMemory, bytes: u64, lag_ms: u64) -> u64 {
+        let Some(store) = self.components.store.journal().filter(|_| bytes > 0) else { return 0 };
+        let partitions: Vec<_> = node.partitions.iter().map(|(partition, _)| *partition).collect();
+        let journals = store.journal_status(&partitions).await.into_iter().flatten();
+        let late: Vec<_> = journals.filter(|journal| journal.lag_ms() >= lag_ms).collect();
+        give_way(store, &late, bytes, &self.components.telemetry).await
     }
 
     /// Warns the owner of a workspace of its endpoints that are behind, if its partition belongs to this process.

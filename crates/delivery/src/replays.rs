@@ -10,6 +10,7 @@ use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::damage::{Omissions, StorePart};
+use recadero_core::store::journal::REPLAY_BACKLOG_MAX;
 use recadero_core::store::records::ResendFrom;
 use recadero_core::store::replays::{Replay, ReplayState};
 use recadero_core::store::{Result, StoreError};
@@ -20,9 +21,6 @@ use crate::scheduler::Waker;
 
 /// How many events of a replay are examined in a round.
 const EVENTS_PER_ROUND: usize = 200;
-
-/// A replay pauses while the endpoint has more waiting events.
-const BACKLOG_MAX: u64 = 1_000;
 
 /// Continues all replays of these partitions, and passes over those that fail.
 pub async fn advance(
@@ -62,9 +60,11 @@ async fn advance_one(
 ) -> Result<()> {
     let store = &components.store;
     let replay = store.replay(workspace, endpoint).await?;
-    let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running) else { return Ok(()) };
+    let Some(replay) = replay.filter(|replay| replay.state == ReplayState::Running && !replay.filter.archive) else {
+        return Ok(());
+    };
     let Some(state) = store.endpoint(workspace, endpoint).await? else { return Ok(()) };
-    if state.status() != EndpointStatus::Enabled || state.backlog_events > BACKLOG_MAX {
+    if state.status() != EndpointStatus::Enabled || state.backlog_events > REPLAY_BACKLOG_MAX {
         return Ok(());
     }
     let events = store.resendable(workspace, endpoint, replay.after, EVENTS_PER_ROUND).await?;

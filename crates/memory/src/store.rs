@@ -18,6 +18,7 @@ mod append;
 mod audit;
 mod ephemeral;
 mod erasure;
+mod journal;
 mod lease;
 mod maintenance;
 mod membership;
@@ -39,12 +40,20 @@ use self::state::State;
 pub struct MemoryStore {
     state: Arc<Mutex<State>>,
     clock: Clock,
+    created_ms: u64,
+    archives: bool,
 }
 
 impl MemoryStore {
     /// Creates an empty store. Its time is the Unix time of `clock`.
     pub fn new(policy: Policy, partitions: u16, clock: Clock) -> Self {
-        Self { state: Arc::new(Mutex::new(State::new(policy, partitions))), clock }
+        let archives = policy.archive.is_some();
+        Self {
+            state: Arc::new(Mutex::new(State::new(policy, partitions))),
+            created_ms: clock.unix_ms(),
+            clock,
+            archives,
+        }
     }
 
     /// What the memory of all endpoints is used for. Unlike maintenance, this changes nothing.

@@ -243,7 +243,7 @@ impl RedisAppender {
             call.arg(id_digest(&event.workspace, &event.id).to_vec());
         }
         for event in events.iter().filter(|event| !event.lanes.is_empty()) {
-            call.arg(event::encode(event)).arg(self.store.stored_body(event));
+            call.arg(event::encode(event)).arg(self.store.stored_body(&event.workspace, &event.id, &event.body));
         }
         (call, frame)
     }

@@ -2,9 +2,8 @@
 //! into it.
 
 use bytes::Bytes;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::decide::ids::{EventId, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::append::Append;
 use recadero_core::store::format::FORMAT_COMPACT;
 use recadero_core::store::queued_event::QueuedEvent;
 
@@ -14,10 +13,10 @@ use crate::encryption::Owner;
 use crate::event::StoredEvent;
 
 impl RedisStore {
-    pub(super) fn stored_body(&self, event: &Append) -> Bytes {
-        let compressed = (self.registration.format() >= FORMAT_COMPACT).then(|| compress(&event.body)).flatten();
-        let body = compressed.unwrap_or_else(|| event.body.clone());
-        self.encryption.encrypt_payload(Owner::Event(&event.workspace, &event.id), &body).map_or(body, Bytes::from)
+    pub(super) fn stored_body(&self, workspace: &WorkspaceId, event: &EventId, body: &Bytes) -> Bytes {
+        let compressed = (self.registration.format() >= FORMAT_COMPACT).then(|| compress(body)).flatten();
+        let body = compressed.unwrap_or_else(|| body.clone());
+        self.encryption.encrypt_payload(Owner::Event(workspace, event), &body).map_or(body, Bytes::from)
     }
 
     /// The event with its body as it was published. A body that already is so stays unchanged.

@@ -72,6 +72,7 @@ impl RedisStore {
             let partition_at = *partitions.entry(partition).or_insert_with(|| {
                 let position = share(self.keys.partition(partition));
                 share(self.keys.of_partition(partition, "due_healthy"));
+                share(self.keys.of_partition(partition, "journal"));
                 position
             });
             let workspace_at =

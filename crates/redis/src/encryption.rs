@@ -16,6 +16,7 @@ use std::sync::Arc;
 use rand::RngExt as _;
 use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::decide::notice::Channel;
+use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::{Result, StoreError};
 use ring::aead::{Aad, MAX_TAG_LEN, Nonce};
@@ -48,13 +49,16 @@ pub(super) enum Owner<'a> {
     NoticeUrl(&'a WorkspaceId, Channel),
     /// The response to an attempt.
     Attempt(&'a WorkspaceId, &'a EndpointId, &'a EventId),
+    /// A block of the archive, by its place. It can have the data of several workspaces.
+    Block(&'a str),
 }
 
 impl Owner<'_> {
-    fn workspace(&self) -> &WorkspaceId {
+    fn workspace(&self) -> &str {
         match self {
-            Self::Config(workspace, _) | Self::Event(workspace, _) => workspace,
-            Self::NoticeUrl(workspace, _) | Self::Attempt(workspace, ..) => workspace,
+            Self::Config(workspace, _) | Self::Event(workspace, _) => workspace.as_str(),
+            Self::NoticeUrl(workspace, _) | Self::Attempt(workspace, ..) => workspace.as_str(),
+            Self::Block(_) => "",
         }
     }
 
@@ -65,6 +69,7 @@ impl Owner<'_> {
             Self::Event(workspace, event) => format!("event {workspace}/{event}"),
             Self::NoticeUrl(workspace, channel) => format!("notices {workspace}/{channel}"),
             Self::Attempt(workspace, endpoint, event) => format!("attempt {workspace}/{endpoint}/{event}"),
+            Self::Block(place) => format!("block {place}"),
         }
     }
 }
@@ -159,6 +164,24 @@ impl Encryption {
     /// payloads are encrypted.
     pub(super) fn renew_payload(&self, owner: Owner<'_>, value: &[u8]) -> Result<Option<Vec<u8>>> {
         if key_id(value).is_none() && !self.payloads { Ok(None) } else { self.renew(owner, value) }
+    }
+}
+
+impl BlockCipher for Encryption {
+    fn key_id(&self) -> Option<&str> {
+        self.keys.first().map(EncryptionKey::id)
+    }
+
+    fn is_required(&self) -> bool {
+        self.encrypts_payloads()
+    }
+
+    fn seal(&self, place: &str, block: &[u8]) -> Option<Vec<u8>> {
+        self.encrypt(Owner::Block(place), block)
+    }
+
+    fn open(&self, place: &str, block: Vec<u8>) -> Result<Vec<u8>> {
+        self.decrypt(Owner::Block(place), block)
     }
 }
 

@@ -10,16 +10,31 @@ use recadero_core::store::append::Append;
 use recadero_core::store::queued_event::QueuedEvent;
 
 use crate::reply::corrupt;
+use crate::schema::constants::ORIGINAL_SEQ_PREFIX;
 use crate::schema::texts::{ABSENT, MetadataText};
 
 /// The part of the metadata that is known before the event is stored: from the size of its body on.
 pub(super) fn encode(event: &Append) -> String {
+    metadata_from(&event.queued_event(0), "bytes")
+}
+
+/// The whole metadata of an event from the archive, with the number that it had first.
+pub(super) fn encode_archived(event: &QueuedEvent) -> String {
+    metadata_from(event, "seq")
+}
+
+/// Reads the word with the number that a resent event had first.
+fn original_seq(word: &str) -> Option<u64> {
+    word.strip_prefix(ORIGINAL_SEQ_PREFIX)?.parse().ok()
+}
+
+fn metadata_from(event: &QueuedEvent, field: &str) -> String {
     let contact = contact_text(event.contact);
     // White space would end the field.
     let traceparent =
         event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains(char::is_whitespace));
     let metadata = MetadataText {
-        seq: 0,
+        seq: event.original_seq.unwrap_or(0),
         at_ms: 0,
         bytes: event.body.len() as u64,
         resent: 0,
@@ -30,7 +45,7 @@ pub(super) fn encode(event: &Append) -> String {
         body_id: None,
         unknown: None,
     };
-    metadata.text_from("bytes")
+    metadata.text_from(field)
 }
 
 /// A contact as scripts compare it.
@@ -77,6 +92,7 @@ impl StoredEvent {
             traceparent: (metadata.traceparent != ABSENT).then(|| Arc::from(metadata.traceparent)),
             at_ms: metadata.at_ms,
             resend: metadata.resent == 1,
+            original_seq: metadata.unknown.unwrap_or_default().split(' ').find_map(original_seq),
             body: Bytes::from(body),
         };
         let shared_body = metadata.body_id.map(|id| id.to_string());
@@ -98,6 +114,7 @@ mod tests {
             traceparent: Some("00-ab-cd-01".into()),
             at_ms: 1_700_000_000_000,
             resend: true,
+            original_seq: None,
             body: Bytes::from_static(b"{\n\n}"),
         };
         let stored = StoredEvent::decode(metadata.as_bytes(), b"{\n\n}".to_vec()).expect("it is complete");

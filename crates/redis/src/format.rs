@@ -7,8 +7,10 @@
 //! | `raising_from` | the format that still applies while `migrate` makes sure that no old process has started |
 //! | `old_keys` | what became of the keys of format 1: [`OldKeysState`] |
 //! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
+//! | `archive_since_ms`, `archive_seen_ms` | the first and the last heartbeat of processes with an archive, while one is alive |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
@@ -24,7 +26,7 @@ use crate::reply::{array, array_of, number, optional_string, string};
 use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::{ABSENT, ProcessText};
-use crate::{RedisStore, census, scripts};
+use crate::{RedisStore, admin, census, scripts};
 
 /// The oldest format that this release serves without a migration.
 pub(super) const FORMAT_OLDEST_SERVED: u64 = 3;
@@ -33,7 +35,7 @@ pub(super) const FORMAT_OLDEST_SERVED: u64 = 3;
 pub(super) const PROCESS_TIMEOUT_MS: u64 = 10_000;
 
 /// The fields of [`StoredFormat`].
-const FIELDS: [&str; 4] = ["schema", "partitions", "raising_from", "old_keys"];
+const FIELDS: [&str; 5] = ["schema", "partitions", "raising_from", "old_keys", "archive_since_ms"];
 
 /// What `meta` says about the data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -42,6 +44,7 @@ pub(super) struct StoredFormat {
     pub partitions: Option<u64>,
     pub raising_from: Option<u64>,
     pub old_keys: OldKeysState,
+    pub archive_since_ms: Option<u64>,
 }
 
 /// What became of the keys of format 1.
@@ -99,11 +102,17 @@ impl StoredFormat {
     }
 
     fn decode(reply: Value) -> Result<Option<Self>> {
-        let [schema, partitions, raising_from, old_keys] = array_of(reply)?;
+        let [schema, partitions, raising_from, old_keys, archive_since_ms] = array_of(reply)?;
         let optional = |value: Value| (value != Value::Nil).then(|| number(value)).transpose();
         let Some(schema) = optional(schema)? else { return Ok(None) };
         let old_keys = OldKeysState::parse(&optional_string(old_keys)?.unwrap_or_default());
-        Ok(Some(Self { schema, partitions: optional(partitions)?, raising_from: optional(raising_from)?, old_keys }))
+        Ok(Some(Self {
+            schema,
+            partitions: optional(partitions)?,
+            raising_from: optional(raising_from)?,
+            old_keys,
+            archive_since_ms: optional(archive_since_ms)?,
+        }))
     }
 
     /// The format that the data has, and that processes have to write.
@@ -159,6 +168,8 @@ pub(super) struct Registration {
     working: Arc<OnceLock<WorkingRoles>>,
     known: watch::Sender<StoredFormat>,
     census: watch::Sender<Option<Census>>,
+    /// Whether it has said that it lacks the archive of other processes.
+    is_warned: Arc<AtomicBool>,
 }
 
 impl Registration {
@@ -172,11 +183,16 @@ impl Registration {
             working: Arc::default(),
             known: watch::Sender::new(stored),
             census: watch::Sender::new(None),
+            is_warned: Arc::default(),
         }
     }
 
     pub fn census(&self) -> Option<Census> {
         *self.census.borrow()
+    }
+
+    pub fn archive_since_ms(&self) -> Option<u64> {
+        self.known.borrow().archive_since_ms
     }
 
     pub fn format(&self) -> u64 {
@@ -204,7 +220,7 @@ impl RedisStore {
 
     /// Renews the registration of this process, and reads the format. `member` is its name as a deliverer.
     pub(super) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
-        let Registration { field, name, working, known, census } = &self.registration;
+        let Registration { field, name, working, known, census, is_warned } = &self.registration;
         let working = working.get().map(|working| census::working_text(working()));
         let process = ProcessText {
             seen_ms: 0,
@@ -218,6 +234,7 @@ impl RedisStore {
         let mut call = ScriptCall { script: &scripts::REGISTER, keys: vec![self.keys.meta()], arguments };
         call.arg(field.to_string()).arg(process.text_from("newest_format")).arg(PROCESS_TIMEOUT_MS.to_string());
         call.arg(self.registration.format().to_string()).arg(self.partitions.to_string());
+        call.arg(admin::flag(self.policy.archive.is_some() && self.is_archiving()));
         let [stored, processes] = array_of(call.run(connection).await?)?;
         let Some(stored) = StoredFormat::decode(stored)? else { return Ok(()) };
         let processes = array(processes)?.into_iter().map(string).collect::<Result<Vec<_>>>()?;
@@ -225,6 +242,14 @@ impl RedisStore {
         census.send_replace(Some(counted));
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });
         let before = known.send_replace(stored);
+        if self.policy.archive.is_none()
+            && stored.archive_since_ms.is_some()
+            && !is_warned.swap(true, Ordering::Relaxed)
+        {
+            tracing::warn!(
+                "other processes have an archive, which this one cannot read; give all the same RECADERO_ARCHIVE_URL"
+            );
+        }
         if (before.format(), before.pending()) != (stored.format(), stored.pending()) {
             self.telemetry.emit(&TelemetryEvent::Format { format: stored.format(), pending: stored.pending() });
         }

@@ -40,6 +40,7 @@ mod frame;
 mod generations;
 mod identity;
 mod inspect;
+mod journal;
 mod json;
 mod keys;
 mod lease;
@@ -78,7 +79,7 @@ use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
-use recadero_core::store::format::FORMAT_COMPACT;
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{AppendStore, Result};
 use redis::{Cmd, Value};
 use tokio_util::sync::DropGuard;
@@ -110,8 +111,8 @@ pub struct RedisStore {
     keys: Keys,
     connections: ConnectionPool,
     policy: Arc<Policy>,
-    /// The policy as scripts read it, before and from [`FORMAT_COMPACT`] on.
-    policy_arguments: [Bytes; 2],
+    /// The policy as scripts read it: before [`FORMAT_COMPACT`], from then on, and with the archive.
+    policy_arguments: [Bytes; 3],
     partitions: u16,
     encryption: Encryption,
     registration: Registration,
@@ -146,7 +147,14 @@ impl RedisStore {
 
     /// The second argument of scripts that need the policy.
     fn policy_argument(&self) -> Bytes {
-        self.policy_arguments[usize::from(self.registration.format() >= FORMAT_COMPACT)].clone()
+        let is_compact = self.registration.format() >= FORMAT_COMPACT;
+        self.policy_arguments[if self.is_archiving() { 2 } else { usize::from(is_compact) }].clone()
+    }
+
+    /// Whether scripts write journals. All processes do while one has an archive, so that it misses nothing.
+    fn is_archiving(&self) -> bool {
+        let is_wanted = self.policy.archive.is_some() || self.registration.archive_since_ms().is_some();
+        is_wanted && self.registration.format() >= FORMAT_ARCHIVE
     }
 
     fn frame<'a>(&self) -> Frame<'a> {

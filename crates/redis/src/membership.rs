@@ -5,6 +5,7 @@ use recadero_core::decide::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::roles::Census;
 use recadero_core::store::Result;
+use recadero_core::store::journal::JournalStore;
 use recadero_core::store::membership::MembershipStore;
 use redis::Value;
 use tokio::sync::mpsc;
@@ -51,6 +52,10 @@ impl MembershipStore for RedisStore {
 
     fn format(&self) -> u64 {
         self.registration.format()
+    }
+
+    fn journal(&self) -> Option<&dyn JournalStore> {
+        if self.is_archiving() { Some(self) } else { None }
     }
 
     fn census(&self) -> Option<Census> {

@@ -9,7 +9,7 @@ use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::security::renewal::Renewal;
-use recadero_core::store::format::FORMAT_COMPACT;
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{Result, StoreError};
 
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
@@ -124,8 +124,8 @@ impl RedisStore {
             replication,
             _watch: Arc::new(watch.await),
             failures: Arc::default(),
-            policy_arguments: [FORMAT_OLDEST_SERVED, FORMAT_COMPACT]
-                .map(|format| schema::policy_argument(&options.policy, format)),
+            policy_arguments: [(FORMAT_OLDEST_SERVED, false), (FORMAT_COMPACT, false), (FORMAT_ARCHIVE, true)]
+                .map(|(format, archives)| schema::policy_argument(&options.policy, format, archives)),
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,

@@ -76,10 +76,20 @@ impl RedisStore {
     /// Encrypts everything that is not encrypted with the first key, and then forgets the other keys. It can be interrupted
     /// and repeated at any time.
     pub async fn rotate_keys(&self) -> Result<Rotation> {
+        if self.is_archiving() {
+            let advice = "the archive is on and may need the old keys; set RECADERO_ARCHIVE_URL as for the service";
+            return Err(StoreError::Refused(advice.to_owned()));
+        }
+        self.rotate_keys_except(&[]).await
+    }
+
+    /// The same, but does not forget the keys that the archive needs.
+    #[doc(hidden)]
+    pub async fn rotate_keys_except(&self, needed: &[&str]) -> Result<Rotation> {
         // The operator removes the other keys next, so no failover may bring back data that needs them.
         let partitions = (0..self.partitions).map(Partition);
         let values = self.replicated(partitions, |store| async move { store.reencrypt_all().await }).await?;
-        let retire = async |connection: &mut _| retire_keys(connection, &self.keys, &self.encryption).await;
+        let retire = async |connection: &mut _| retire_keys(connection, &self.keys, &self.encryption, needed).await;
         Ok(Rotation { values, retired: self.connections.with_connection(retire).await? })
     }
 

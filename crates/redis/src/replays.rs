@@ -7,6 +7,7 @@ use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, Resendable
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::Pipeline;
 
+use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
 use crate::generations::retry_on_change;
 use crate::maintenance::split_path;
@@ -24,13 +25,7 @@ impl ReplayStore for RedisStore {
 
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool> {
         let mut call = self.endpoint_call(&scripts::PUT_REPLAY, workspace, endpoint);
-        // A replay that has ended is replaced as a whole.
-        let is_running = |stored: &String| {
-            serde_json::from_str(stored).is_ok_and(|stored: Replay| stored.state == ReplayState::Running)
-        };
-        let previous = self.stored_replay(workspace, endpoint).await?.filter(is_running).unwrap_or_default();
-        call.arg(replay.version.to_string()).arg(to_json_over(replay, previous.as_bytes()));
-        call.arg(admin::flag(replay.state == ReplayState::Running));
+        self.add_replay(&mut call, workspace, endpoint, replay).await?;
         Ok(number(self.run_change(StoreOperation::PutReplay, self.partition(workspace), &call).await?)? == 1)
     }
 
@@ -93,6 +88,24 @@ impl ReplayStore for RedisStore {
 }
 
 impl RedisStore {
+    /// Adds the arguments of `save_replay` to a call.
+    pub(super) async fn add_replay(
+        &self,
+        call: &mut ScriptCall,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        replay: &Replay,
+    ) -> Result<()> {
+        // A replay that has ended is replaced as a whole.
+        let is_running = |stored: &String| {
+            serde_json::from_str(stored).is_ok_and(|stored: Replay| stored.state == ReplayState::Running)
+        };
+        let previous = self.stored_replay(workspace, endpoint).await?.filter(is_running).unwrap_or_default();
+        call.arg(replay.version.to_string()).arg(to_json_over(replay, previous.as_bytes()));
+        call.arg(admin::flag(replay.state == ReplayState::Running));
+        Ok(())
+    }
+
     async fn stored_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<String>> {
         let mut command = redis::cmd("HGET");
         command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("replay");

@@ -31,7 +31,7 @@ use bytes::Bytes;
 use recadero_core::clock::millis;
 use recadero_core::decide::drop_warnings::expiry_warning_after_ms;
 use recadero_core::decide::policy::{Policy, QuotaScope};
-use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST};
+use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST, FORMAT_ORIGINAL_SEQUENCES};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
@@ -44,7 +44,7 @@ use crate::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
 /// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `lua/include/routing.lua`).
-/// Format 5 adds the timeouts of endpoints, and staff tokens.
+/// Format 5 adds the timeouts of endpoints, staff tokens, the hashes of ids, conditions on wildcards, and journals.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.
@@ -84,6 +84,8 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),
+    ("journal", "list", "records that wait for the archive; see lua/include/journal.lua"),
+    ("erasures", "hash", "erasures that wait for the archive; see lua/include/erasures.lua"),
     ("durability", "counter", "written before the store waits for a disk or replica"),
 ];
 
@@ -153,6 +155,10 @@ record! {
         packs_summaries: u8,
         /// 1 if the format of the store allows held events and warnings of drops.
         may_hold: u8,
+        /// 1 if the format of the store allows the original numbers of resent events.
+        keeps_original_seq: u8,
+        /// 1 if journals are written.
+        archives: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
@@ -432,7 +438,7 @@ pub(super) fn lua_definition(name: &str) -> Option<String> {
 }
 
 /// The record `policy` for a store of this format.
-pub(super) fn policy_argument(policy: &Policy, format: u64) -> Bytes {
+pub(super) fn policy_argument(policy: &Policy, format: u64, archives: bool) -> Bytes {
     let limits = &policy.limits;
     PolicyRecord {
         lease_ms: millis(policy.timeout + LEASE_MARGIN),
@@ -454,6 +460,8 @@ pub(super) fn policy_argument(policy: &Policy, format: u64) -> Bytes {
         gentle_enable: policy.gentle_enable.into(),
         packs_summaries: (format >= FORMAT_COMPACT).into(),
         may_hold: (format >= FORMAT_HOLDING).into(),
+        keeps_original_seq: (format >= FORMAT_ORIGINAL_SEQUENCES).into(),
+        archives: archives.into(),
         evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),

@@ -105,6 +105,8 @@ pub struct LogSink {
     no_workspaces: LineLimiter<()>,
     history_cuts: LineLimiter<()>,
     evicted_drops: LineLimiter<EndpointId>,
+    archive_losses: LineLimiter<()>,
+    archive_failures: LineLimiter<&'static str>,
 }
 
 /// The causes that were logged since a server was last available.
@@ -347,6 +349,15 @@ impl Sink for LogSink {
                 let Some(count) = self.evicted_drops.record((*endpoint).clone(), *count) else { return };
                 warn!(%workspace, %endpoint, count, "dropped events deleted to free memory; they cannot be resent");
             }
+            TelemetryEvent::ArchiveLost { records: 0, .. } => {}
+            TelemetryEvent::ArchiveLost { partition: Partition(partition), records } => {
+                let Some(count) = self.archive_losses.record((), *records) else { return };
+                warn!(partition, count, "records given up; the archive has a gap");
+            }
+            TelemetryEvent::ArchiveFailed { work, detail } => {
+                let Some(count) = self.archive_failures.record(work.as_str(), 1) else { return };
+                warn!(work = work.as_str(), count, detail, "work on the archive failed");
+            }
             // An event that was received has a line about what became of it.
             TelemetryEvent::Received { .. }
             | TelemetryEvent::SchemaUnchecked { .. }
@@ -359,6 +370,8 @@ impl Sink for LogSink {
             | TelemetryEvent::Endpoints { .. }
             | TelemetryEvent::PacedEndpoints { .. }
             | TelemetryEvent::Gauges { .. }
+            | TelemetryEvent::ArchiveBacklog { .. }
+            | TelemetryEvent::Archived { .. }
             | TelemetryEvent::Memory { .. }
             | TelemetryEvent::MemoryByKind { .. } => {}
             TelemetryEvent::StoreOperation { operation, duration } => {

@@ -5,6 +5,7 @@
 //!
 //! Rejected: the `metrics` facade with global macros. See `docs/design.md#telemetry`.
 
+mod archive;
 mod buckets;
 mod by_event_type;
 mod factory;
@@ -28,6 +29,7 @@ use recadero_core::decide::subscription::SkipReason;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
 
+use self::archive::ArchiveMetrics;
 use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
 use self::by_event_type::ByEventType;
 use self::factory::{Factory, options};
@@ -98,6 +100,7 @@ pub struct Metrics {
     requests: HistogramVec,
     servers: ServerMetrics,
     stored_data: StoredDataMetrics,
+    archive: ArchiveMetrics,
     process: ProcessMetrics,
     role_processes: IntGaugeVec,
     freshness: Freshness,
@@ -239,6 +242,7 @@ impl Metrics {
             ),
             servers: ServerMetrics::new(&make),
             stored_data: StoredDataMetrics::new(&make),
+            archive: ArchiveMetrics::new(&make),
             process: ProcessMetrics::new(&registry),
             role_processes: make.register(IntGaugeVec::new(
                 options("role_processes", "Processes of the installation with a role, by whether it works in them"),
@@ -421,6 +425,10 @@ impl Sink for Metrics {
             | TelemetryEvent::NoWorkspaces { .. } => {
                 self.stored_data.record(event);
             }
+            TelemetryEvent::ArchiveBacklog { .. }
+            | TelemetryEvent::Archived { .. }
+            | TelemetryEvent::ArchiveLost { .. }
+            | TelemetryEvent::ArchiveFailed { .. } => self.archive.record(event),
             TelemetryEvent::Enabled { .. }
             | TelemetryEvent::IgnoredType { .. }
             | TelemetryEvent::Restored { .. }

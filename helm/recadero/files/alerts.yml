@@ -288,6 +288,37 @@ groups:
             About {{ $value | printf "%.0f" }} rows and payloads of finished events were deleted early in 15 minutes.
             No undelivered event is affected.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderohistorycut
+      - alert: RecaderoArchiveBehind
+        expr: |
+          max by (namespace, job) (recadero_archive_lag_seconds{job="recadero"}) > 120
+          or max by (namespace, job) (
+            recadero_archive_waiting_bytes{job="recadero"} / recadero_archive_waiting_max_bytes{job="recadero"}
+          ) > 0.75
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Records wait for the archive.
+          description: >-
+            Its storage is slow or away. Deliveries go on, but history gets a gap when too many records wait in Redis.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivebehind
+      - alert: RecaderoArchiveGap
+        expr: sum by (namespace, job) (increase(recadero_archive_lost_records_total{job="recadero"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Records were given up, and are missing in the archive.
+          description: >-
+            {{ $value | humanize }} events, attempts and drops of the last 15 minutes cannot be looked up or replayed.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivegap
+      - alert: RecaderoArchiveFailing
+        expr: sum by (namespace, job, work) (increase(recadero_archive_errors_total{job="recadero",work!="write"}[15m])) > 0
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive cannot be read or cleaned.
+          description: >-
+            The work "{{ $labels.work }}" keeps failing. Customers may not see older events, or erased data may stay in
+            the files.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivefailing
       - alert: RecaderoEventsRejected
         expr: sum by (namespace, job, reason) (increase(recadero_events_rejected_total{job="recadero"}[15m])) > 0
         labels: {severity: warning}

@@ -28,13 +28,18 @@
 {{- define "recadero.config" -}}
 {{- $data := dict -}}
 {{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
-{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "discard" -}}
+{{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "discard"
+  "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" -}}
 {{- range $option, $value := .Values.config -}}
 {{- $text := include "recadero.value" $value -}}
 {{- if and $text (ne $text (get $laterDefaults $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
 {{- end -}}
 {{- if .Values.eventTypes }}{{ $_ := set $data "RECADERO_EVENT_TYPES_FILE" "/etc/recadero/event-types/event-types.json" }}{{ end -}}
 {{- if .Values.sources }}{{ $_ := set $data "RECADERO_SOURCES_FILE" "/etc/recadero/sources/sources.json" }}{{ end -}}
+{{- with .Values.s3 -}}
+{{- with .region }}{{ $_ := set $data "AWS_REGION" . }}{{ end -}}
+{{- with .endpoint }}{{ $_ := set $data "AWS_ENDPOINT_URL" . }}{{ end -}}
+{{- end -}}
 {{- with include "recadero.publicUrl" . }}{{ $_ := set $data "RECADERO_PUBLIC_URL" . }}{{ end -}}
 {{- range $server, $of := .Values.tls -}}
 {{- if $of.existingSecret -}}
@@ -93,12 +98,13 @@
   "amqp" (dict "key" "AMQP_URL" "usernameKey" "AMQP_USERNAME" "passwordKey" "AMQP_PASSWORD")
   "redis" (dict "key" "REDIS_URL" "usernameKey" "REDIS_USERNAME" "passwordKey" "REDIS_PASSWORD")
   "smtp" (dict "key" "SMTP_URL" "usernameKey" "SMTP_USERNAME" "passwordKey" "SMTP_PASSWORD")
+  "archive" (dict "accessKeyIdKey" "AWS_ACCESS_KEY_ID" "secretAccessKeyKey" "AWS_SECRET_ACCESS_KEY")
   "tokens" (dict "key" "ADMIN_TOKENS" "signingKey" "TOKEN_KEYS")
   "encryption" (dict "key" "ENCRYPTION_KEYS") -}}
 {{- range $server, $of := .Values.existingSecrets -}}
 {{- range $field, $variable := get $variables $server -}}
 {{- if and $of.name (get $of $field) -}}
-{{- $_ := set $references (print "RECADERO_" $variable) (dict "name" $of.name "key" (get $of $field)) -}}
+{{- $_ := set $references (print (ternary "" "RECADERO_" (hasPrefix "AWS_" $variable)) $variable) (dict "name" $of.name "key" (get $of $field)) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -40,10 +40,11 @@
 {{- range $lists }}{{ range . }}{{ if .value }}{{ $_ := set $known .name .value }}{{ end }}{{ end }}{{ end -}}
 {{- $usual := dict "RECADERO_AMQP_URL" (list 5671 5672) "RECADERO_REDIS_URL" (list 6379 26379) -}}
 {{- if $known.RECADERO_MAIL_FROM }}{{ $_ := set $usual "RECADERO_SMTP_URL" (list 25 465 587) }}{{ end -}}
+{{- if hasPrefix "s3://" (get $known "RECADERO_ARCHIVE_URL") }}{{ $_ := set $usual "AWS_ENDPOINT_URL" (list 443) }}{{ end -}}
 {{- $policy := .Values.networkPolicy -}}
 {{- $portsTo := dict -}}
 {{- range $variable := list "RECADERO_AMQP_URL" "RECADERO_REDIS_URL" "RECADERO_SMTP_URL" "RECADERO_EGRESS_PROXY"
-  "OTEL_EXPORTER_OTLP_ENDPOINT" "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT" -}}
+  "AWS_ENDPOINT_URL" "OTEL_EXPORTER_OTLP_ENDPOINT" "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT" -}}
 {{- $destinations := list -}}
 {{- if get $known $variable -}}
 {{- $destinations = include "recadero.destinations" (get $known $variable) | fromJsonArray -}}

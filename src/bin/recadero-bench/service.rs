@@ -33,7 +33,7 @@ pub const ANY_PORT: SocketAddr = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST)
 /// Adapts the options of the service to the run: its own names, and limits that the load does not reach.
 pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
     let event_types = plan.event_types().map(|event_type| event_type.to_string()).collect::<Vec<_>>().join(",");
-    options.with([
+    let options = options.with([
         ("roles", "router,deliverer,notifier"),
         ("amqp-exchange", name),
         ("amqp-queues", "1"),
@@ -54,7 +54,14 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
         // Without this filter, the endpoints that --waiting disables would cause warnings about notices.
         ("log", "warn,lapin=off,recadero_notify=error"),
         ("log-format", "text"),
-    ])
+    ]);
+    // Its records must never get into the files of an installation.
+    match options.check().map(|settings| settings.archive) {
+        Ok(Some(location)) => {
+            options.with([("archive-url", &*format!("{}/{name}", location.to_string().trim_end_matches('/')))])
+        }
+        _ => options,
+    }
 }
 
 /// Adds the console to the options.
@@ -122,10 +129,14 @@ impl Environment {
         self.topology.queue(0)
     }
 
-    /// Deletes the exchange, queue and keys. If one deletion fails, the others still happen.
+    /// Deletes the exchange, queue, keys and files. If one deletion fails, the others still happen.
     pub async fn delete(self) -> anyhow::Result<()> {
         let queue = amqp::remove(&self.url, &self.topology).await;
         self.store.erase().await.context("cannot delete the keys of this run from Redis")?;
+        if let Some(location) = self.settings.archive.filter(|it| it.to_string().ends_with(&self.settings.store.prefix))
+        {
+            location.open()?.delete_all().await.context("cannot delete the files of this run from the archive")?;
+        }
         queue.context("cannot delete the queue of this run from RabbitMQ")
     }
 }

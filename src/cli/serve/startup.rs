@@ -58,6 +58,7 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
         ops = %settings.ops_addr,
         rabbitmq = %settings.amqp.url,
         redis = settings.store.address(),
+        archive = settings.archive.as_ref().map(ToString::to_string),
         smtp = settings.mail.as_ref().map(|mail| mail.relay.address()),
         "addresses"
     );

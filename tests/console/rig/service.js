@@ -24,14 +24,14 @@ class Service {
         return new Service(url, token, [dev]);
     }
 
-    /** Starts `recadero serve`. `variables` are additional environment variables. */
-    static async serve(variables = {}) {
+    /** Starts `recadero serve`. `variables` are additional environment variables, and `ofRedis` those of Redis. */
+    static async serve(variables = {}, ofRedis = {}) {
         const [amqpPort, redisPort, httpPort, opsPort] = await freePorts(4);
         const rabbit = new Process("rabbit", ["sh", path.join(TOP, "tests/it/rig/rabbit.sh"), "DIR", amqpPort, 0]);
         const redis = new Process("redis", [
             "redis-server", "--bind", "127.0.0.1", "--port", redisPort, "--dir", "DIR", "--save", "",
             "--maxmemory-policy", "noeviction", "--appendonly", "no",
-        ]);
+        ], ofRedis);
         await redis.waitForOutput(/Ready to accept connections/);
         await rabbit.waitForOutput(/Server startup complete/);
         const serve = new Process("serve", [BINARY, "serve"], {

@@ -222,7 +222,9 @@ fn launch(
 /// Removes the variables that the developer has set for their own Recadero.
 fn remove_inherited_variables(command: &mut Command) {
     for (name, _) in std::env::vars_os() {
-        if let Some(name) = name.to_str().filter(|name| name.starts_with("RECADERO_") || name.starts_with("OTEL_")) {
+        if let Some(name) =
+            name.to_str().filter(|name| ["RECADERO_", "OTEL_", "AWS_"].iter().any(|it| name.starts_with(it)))
+        {
             command.env_remove(name);
         }
     }

@@ -12,12 +12,13 @@
 mod apply;
 mod batches;
 mod generate;
+mod journal;
 mod lua_bugs;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use recadero::decide::policy::{GoneRule, Limits, Policy, Quota, QuotaScope};
+use recadero::decide::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
 use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator};
@@ -46,6 +47,7 @@ fn policy(seed: u64) -> Policy {
     let scope = if seed.is_multiple_of(2) { QuotaScope::Endpoint } else { QuotaScope::Workspace };
     Policy {
         timeout_max: (seed >= FIRST_TIMEOUT_SEED).then_some(MINUTE),
+        archive: (seed >= journal::FIRST_SEED).then(ArchivePolicy::default),
         retry_delays: vec![MINUTE / 2, MINUTE],
         quota: Quota { limit: 4, window: 10 * MINUTE, scope },
         recovery: vec![MINUTE, 5 * MINUTE],
@@ -124,6 +126,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .chain(BATCH_RESULTS)
         .chain(CLOCK_RESULTS)
         .chain(TIMEOUT_RESULTS)
+        .chain(JOURNAL_RESULTS)
         .filter(|word| !seen.contains(**word))
         .collect();
     seen.extend(unseen.into_iter().filter(|word| text.contains(**word)));
@@ -213,6 +216,19 @@ const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3
 /// The same for a run with timeouts of endpoints.
 const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 
+/// The same for a run with an archive.
+const JOURNAL_RESULTS: &[&str] = &[
+    "is_first_part: false",
+    "Attempted {",
+    "Dropped { workspace",
+    "Nothing",
+    "Some(Gap {",
+    "subject: Workspace",
+    "more: true",
+    "archived None",
+    "archived Some([LaneId",
+];
+
 fn setting(name: &str, default: u64) -> u64 {
     let text = std::env::var(name).unwrap_or_default();
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
@@ -253,6 +269,15 @@ async fn the_stores_agree_on_timeouts_of_endpoints() {
     let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
     let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(TIMEOUT_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_journals() {
+    let seed = journal::FIRST_SEED;
+    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
+    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(JOURNAL_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

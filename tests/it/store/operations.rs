@@ -47,7 +47,7 @@ impl Sink for Emitted {
 async fn every_store_operation_is_reported() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "always"]).await;
     let (emitted, time) = (Emitted::default(), ManualClock::default());
-    let mut policy = Policy::default();
+    let mut policy = Policy { archive: Some(Default::default()), ..Policy::default() };
     policy.limits.backlog_events = 3;
     let options = Options { durability: Durability::Disk, ..redis_options(&server, policy.clone()) };
     let telemetry = Telemetry::new([Arc::new(emitted.clone()) as Arc<dyn Sink>]);
@@ -138,6 +138,13 @@ async fn every_store_operation_is_reported() {
     store.put_if_absent(&name, "text", MINUTE).await.expect("put_if_absent");
     store.get(&name).await.expect("get");
     store.get_and_delete(&name).await.expect("get_and_delete");
+
+    // The archive.
+    let (journal, partition) = (store.journal().expect("the archive is on"), partition_of("w"));
+    journal.journal_status(&[partition]).await.remove(0).expect("journal_status");
+    let part = journal.read_journal(partition).await.expect("read_journal");
+    journal.trim_journal(partition, &part, 1).await.expect("trim_journal");
+    journal.cut_journal(partition, 0).await.expect("cut_journal");
 
     // Deliverers.
     store.heartbeat(Some("one")).await.expect("heartbeat");

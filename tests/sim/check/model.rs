@@ -310,6 +310,11 @@ impl Model {
             }
             TraceEvent::StoreClockStepped { .. } => (self.on_schedule, self.may_repeat) = (false, true),
             TraceEvent::FaultsEnded
+            | TraceEvent::EventArchived { .. }
+            | TraceEvent::RowArchived { .. }
+            | TraceEvent::DropArchived { .. }
+            | TraceEvent::ArchiveGap { .. }
+            | TraceEvent::ArchiveExported
             | TraceEvent::EventRouted { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }

@@ -94,7 +94,7 @@ impl<'a> Filter<'a> {
         })
     }
 
-    pub(super) fn matches_all(&self) -> bool {
+    pub(crate) fn matches_all(&self) -> bool {
         let Self { outcome, status, reason, event_type, event_id, batch, contact, since_ms, until_ms } = self;
         [outcome, reason, event_type, event_id, batch].iter().all(|field| field.is_none())
             && (status.is_none() && contact.is_none() && since_ms.is_none() && until_ms.is_none())

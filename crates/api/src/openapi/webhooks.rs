@@ -22,6 +22,9 @@ const HEADERS: [(&str, &str); 5] = [
     ("X-Webhook-Event", "The event type, or `batch`."),
 ];
 
+const ORIGINAL_SEQUENCE: &str =
+    "The sequence number that a resent event had first. Compare it, so that old data does not replace newer data.";
+
 /// The name of the schema of an event type's events. No other schema has a dot in its name.
 fn schema_name(description: &Description) -> String {
     format!("Event.{}", description.event_type)
@@ -84,6 +87,7 @@ fn batch_of_events() -> OperationBuilder {
     let member = fields.into_iter().fold(ObjectBuilder::new(), |member, (name, of, meaning)| {
         member.property(name, value(of, meaning)).required(name)
     });
+    let member = member.property("original_sequence", value(Type::Integer.into(), ORIGINAL_SEQUENCE));
     let events = ArrayBuilder::new().items(member.build()).min_items(Some(1)).build();
     let schema = ObjectBuilder::new().property("events", events).required("events").build();
     let sample = json!({"events": [{"id": "evt-1", "type": "message.sent", "sequence": 41, "payload": {}}]});
@@ -116,8 +120,15 @@ fn event(description: &Description) -> OperationBuilder {
         .required(Required::False)
         .description(Some("`true` on a test event, whose data is invented. Respond with 200, and do not act on it."))
         .schema(Some(ObjectBuilder::new().schema_type(Type::String).build()));
+    let original = ParameterBuilder::new()
+        .name("X-Webhook-Original-Sequence")
+        .parameter_in(ParameterIn::Header)
+        .required(Required::False)
+        .description(Some(ORIGINAL_SEQUENCE))
+        .schema(Some(ObjectBuilder::new().schema_type(Type::Integer).build()));
     receive(event_type.as_str(), content, delivered)
         .parameter(test)
+        .parameter(original)
         .summary(Some(names.en.as_str()))
         .description(Some(text.trim_start()))
         .deprecated(deprecated.then_some(Deprecated::True))

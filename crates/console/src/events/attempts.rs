@@ -3,6 +3,8 @@
 //! Rows do not move while someone reads them: a new attempt is announced above the list, and shown on request. With
 //! *Live*, the list refreshes automatically.
 
+mod query;
+
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -11,30 +13,29 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
+use recadero_api::attempts::Filter;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::clock::{millis, rfc3339};
+use recadero_core::clock::millis;
 use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::decide::ids::EventId;
 use recadero_core::failures::FailureCause;
-use recadero_core::store::records::Config;
 use recadero_core::store::seek::Seek;
 
+use self::query::LogQuery;
 use super::attempt_summary::path_segment;
 use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
-use super::views::{View, Views};
+use super::views::Views;
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
 use crate::widgets::list_page::PageLinks;
 use crate::widgets::panel::Panel;
-use crate::widgets::sort::{Heading, Sort};
+use crate::widgets::sort::Heading;
 use crate::widgets::timestamp::{Timestamp, duration};
-use crate::widgets::url_query::url_query;
 use crate::widgets::{event_names, list_page, result, time_field};
 
 /// Events per page.
@@ -42,103 +43,6 @@ const PAGE_ROWS: usize = 25;
 
 /// The number of new attempts that are counted.
 const NEW_MAX: usize = 99;
-
-/// Which part of the log is shown. An empty filter matches all attempts.
-#[derive(Clone)]
-struct LogQuery {
-    outcome: String,
-    /// A status or a class of them, as in the API.
-    status: String,
-    reason: String,
-    event_type: String,
-    event_id: String,
-    contact_id: String,
-    batch: String,
-    since_ms: Option<u64>,
-    until_ms: Option<u64>,
-    sort: Sort<Column>,
-    is_live: bool,
-}
-
-impl LogQuery {
-    /// Reads the query of a page's URL. An unknown outcome, reason or status is ignored.
-    fn of(params: &Params) -> Result<Self, Problem> {
-        let text = |name| params.get(name).unwrap_or_default().to_owned();
-        let text_if = |name, is_known: fn(&str) -> bool| {
-            let value = text(name);
-            if is_known(&value) { value } else { String::new() }
-        };
-        let time = |name| time_field::parse(name, &text(name), &text("offset"));
-        Ok(Self {
-            outcome: text_if("outcome", |text| OUTCOMES.contains(&text)),
-            status: text_if("status", |text| StatusFilter::parse(text).is_some()),
-            reason: text_if("reason", |text| FailureReason::ALL.iter().any(|it| it.as_str() == text)),
-            event_type: text("event_type"),
-            event_id: text("event_id"),
-            contact_id: text("contact_id"),
-            batch: text("batch"),
-            since_ms: time("since")?,
-            until_ms: time("until")?,
-            sort: Sort::of(params),
-            is_live: params.get("live").is_some(),
-        })
-    }
-
-    fn filter(&self, config: &Config) -> Filter<'_> {
-        let [outcome, reason, event_type, event_id, contact, batch] =
-            [&self.outcome, &self.reason, &self.event_type, &self.event_id, &self.contact_id, &self.batch]
-                .map(|text| Some(text.as_str()).filter(|it| !it.is_empty()));
-        Filter {
-            outcome,
-            status: StatusFilter::parse(&self.status),
-            reason,
-            event_type,
-            event_id,
-            batch,
-            contact: contact.map(|contact| ContactHash::of(contact).keyed(config.contact_key)),
-            since_ms: self.since_ms,
-            until_ms: self.until_ms,
-        }
-    }
-
-    /// The filters with their names in a URL, the outcome first.
-    fn filters(&self) -> [(&'static str, String); 9] {
-        let time = |at_ms: Option<u64>| at_ms.map(rfc3339).unwrap_or_default();
-        [
-            ("outcome", self.outcome.clone()),
-            ("event_type", self.event_type.clone()),
-            ("event_id", self.event_id.clone()),
-            ("status", self.status.clone()),
-            ("reason", self.reason.clone()),
-            ("contact_id", self.contact_id.clone()),
-            ("batch", self.batch.clone()),
-            ("since", time(self.since_ms)),
-            ("until", time(self.until_ms)),
-        ]
-    }
-
-    fn has_filter(&self) -> bool {
-        self.filters().iter().any(|(_, value)| !value.is_empty())
-    }
-
-    /// Whether a filter is set that the links above the list do not show.
-    fn has_more_filters(&self) -> bool {
-        self.outcome == "skipped" || self.filters()[1..].iter().any(|(_, value)| !value.is_empty())
-    }
-
-    fn view(&self) -> View {
-        match self.outcome.as_str() {
-            "delivered" => View::Delivered,
-            "failed" => View::Failed,
-            _ => View::Sent,
-        }
-    }
-
-    /// The filters and the order as the query of a URL, followed by another parameter.
-    fn to_url_query(&self, name: &'static str, value: &str) -> String {
-        url_query(self.filters().into_iter().chain([("sort", self.sort.to_param()), (name, value.to_owned())]))
-    }
-}
 
 #[derive(Template)]
 #[template(path = "console/attempts.html")]
@@ -168,6 +72,13 @@ struct Attempts {
     complete_since: Option<Timestamp>,
     /// When history was cut, if the log would otherwise still have it.
     cut_at: Option<Timestamp>,
+    /// The latest gap of the archive.
+    gap: Option<(Timestamp, Timestamp)>,
+    is_incomplete: bool,
+    /// The query of the part of the log that follows the last page.
+    older: Option<String>,
+    /// The first and the last second of the period that can be resent, as values of a form.
+    replay: Option<(String, String)>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
     newest: String,
     count_new: String,
@@ -207,7 +118,23 @@ async fn list(
         Seek::First => None,
         Seek::After(position) | Seek::Before(position) => Some(position.newest),
     };
-    let log = EventLog::read(&service, &at, &query.filter(&endpoint.config), newest).await?;
+    let filter = query.filter(&endpoint.config);
+    let log = if service.has_archive() && query.looks_back() {
+        let before = newest.map(|newest| newest.saturating_add(1)).or(query.before);
+        let mut part = EventLog::read_part(&service, &at, &filter, before).await?;
+        part.totals = EventLog::read(&service, &at, &Filter::default(), None).await?.totals;
+        part
+    } else {
+        EventLog::read(&service, &at, &filter, newest).await?
+    };
+    let is_incomplete = log.is_incomplete;
+    let older = log.older.or((log.newest == 0 && !query.looks_back()).then_some(u64::MAX));
+    let older = older.map(|number| LogQuery { before: Some(number), ..query.clone() }.to_url_query("", ""));
+    let may_replay = service.has_archive() && query.can_be_replayed() && page.may_write() && !endpoint.paused;
+    let replay = filter.since_ms.filter(|_| may_replay && log.count() > 0).map(|since_ms| {
+        let last_ms = filter.until_ms.map(|until_ms| until_ms.saturating_sub(1));
+        (time_field::value(Some(since_ms)), time_field::value(last_ms))
+    });
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
     let (count, totals) = ((texts.log.events)(log.count()), log.totals);
@@ -231,23 +158,34 @@ async fn list(
         _ => None,
     };
     let limits = &service.policy.limits;
-    let reach = service.log_reach(&at.workspace, &at.endpoint).await?;
+    let (reach, archive) = service.reach(&at.workspace, &endpoint).await?;
+    let kept = match service.policy.archive.filter(|_| archive.is_some()) {
+        Some(archive) => {
+            let retention = service.workspace(&at.workspace).await?.record.retention;
+            (texts.log.archived)(&duration(retention.log_age(archive.retention)))
+        }
+        None => (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
+    };
     let expired_ms = service.clock.unix_ms().saturating_sub(millis(limits.log_age));
     Ok(show(&Attempts {
         texts,
         views: Views::new(texts, path, &endpoint, totals, query.view()),
-        has_events: totals.all > 0,
+        has_events: reach.oldest_ms.is_some(),
         event_types: event_names::options(texts, &service.event_types),
         reasons: reasons(texts, endpoint.config.timeout_under(&service.policy)),
-        kept: (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
+        kept,
         complete_since: reach.complete_since_ms.map(Timestamp),
-        cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms).map(Timestamp),
+        cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms && archive.is_none()).map(Timestamp),
+        gap: archive.and_then(|archive| archive.gap).map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
+        is_incomplete,
+        older: older.filter(|_| archive.is_some() && reach.oldest_ms.is_some() && list.is_last()),
+        replay,
         newest: query.to_url_query("", ""),
         count_new,
         refresh: query.to_url_query("live", "1"),
         count,
         headings,
-        is_first_page: list.is_first(),
+        is_first_page: list.is_first() && query.before.is_none(),
         events: list.rows,
         links,
         panel: Panel::new(texts, path, &params),

@@ -99,7 +99,8 @@ async fn event(
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let event = service.event(&at.workspace, &at.endpoint, &at.event).await?;
     let not_found = || {
-        let kept_for = duration(service.policy.limits.log_age);
+        let archived_for = service.policy.archive.map(|archive| archive.retention).unwrap_or_default();
+        let kept_for = duration(service.policy.limits.log_age.max(archived_for));
         problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
     };
     let (located, mut attempts) = event.ok_or_else(not_found)?;

@@ -5,6 +5,8 @@
 //!
 //! Events are in the order of their latest attempts, or of the durations of these. The pages that follow ignore attempts that
 //! were made after the first page was read, so that each event is on exactly one of them.
+//!
+//! With an archive, the log has no such bound. It is then read in parts, and each part is shown like a whole log.
 
 use std::collections::HashMap;
 
@@ -21,6 +23,9 @@ use crate::texts::Texts;
 use crate::widgets::list_page::ListPage;
 use crate::widgets::sort;
 use crate::widgets::sort::Sort;
+
+/// The number of attempts in a part of a log that reaches into the archive.
+const PART_ATTEMPTS: usize = 1_000;
 
 /// An event with its attempts.
 pub struct LoggedEvent {
@@ -91,6 +96,12 @@ pub struct EventLog {
     /// Attempts with lower numbers may have been followed by a delivery that the log no longer has.
     complete_from: u64,
     pub totals: Totals,
+    /// Older attempts may have numbers below this one.
+    pub older: Option<u64>,
+    /// Whether only attempts that match were read, so that it is unknown what followed them.
+    is_selection: bool,
+    /// Whether the archive could not be read.
+    pub is_incomplete: bool,
 }
 
 struct Event {
@@ -133,11 +144,26 @@ impl EventLog {
         }
     }
 
+    /// Reads the newest attempts below a number that match a filter, of any age.
+    pub async fn read_part(
+        service: &Service,
+        at: &EndpointPath,
+        filter: &Filter<'_>,
+        before: Option<u64>,
+    ) -> Result<Self, Problem> {
+        let part = service.log_part(&at.workspace, &at.endpoint, filter, before, PART_ATTEMPTS).await?;
+        let is_selection =
+            filter.outcome.is_some() || filter.status.is_some() || filter.reason.is_some() || filter.batch.is_some();
+        let log = Self::new(part.rows, filter);
+        Ok(Self { complete_from: 0, older: part.next, is_selection, is_incomplete: part.is_incomplete, ..log })
+    }
+
     /// Groups attempts, newest first.
     pub fn new(attempts: Vec<Attempt>, filter: &Filter<'_>) -> Self {
         let newest = attempts.first().map_or(0, |attempt| attempt.number);
         let first_gap = attempts.windows(2).find(|pair| pair[0].number != pair[1].number + 1);
         let complete_from = first_gap.map_or(0, |pair| pair[0].number);
+        let older = first_gap.map(|pair| &pair[0]).or(attempts.last()).map(|it| it.number).filter(|number| *number > 1);
         let mut events: Vec<Event> = Vec::new();
         let mut indices: HashMap<EventId, usize> = HashMap::new();
         for attempt in attempts {
@@ -155,7 +181,7 @@ impl EventLog {
         };
         let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed: count(Some("failed")) };
         events.retain(|event| event.matching.is_some());
-        Self { events, newest, complete_from, totals }
+        Self { events, newest, complete_from, totals, older, is_selection: false, is_incomplete: false }
     }
 
     /// How many events match the filter.
@@ -191,7 +217,11 @@ impl EventLog {
             if latest.number < self.complete_from
                 && latest.next.as_ref().is_some_and(|next| next.at.is_some() || latest.is_split)
             {
-                latest.next = Some(Next { text: texts.log.later_gone, at: None });
+                // With an archive, the event's own page still has what followed.
+                latest.next = (!service.has_archive()).then_some(Next { text: texts.log.later_gone, at: None });
+            }
+            if self.is_selection {
+                latest.next = None;
             }
             Some(LoggedEvent { latest, contact: None, earlier: summaries.collect(), is_open })
         };

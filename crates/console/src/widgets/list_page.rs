@@ -64,6 +64,10 @@ impl<T> ListPage<T> {
         self.previous.is_none()
     }
 
+    pub fn is_last(&self) -> bool {
+        self.next.is_none()
+    }
+
     /// The links to the other pages. `href` is the URL of the list with a cursor, or without one.
     pub fn links(&self, texts: &'static Texts, href: impl Fn(&str) -> String) -> PageLinks {
         PageLinks::new(texts, self.previous.as_deref(), self.next.as_deref(), href)

@@ -3,8 +3,10 @@
 //! Browsers send the time of a `datetime-local` field without a time zone. It is in UTC, or in the reader's time zone if
 //! the console's script has converted the field and set the field `offset`.
 
+use std::ops::Range;
+
 use recadero_api::{Code, Problem, ProblemReason, time};
-use recadero_core::clock::rfc3339;
+use recadero_core::clock::{HOUR_MS, rfc3339};
 
 use crate::frame::problem;
 
@@ -25,6 +27,14 @@ pub fn parse(field: &'static str, text: &str, offset: &str) -> Result<Option<u64
     let utc_ms = time::unix_ms(field, &format!("{text}{seconds}Z")).map_err(invalid)?;
     let offset_ms = offset.parse::<i64>().unwrap_or(0).clamp(-OFFSET_MAX, OFFSET_MAX) * 60_000;
     Ok(Some(utc_ms.saturating_add_signed(offset_ms)))
+}
+
+/// Parses the day in a field into the period of that day. `None` if it is empty.
+pub fn parse_day(field: &'static str, text: &str, offset: &str) -> Result<Option<Range<u64>>, Problem> {
+    if text.is_empty() {
+        return Ok(None);
+    }
+    Ok(parse(field, &format!("{text}T00:00"), offset)?.map(|start_ms| start_ms..start_ms + 24 * HOUR_MS))
 }
 
 /// The value of a field that shows a time, in UTC.

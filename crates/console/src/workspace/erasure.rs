@@ -42,6 +42,7 @@ struct Receipt {
     contact: String,
     receipt: ErasureReceipt,
     ended: Timestamp,
+    archive_deadline: Option<Timestamp>,
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -105,6 +106,7 @@ async fn erase(
         contact,
         receipt,
         ended: Timestamp(service.now_ms()),
+        archive_deadline: service.archive_deadline_ms().map(Timestamp),
         page,
     }))
 }

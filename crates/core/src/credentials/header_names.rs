@@ -11,6 +11,8 @@ pub const X_WEBHOOK_EVENT: HeaderName = HeaderName::from_static("x-webhook-event
 pub const X_WEBHOOK_ATTEMPT: HeaderName = HeaderName::from_static("x-webhook-attempt");
 /// The number of the event at its endpoint.
 pub const X_WEBHOOK_SEQUENCE: HeaderName = HeaderName::from_static("x-webhook-sequence");
+/// The number that a resent event had first.
+pub const X_WEBHOOK_ORIGINAL_SEQUENCE: HeaderName = HeaderName::from_static("x-webhook-original-sequence");
 /// `true` on resent and recovered events.
 pub const X_WEBHOOK_RESEND: HeaderName = HeaderName::from_static("x-webhook-resend");
 /// `true` on test events, and on no delivery.

@@ -45,6 +45,8 @@ operations! {
     CountConditions = "count_conditions",
     "Cut the history of an endpoint to free memory."
     CutHistory = "cut_history",
+    "Delete the oldest records that wait for the archive."
+    CutJournal = "cut_journal",
     "Delete an endpoint."
     DeleteEndpoint = "delete_endpoint",
     "Delete a workspace."
@@ -85,6 +87,8 @@ operations! {
     Heartbeat = "heartbeat",
     "Read what became of an endpoint's events."
     History = "history",
+    "Read how much waits for the archive."
+    JournalStatus = "journal_status",
     "Read the kept payloads of an endpoint."
     KeptPayloads = "kept_payloads",
     "Extend a lease to the further events of a batch."
@@ -127,6 +131,8 @@ operations! {
     PutWorkspace = "put_workspace",
     "Read the error quota's window."
     Quota = "quota",
+    "Read records that wait for the archive."
+    ReadJournal = "read_journal",
     "Add an entry to the audit log."
     RecordAudit = "record_audit",
     "Add a test event to an attempts log."
@@ -159,6 +165,8 @@ operations! {
     Stats = "stats",
     "Read the generation of a workspace's tokens."
     TokenGeneration = "token_generation",
+    "Remove records that the archive has stored."
+    TrimJournal = "trim_journal",
     "Retry or skip an event that has failed."
     Unblock = "unblock",
     "Read a workspace."

@@ -121,6 +121,32 @@ impl InflightPool {
     }
 }
 
+/// A kind of work on the archive. Labels `recadero_archive_errors_total`.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug)]
+#[non_exhaustive]
+pub enum ArchiveWork {
+    /// Storing new records.
+    Write,
+    /// Reading for a request or a replay.
+    Read,
+    /// Merging files, and removing what is erased or too old.
+    Clean,
+}
+
+impl ArchiveWork {
+    /// All values.
+    pub const ALL: &[Self] = &[Self::Write, Self::Read, Self::Clean];
+
+    /// The label.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Write => "write",
+            Self::Read => "read",
+            Self::Clean => "clean",
+        }
+    }
+}
+
 /// Something that happened, or the current value of a gauge.
 #[derive(Clone, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
@@ -392,6 +418,20 @@ pub enum TelemetryEvent<'a> {
     HistoryCut { rows: u64, payloads: u64 },
     /// Events were deleted from the dropped list of an endpoint to free memory.
     DroppedEvicted { workspace: &'a WorkspaceId, endpoint: &'a EndpointId, count: u64 },
+    /// What waits for the archive in all partitions.
+    ArchiveBacklog {
+        bytes: u64,
+        /// The size at which records are given up.
+        bytes_max: u64,
+        /// How long the oldest record has waited.
+        lag: Duration,
+    },
+    /// Records were stored in the archive.
+    Archived { records: u64 },
+    /// Records were given up, and leave a gap in the archive.
+    ArchiveLost { partition: Partition, records: u64 },
+    /// Work on the archive has failed. It is tried again, unless it is a read for a request.
+    ArchiveFailed { work: ArchiveWork, detail: &'a str },
     /// The store responded to an operation.
     StoreOperation { operation: StoreOperation, duration: Duration },
 }

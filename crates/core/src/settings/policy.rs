@@ -52,6 +52,30 @@ pub struct Policy {
     pub id_conflicts: IdConflicts,
     /// The header `User-Agent` of requests, instead of Recadero's.
     pub user_agent: Option<http::HeaderValue>,
+    /// The rules of the archive, if this process has one.
+    pub archive: Option<ArchivePolicy>,
+}
+
+/// How the archive is written and kept.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub struct ArchivePolicy {
+    /// How long records are kept.
+    pub retention: Duration,
+    /// How long a record waits in the store for others to share its file.
+    pub interval: Duration,
+    /// The size of all records that may wait in the store.
+    pub buffer_bytes: u64,
+}
+
+impl Default for ArchivePolicy {
+    fn default() -> Self {
+        Self {
+            retention: Duration::from_secs(30 * 24 * 60 * 60),
+            interval: Duration::from_secs(60),
+            buffer_bytes: 256 << 20,
+        }
+    }
 }
 
 impl Policy {
@@ -203,6 +227,7 @@ impl Default for Policy {
             evict_behind: true,
             id_conflicts: IdConflicts::Discard,
             user_agent: None,
+            archive: None,
         }
     }
 }

@@ -163,6 +163,7 @@ impl Append {
             traceparent: self.traceparent.clone(),
             at_ms,
             resend: false,
+            original_seq: None,
             body: self.body.clone(),
         }
     }

@@ -43,3 +43,9 @@ pub const FORMAT_ID_CONTENTS: u64 = 5;
 
 /// The first format with conditions on wildcards. A release of format 4 would ignore them.
 pub const FORMAT_WILDCARD_CONDITIONS: u64 = 5;
+
+/// The first format in which a resent event has its original number. A release of format 3 would skip such an event.
+pub const FORMAT_ORIGINAL_SEQUENCES: u64 = 4;
+
+/// The first format with journals for the archive. A release of format 4 would leave its events and erasures out.
+pub const FORMAT_ARCHIVE: u64 = 5;

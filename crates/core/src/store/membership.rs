@@ -5,6 +5,7 @@ use tokio::sync::mpsc;
 
 use super::Result;
 use super::format::FORMAT_NEWEST;
+use super::journal::JournalStore;
 use crate::decide::ids::LaneId;
 use crate::process::roles::Census;
 
@@ -22,6 +23,12 @@ pub trait MembershipStore: Send + Sync {
     /// later one.
     fn format(&self) -> u64 {
         FORMAT_NEWEST
+    }
+
+    /// The journals, while the archive is on: the format allows it, and this process or another live one has an archive.
+    #[doc(hidden)]
+    fn journal(&self) -> Option<&dyn JournalStore> {
+        None
     }
 
     /// The processes that use the store, as of the last heartbeat. `None` before the first one, and for a store within a

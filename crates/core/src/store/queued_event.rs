@@ -22,6 +22,8 @@ pub struct QueuedEvent {
     pub at_ms: u64,
     /// Whether the event was resent or recovered.
     pub resend: bool,
+    /// The number that a resent event had first at its endpoint.
+    pub original_seq: Option<u64>,
     /// The body to deliver. Empty if the event was erased.
     pub body: Bytes,
 }
@@ -37,9 +39,14 @@ impl QueuedEvent {
         subscription::skip_reason(&config.events, &self.event_type, self.resend, self.is_erased())
     }
 
+    /// The number that the event had first, if it is sent with another one.
+    pub fn original_of(&self, seq: u64) -> Option<u64> {
+        self.original_seq.filter(|original| *original != seq)
+    }
+
     /// What is left of the event when the data of its contact is erased.
     #[must_use]
     pub fn tombstone(&self) -> Self {
-        Self { contact: None, traceparent: None, body: Bytes::new(), ..self.clone() }
+        Self { contact: None, traceparent: None, original_seq: None, body: Bytes::new(), ..self.clone() }
     }
 }

@@ -3,6 +3,8 @@
 //! The store only keeps the record of a replay. A deliverer moves the events
 //! (`deliver::replays`), so a replay continues when a process ends.
 
+use std::ops::Range;
+
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
@@ -68,7 +70,8 @@ pub struct Replay {
     pub resent: u64,
     /// The number of the last event that was examined.
     pub after: u64,
-    /// Only events up to this number are resent. Resent events have higher ones.
+    /// Only events up to this number are resent. Resent events have higher ones. A replay of the archive ends with its
+    /// period instead.
     pub until: u64,
 }
 
@@ -98,9 +101,17 @@ pub struct ReplayFilter {
     pub dropped: Option<bool>,
     /// Events of this contact.
     pub contact: Option<ContactHash>,
+    /// Whether the events come from the archive, which moves them itself.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub archive: bool,
 }
 
 impl ReplayFilter {
+    /// When the events were received, in Unix milliseconds.
+    pub fn period(&self) -> Range<u64> {
+        self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)
+    }
+
     /// Whether an event is selected.
     pub fn matches(&self, event: &ResendableEvent) -> bool {
         self.since_ms.is_none_or(|since_ms| event.received_ms >= since_ms)

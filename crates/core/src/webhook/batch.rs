@@ -76,6 +76,9 @@ fn write_member(body: &mut Vec<u8>, seq: u64, event: &QueuedEvent) -> io::Result
     serde_json::to_writer(&mut *body, event.event_type.as_str())?;
     body.write_all(br#","sequence":"#)?;
     serde_json::to_writer(&mut *body, &(seq > 0).then_some(seq))?;
+    if let Some(original_seq) = event.original_of(seq) {
+        write!(body, r#","original_sequence":{original_seq}"#)?;
+    }
     body.write_all(br#","payload":"#)?;
     body.write_all(&event.body)?;
     body.write_all(b"}")
@@ -94,7 +97,16 @@ mod tests {
 
     fn event(id: &str, event_type: &str, body: &'static str) -> Arc<QueuedEvent> {
         let (id, event_type, body) = (EventId::trusted(id), EventType::trusted(event_type), body.into());
-        Arc::new(QueuedEvent { id, event_type, contact: None, traceparent: None, at_ms: 0, resend: false, body })
+        Arc::new(QueuedEvent {
+            id,
+            event_type,
+            contact: None,
+            traceparent: None,
+            at_ms: 0,
+            resend: false,
+            original_seq: None,
+            body,
+        })
     }
 
     /// A batch whose second event is erased, and whose third is not subscribed.

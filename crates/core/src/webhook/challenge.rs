@@ -109,6 +109,7 @@ fn event(challenge: &str, at_ms: u64) -> QueuedEvent {
         traceparent: None,
         at_ms,
         resend: false,
+        original_seq: None,
         body: body.into(),
     }
 }

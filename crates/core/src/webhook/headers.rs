@@ -12,7 +12,8 @@ use http::{HeaderMap, HeaderValue};
 use super::custom_headers::CustomHeaders;
 use super::header_names::{
     SET_BY_RECADERO, TRACEPARENT, WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_ATTEMPT, X_WEBHOOK_BATCH,
-    X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE, X_WEBHOOK_SIGNATURE,
+    X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_ORIGINAL_SEQUENCE, X_WEBHOOK_RESEND, X_WEBHOOK_SEQUENCE,
+    X_WEBHOOK_SIGNATURE,
 };
 use super::sign::{KeyPair, SIGNATURE_BYTES, Secret};
 use crate::decide::batch::BatchLabel;
@@ -117,6 +118,7 @@ pub(super) fn build_with(
     input: &HeaderInput<'_>,
     signature: Option<(&CustomSignature, &WorkspaceId)>,
     batch: Option<BatchLabel>,
+    original_seq: Option<u64>,
 ) -> HeaderMap {
     let names =
         batch.map(|batch| (EventId::trusted(batch.id.to_string()), EventType::trusted(super::batch::EVENT_TYPE)));
@@ -124,6 +126,8 @@ pub(super) fn build_with(
     let mut headers = build(&input);
     if let Some(batch) = batch {
         headers.entry(X_WEBHOOK_BATCH).or_insert_with(|| HeaderValue::from(batch.events));
+    } else if let Some(original_seq) = original_seq {
+        headers.entry(X_WEBHOOK_ORIGINAL_SEQUENCE).or_insert_with(|| HeaderValue::from(original_seq));
     }
     if let Some((signature, workspace)) = signature {
         signature.add_headers(&mut headers, workspace, &input);

@@ -148,7 +148,8 @@ impl PreparedEndpoints {
         };
         let signature = self.signature.as_deref().map(|signature| signature.for_url(&endpoint.config.url));
         let signature = signature.as_deref().zip(Some(&lease.lane.workspace));
-        let mut headers = headers::build_with(&input, signature, batch.map(|batch| batch.label));
+        let mut headers =
+            headers::build_with(&input, signature, batch.map(|batch| batch.label), event.original_of(lease.seq));
         let agent = self.policy.as_ref().and_then(|policy| Some((USER_AGENT, policy.user_agent.clone()?)));
         for (name, value) in header.into_iter().chain(agent) {
             headers.insert(name, value);

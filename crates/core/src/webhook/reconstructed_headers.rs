@@ -82,7 +82,8 @@ pub fn headers_with(
     let url = config.url_in(row.config_version);
     let for_url = signature.zip(url).map(|((signature, _), url)| signature.for_url(url));
     let signature = signature.map(|(signature, workspace)| (for_url.as_deref().unwrap_or(signature), workspace));
-    let mut headers = headers::build_with(&input, signature, row.batch);
+    let original_seq = event.and_then(|event| event.original_of(attempt.seq));
+    let mut headers = headers::build_with(&input, signature, row.batch, original_seq);
     headers.extend(test_header(config).filter(|_| attempt.is_test()));
     headers
 }
@@ -128,6 +129,7 @@ mod tests {
             contact: None,
             traceparent: None,
             resend: false,
+            original_seq: None,
         };
         let config = Config { secrets: secrets.clone(), ..Config::for_tests() };
         let attempt = Attempt { number: 1, seq: 1, at_ms: 2_000, next_attempt_ms: None, row };

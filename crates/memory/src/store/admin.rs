@@ -5,10 +5,10 @@ use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::decide::quota::ErrorWindow;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::journal::Erased;
 use recadero_core::store::records::{
-    AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched, Unblock,
-    WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
+    Attempt, AttemptRow, Config, Disabled, PutResult, ResendFrom, ResendResult, StatusChange, Switch, Switched,
+    Unblock, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace,
 };
 use recadero_core::store::restore::{RestoreRequest, RestoreStep};
 use recadero_core::store::{AdminStore, Result};
@@ -40,11 +40,11 @@ impl AdminStore for MemoryStore {
         Ok(())
     }
 
-    async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
+    async fn delete_workspace(&self, id: &WorkspaceId) -> Result<Option<u64>> {
         let mut state = self.lock();
         let now_ms = state.now_ms;
-        state.outbox_of(workspace).urls.remove(workspace);
-        let workspace = state.workspaces.get_mut(workspace).filter(|workspace| workspace.exists());
+        state.outbox_of(id).urls.remove(id);
+        let workspace = state.workspaces.get_mut(id).filter(|workspace| workspace.exists());
         let Some(workspace) = workspace else { return Ok(None) };
         let dropped = workspace.endpoints.values().map(|endpoint| endpoint.backlog_events).sum();
         workspace.endpoints.clear();
@@ -55,6 +55,9 @@ impl AdminStore for MemoryStore {
         workspace.error_quota.failures = ErrorWindow::default();
         workspace.raise_routing_version(now_ms);
         workspace.raise_token_generation(now_ms);
+        if self.archives {
+            state.journal_of(id).mark_erased(id, Erased::Workspace, now_ms);
+        }
         Ok(Some(dropped))
     }
 
@@ -223,15 +226,11 @@ impl AdminStore for MemoryStore {
             }
             let event = match from {
                 ResendFrom::Dropped => endpoint.dropped_list.take(id),
-                ResendFrom::Kept => endpoint.kept_payload(id).cloned(),
+                ResendFrom::Kept => endpoint.numbered_payload(id).map(|(seq, event)| (seq, event.clone())),
             };
             result.done.push(event.is_some());
-            let Some(event) = event else { continue };
-            let lane = endpoint.route().lane(workspace, event.contact);
-            let event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..QueuedEvent::clone(&event) };
-            if endpoint.append(&lane, event, operation.now_ms) {
-                result.ready.push(lane);
-            }
+            let Some((seq, event)) = event else { continue };
+            result.ready.extend(endpoint.append_again(seq, &event, operation.now_ms));
         }
         Ok(result)
     }
@@ -243,8 +242,9 @@ impl AdminStore for MemoryStore {
         row: &AttemptRow,
     ) -> Result<Option<u64>> {
         let mut state = self.lock();
-        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
-        Ok(Some(endpoint.attempts_log.push_test(row, operation.now_ms, &operation.policy.limits)))
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        let attempt = Attempt { number: 0, seq: 0, at_ms: operation.now_ms, next_attempt_ms: None, row: row.clone() };
+        Ok(Some(endpoint.attempts_log.find_test(row).unwrap_or_else(|| endpoint.log(attempt, &mut operation))))
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {

@@ -10,6 +10,7 @@ use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
+use recadero_core::store::journal::Record;
 use recadero_core::store::lease::{Lease, Pool, Token};
 use recadero_core::store::{Result, StoreError};
 
@@ -116,8 +117,10 @@ fn append_event(
         workspace.partial_events.remove(&event.id);
         workspace.seen_ids.insert(&event.id, event.content_digest(), operation.now_ms, window_ms);
     }
+    let mut recipients = Vec::new();
     for lane in &event.lanes {
         let Some(endpoint) = workspace.endpoints.get_mut(&lane.endpoint) else { continue };
+        recipients.push((lane.endpoint.clone(), endpoint.last_seq + 1));
         if !endpoint.append(lane, event.queued_event(operation.now_ms), operation.now_ms) {
             continue;
         }
@@ -126,6 +129,15 @@ fn append_event(
             Some(pre_lease) => appended.pre_leases.push(pre_lease),
             None => operation.ready.push(lane.clone()),
         }
+    }
+    if !event.lanes.is_empty() {
+        let is_first_part = event.part.after.is_none();
+        let mut routed = event.queued_event(operation.now_ms);
+        if !is_first_part || workspace.record.as_ref().is_some_and(|record| record.retention.deletes_payloads) {
+            routed.body.clear();
+        }
+        let record = || Record::Routed { workspace: event.workspace.clone(), event: routed, is_first_part, recipients };
+        operation.write_journal(&event.workspace, record);
     }
     match event.part {
         Part { until: Some(_), .. } => AppendOutcome::Partial,

@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use recadero_core::decide::ids::LaneId;
 use recadero_core::store::Result;
+use recadero_core::store::journal::JournalStore;
 use recadero_core::store::membership::MembershipStore;
 use tokio::sync::mpsc;
 
@@ -25,6 +26,10 @@ impl MembershipStore for MemoryStore {
         state.heartbeats_ms.retain(|_, heartbeat_ms| *heartbeat_ms + HEARTBEAT_TIMEOUT_MS > now_ms);
         state.heartbeats_ms.retain(|_, heartbeat_ms| *heartbeat_ms <= now_ms + HEARTBEAT_TIMEOUT_MS);
         Ok(state.heartbeats_ms.keys().cloned().collect())
+    }
+
+    fn journal(&self) -> Option<&dyn JournalStore> {
+        if self.archives { Some(self) } else { None }
     }
 
     async fn leave(&self, member: &str) -> Result<()> {

@@ -20,7 +20,7 @@ impl ReplayStore for MemoryStore {
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool> {
         let mut state = self.lock();
         let Some((endpoint, _)) = state.change_endpoint(workspace, endpoint) else { return Ok(false) };
-        let is_next = endpoint.replay.as_ref().map_or(0, |last| last.version) + 1 == replay.version;
+        let is_next = endpoint.is_next_replay(replay);
         if is_next {
             endpoint.replay = Some(replay.clone());
         }

@@ -9,6 +9,7 @@ mod error_quota;
 mod footprint;
 mod hand_over;
 mod health;
+mod journal;
 mod lane;
 mod lane_generations;
 mod outbox;
@@ -28,6 +29,7 @@ use recadero_core::decide::notice::DropReason;
 use recadero_core::decide::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::journal::Record;
 use recadero_core::store::lease::{LEASE_MARGIN, Pool};
 use recadero_core::store::maintenance::PartitionStats;
 use tokio::sync::mpsc;
@@ -38,6 +40,7 @@ pub use self::endpoint::{EndpointState, is_wanted};
 pub use self::error_quota::ErrorQuota;
 pub use self::footprint::ID_BYTES;
 pub use self::health::Admission;
+use self::journal::Journal;
 pub use self::lane::{CurrentEvent, Lane, LastCommit, number};
 pub use self::outbox::Outbox;
 pub use self::workspace::WorkspaceState;
@@ -50,6 +53,7 @@ pub struct State {
     pub partitions: u16,
     pub workspaces: BTreeMap<WorkspaceId, WorkspaceState>,
     outboxes: BTreeMap<Partition, Outbox>,
+    journals: BTreeMap<Partition, Journal>,
     /// The audit logs, which outlive their workspaces.
     pub audit_logs: BTreeMap<WorkspaceId, AuditLog>,
     /// When each deliverer sent its last heartbeat.
@@ -73,6 +77,7 @@ pub struct Operation<'a> {
     pub policy: &'a Policy,
     partitions: u16,
     outboxes: &'a mut BTreeMap<Partition, Outbox>,
+    journals: &'a mut BTreeMap<Partition, Journal>,
     audit_logs: &'a mut BTreeMap<WorkspaceId, AuditLog>,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
@@ -90,6 +95,7 @@ impl State {
             partitions,
             workspaces: BTreeMap::new(),
             outboxes: BTreeMap::new(),
+            journals: BTreeMap::new(),
             audit_logs: BTreeMap::new(),
             heartbeats_ms: BTreeMap::new(),
             subscribers: BTreeMap::new(),
@@ -106,6 +112,7 @@ impl State {
             policy: &self.policy,
             partitions: self.partitions,
             outboxes: &mut self.outboxes,
+            journals: &mut self.journals,
             audit_logs: &mut self.audit_logs,
             ready: Vec::new(),
             dropped: BTreeMap::new(),
@@ -137,6 +144,15 @@ impl State {
         self.outbox(Partition::of(workspace, self.partitions))
     }
 
+    pub fn journal(&mut self, partition: Partition) -> &mut Journal {
+        self.journals.entry(partition).or_default()
+    }
+
+    /// The journal of a workspace's partition.
+    pub fn journal_of(&mut self, workspace: &WorkspaceId) -> &mut Journal {
+        self.journal(Partition::of(workspace, self.partitions))
+    }
+
     fn endpoints_in(&self, partition: Partition) -> impl Iterator<Item = &EndpointState> {
         let workspaces = self.workspaces.iter();
         let workspaces = workspaces.filter(move |(id, _)| Partition::of(id, self.partitions) == partition);
@@ -159,7 +175,8 @@ impl State {
         let ids: u64 = workspaces.clone().map(|workspace| workspace.seen_ids.count() * ID_BYTES).sum();
         let endpoints = workspaces.flat_map(|workspace| workspace.endpoints.values());
         let used = ids + endpoints.map(|endpoint| endpoint.footprint(&self.policy).total()).sum::<u64>();
-        (used, self.policy.memory_max.unwrap_or(0))
+        let journals: u64 = self.journals.values().map(|journal| journal.bytes).sum();
+        (used + journals, self.policy.memory_max.unwrap_or(0))
     }
 
     /// Adds up the values of partitions for the gauges.
@@ -186,6 +203,13 @@ impl Operation<'_> {
     /// The outbox of a workspace's partition.
     pub fn outbox(&mut self, workspace: &WorkspaceId) -> &mut Outbox {
         self.outboxes.entry(Partition::of(workspace, self.partitions)).or_default()
+    }
+
+    /// Adds a record to the journal of a workspace's partition, if the archive is on.
+    pub fn write_journal(&mut self, workspace: &WorkspaceId, record: impl FnOnce() -> Record) {
+        if self.policy.archive.is_some() {
+            self.journals.entry(Partition::of(workspace, self.partitions)).or_default().push(self.now_ms, record());
+        }
     }
 
     /// When a lease ends that starts now.

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use base64::prelude::*;
-use recadero_core::decide::ids::WorkspaceId;
 use ring::aead::{AES_256_GCM, LessSafeKey, UnboundKey};
 use ring::hkdf::{HKDF_SHA256, Prk};
 
@@ -54,8 +53,8 @@ impl EncryptionKey {
     }
 
     /// The key of one value.
-    pub(super) fn value_key(&self, workspace: &WorkspaceId, salt: &[u8]) -> LessSafeKey {
-        let info = [b"value ", salt, workspace.as_str().as_bytes()];
+    pub(super) fn value_key(&self, workspace: &str, salt: &[u8]) -> LessSafeKey {
+        let info = [b"value ", salt, workspace.as_bytes()];
         let key = self.secret.expand(&info, &AES_256_GCM).expect("the length is that of the algorithm");
         LessSafeKey::new(UnboundKey::from(key))
     }

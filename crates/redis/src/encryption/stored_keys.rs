@@ -59,10 +59,19 @@ pub async fn register_key(connection: &mut Connection, keys: &Keys, encryption: 
     connection.send(&command).await.map(drop).map_err(store_error)
 }
 
-/// Forgets all keys but the first, because they no longer encrypt any data. Returns their ids.
-pub async fn retire_keys(connection: &mut Connection, keys: &Keys, encryption: &Encryption) -> Result<Vec<String>> {
+/// Forgets all keys but the first and those that are `needed`, because they no longer encrypt any data. Returns their ids.
+pub async fn retire_keys(
+    connection: &mut Connection,
+    keys: &Keys,
+    encryption: &Encryption,
+    needed: &[&str],
+) -> Result<Vec<String>> {
     let first = encryption.keys.first().map(|key| key.id());
-    let retired: Vec<_> = stored_keys(connection, keys).await?.into_keys().filter(|id| Some(&**id) != first).collect();
+    let retired: Vec<_> = stored_keys(connection, keys)
+        .await?
+        .into_keys()
+        .filter(|id| Some(&**id) != first && !needed.contains(&&**id))
+        .collect();
     if !retired.is_empty() {
         let mut command = redis::cmd("HDEL");
         command.arg(keys.encryption_keys()).arg(&retired);

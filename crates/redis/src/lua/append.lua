@@ -11,14 +11,14 @@
 --         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
 --         of an ignored event, from 0, endpoint at which its stored parts end}.
 --
---@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4
+--@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 journal
 --@keys partition ids_0 ids_1 ids_2 ids_3 ids_4
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
---@records append appended_event pre_lease
---@include queue backlog seen partial_events routing
+--@records append appended_event pre_lease retention
+--@include queue backlog seen partial_events routing journal
 --@constants COUNT_FORMAT FIRST_ROUTING_VERSION SEEN_SETS UNKNOWN_IDENTITY
 -- An empty partition would take every event for one that no endpoint wants. See lua/include/identity.lua.
 local requirements, appends = string.gmatch(ARGV[#ARGV], '(%d+) (%d+) '), {}
@@ -98,6 +98,20 @@ for i = 1, #lanes do
   call('LLEN', lanes[i].queue)
 end
 
+-- The element of the journal for an event that has just been pushed to these lanes, each of another endpoint.
+local function event_element(workspace, targets, is_first_part, metadata, body)
+  if workspace.keeps_payloads == nil then
+    workspace.keeps_payloads = read_retention(call('HGET', workspace.key, 'retention')).deletes_payloads ~= 1
+  end
+  local id, recipients = workspace_id(workspace), {}
+  for i = 1, #targets do
+    local endpoint = targets[i].endpoint
+    recipients[i] = string.sub(endpoint_path(endpoint), #id + 2) .. ':' .. decimal(endpoint.last_seq) .. ' '
+  end
+  return now_text .. (is_first_part and ' e ' or ' p ') .. id .. ' ' .. metadata .. '\n' .. table.concat(recipients) .. '\n'
+    .. (is_first_part and workspace.keeps_payloads and body or '')
+end
+
 -- `seen` has the content of each known id.
 local seen, outcomes = {}, {}
 
@@ -117,12 +131,16 @@ local function append_event(event, event_index, targets)
   for i = 1, #targets do targets[i].endpoint.is_target = true end
   if seen[digest] == '' or seen[digest] == event.content then return APPEND_DUPLICATE end
   if seen[digest] then return APPEND_CONFLICT end
+  local lane_metadata, lane_body = metadata, body
   if #targets > 1 then
     body_id = share_body(workspace.partition, body, #targets, body_id)
-    metadata, body = metadata .. ' ' .. body_id, ''
+    lane_metadata, lane_body = metadata .. ' ' .. body_id, ''
     for i = 1, #targets do targets[i].endpoint.shares_bodies = 1 end
   end
-  for i = 1, #targets do push(targets[i], event, event_index, metadata, body) end
+  for i = 1, #targets do push(targets[i], event, event_index, lane_metadata, lane_body) end
+  if policy.archives == 1 and event.lanes > 0 then
+    table.insert(workspace.partition.unwritten, event_element(workspace, targets, stored_until == '', metadata, body))
+  end
   if event.part_until ~= stored_until then save_partial_event(workspace, digest, event.part_until, body_id) end
   if event.part_until ~= '' then return APPEND_PARTIAL end
   seen[digest] = event.content
@@ -149,6 +167,7 @@ local function append_to_partition(partition, first, last)
     end
   end
   local remembered = {}
+  partition.unwritten = {}
   for argument = first, last do
     local event, targets, number = nil, {}, nil
     event, at = read_appended_event(ARGV[4], at)
@@ -160,6 +179,7 @@ local function append_to_partition(partition, first, last)
     outcomes[#outcomes + 1] = outcome
     if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then remembered[#remembered + 1] = ARGV[argument] end
   end
+  write_journal(partition, partition.unwritten)
   local fields = {}
   for i = 1, #remembered do fields[2 * i - 1], fields[2 * i] = remembered[i], seen[remembered[i]] end
   for from, to in chunks(1, #fields) do call('HSET', hashes[current], unpack(fields, from, to)) end

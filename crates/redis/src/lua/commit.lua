@@ -9,7 +9,7 @@
 --         `commit_failures` has to record the outcome.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses
+--@keys partition key due_healthy due_suspect bodies body_uses journal
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue kept

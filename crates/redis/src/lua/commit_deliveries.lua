@@ -2,8 +2,8 @@
 -- `commit`, which covers all cases. Most commits are usual ones, and this script has only the functions and tables that
 -- they need. Redis creates these on each call, so a call with a single lane takes a quarter less time than `commit`.
 --
--- KEYS     per lane the keys of its endpoint, attempts log and queue; then the keys that lanes share: the hash and the due
---          healthy lanes of each partition, and the hash of each workspace
+-- KEYS     per lane the keys of its endpoint, attempts log and queue; then the keys that lanes share: the hash, the due
+--          healthy lanes and the journal of each partition, and the hash of each workspace
 -- ARGV[3]  per lane the record `delivery`
 -- ARGV[4…] per lane the row for the attempts log
 -- Returns the same as `commit`. A result is empty if the case is not the usual one. Then nothing was written.
@@ -16,7 +16,7 @@ local lease_end_ms = now + policy.lease_ms
 local LANES = #ARGV - 3
 local LANE_NAME_AT = #KEYS[3 * LANES + 1] - #PARTITION_KIND + #QUEUE_PREFIX + 1
 local EMPTY, NEXT = make_commit_result(STEP_IDLE, 0, 0, 0, 0), make_commit_result(STEP_NEXT, 0, 0, 0, 0)
-local deliveries, entitled = {}, {}
+local deliveries, entitled, journals = {}, {}, {}
 
 -- Whether the workspace's plan includes webhooks.
 local function is_entitled(workspace)
@@ -26,7 +26,8 @@ end
 
 local function commit_delivery(request, row, endpoint_key, log, queue)
   local partition, due_healthy, lane_id = KEYS[request.partition_at], KEYS[request.partition_at + 1], request.lane_id
-  local records = call('HMGET', endpoint_key, 'record', lane_id)
+  local records = policy.archives == 1 and call('HMGET', endpoint_key, 'record', lane_id, 'log_removed')
+    or call('HMGET', endpoint_key, 'record', lane_id)
   local endpoint, lane = read_endpoint(records[1]), read_lane(records[2])
   local waiting_events, kept_events = lane.waiting_events - 1, lane.kept_events + 1
   -- An attempt begins with its fencing token.
@@ -66,6 +67,10 @@ local function commit_delivery(request, row, endpoint_key, log, queue)
   lane.kept_events, lane.is_tried, lane.last_commit = kept_events, 0, request.attempt .. result
   lane.delivered_below = delivered.seq + 1
   lane.endpoint = {key = endpoint_key, log = log}
+  if policy.archives == 1 then
+    journals[partition] = journals[partition] or {key = partition, journal = KEYS[request.partition_at + 2], unwritten = {}}
+    lane.endpoint.workspace, lane.endpoint.removed_rows = {partition = journals[partition]}, records[3] or 0
+  end
   count_attempt(lane, request.duration_bucket, false, false)
   local has_old_rows = log_attempt(lane.endpoint, now - request.ended_ago_ms, 0, row, false)
   call('HSET', endpoint_key, lane_id, pack_lane(lane))
@@ -83,5 +88,6 @@ for i = 1, LANES do
   results[i] = is_ok and result or ''
   if is_ok and has_old_rows then long_logs[#long_logs + 1] = i end
 end
+for _, partition in pairs(journals) do write_journal(partition, partition.unwritten) end
 for partition, count in pairs(deliveries) do call('HINCRBY', partition, WAITING_EVENTS_FIELD, decimal(-count)) end
 return {results, long_logs, now_text}

@@ -8,12 +8,12 @@
 -- Returns {result, events dropped}. The result is `done`, `missing` or `changed` (the routing has changed: read it again).
 --
 --@flags allow-oom
---@keys partition key disabled backlogs oldest releasing replaying purging workspaces
+--@keys partition key disabled backlogs oldest releasing replaying purging workspaces erasures
 --@keys workspace key configs failures
 --@keys endpoint key failures
---@include endpoint_state backlog token_generation partial_events routing external_ids
+--@include endpoint_state backlog token_generation partial_events routing external_ids erasures
 --@records deleted_endpoint generation_list
---@constants URL_CHANNELS NOTICE_URL_PREFIX FIRST_ROUTING_VERSION
+--@constants URL_CHANNELS NOTICE_URL_PREFIX FIRST_ROUTING_VERSION ERASED_WORKSPACE
 local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
 local workspace, deletes_workspace = workspaces[1], ARGV[7] == '1'
 local stored_version = call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION
@@ -53,6 +53,7 @@ if deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
+  if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))

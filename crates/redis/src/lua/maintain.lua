@@ -14,7 +14,7 @@
 --         endpoint is damaged. An endpoint whose lane generations have changed is left to the next pass.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest journal
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept

@@ -9,11 +9,8 @@
 --@keys partition key replaying
 --@keys workspace key
 --@keys endpoint key
---@include frame
+--@include replay
 local endpoint = endpoints[1]
-if not exists(endpoint) then return 0 end
-local version = tonumber(call('HGET', endpoint.key, 'replay_version') or 0)
-if version + 1 ~= tonumber(ARGV[4]) then return 0 end
-call('HSET', endpoint.key, 'replay', ARGV[5], 'replay_version', ARGV[4])
-call(ARGV[6] == '1' and 'SADD' or 'SREM', endpoint.workspace.partition.replaying, endpoint_path(endpoint))
+if not exists(endpoint) or not is_next_replay(endpoint, ARGV[4]) then return 0 end
+save_replay(endpoint, ARGV[4], ARGV[5], ARGV[6])
 return 1

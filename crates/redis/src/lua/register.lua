@@ -6,7 +6,8 @@
 -- ARGV[4]  ms after which a silent process is considered dead
 -- ARGV[5]  the format that the process writes
 -- ARGV[6]  its number of partitions
--- Returns {{schema, partitions, raising_from, old_keys}, the records of the live processes}.
+-- ARGV[7]  `1` if it has an archive
+-- Returns {{schema, partitions, raising_from, old_keys, archive_since_ms}, the records of the live processes}.
 --
 --@flags allow-oom
 --@include time
@@ -26,4 +27,10 @@ for i = 1, #fields, 2 do
 end
 redis.call('HSETNX', meta, 'schema', ARGV[5])
 redis.call('HSETNX', meta, 'partitions', ARGV[6])
-return {redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys'), processes}
+if ARGV[7] == '1' then
+  redis.call('HSETNX', meta, 'archive_since_ms', now_text)
+  redis.call('HSET', meta, 'archive_seen_ms', now_text)
+elseif math.abs(now - (redis.call('HGET', meta, 'archive_seen_ms') or now)) >= timeout_ms then
+  redis.call('HDEL', meta, 'archive_since_ms', 'archive_seen_ms')
+end
+return {redis.call('HMGET', meta, 'schema', 'partitions', 'raising_from', 'old_keys', 'archive_since_ms'), processes}

@@ -10,26 +10,11 @@
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include dropped kept release waiting lane_choice
---@constants METADATA_FROM_BYTES
+--@include resending kept
 local endpoint, source = endpoints[1], ARGV[5]
 if not exists(endpoint) then return {'done', '', {}} end
-local generations = generations_of(endpoint)
-if generations.version ~= ARGV[4] then return {'changed', '', {}} end
-
-local targets = lanes_by_generation(endpoint)[generations[#generations].number]
-
--- Appends an event with a new number and marks it as resent.
-local function push(metadata, body)
-  local event = read_metadata(metadata)
-  local lane = lane_of(event.contact, targets)
-  event.resent = 1
-  push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
-  record_copy(lane, event.id, endpoint.last_seq)
-  if lane.state == IDLE then
-    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
-  end
-end
+if generations_of(endpoint).version ~= ARGV[4] then return {'changed', '', {}} end
+local targets = newest_lanes(endpoint)
 
 local function resend_kept(id)
   if #waiting_copies(endpoint, id) > 0 then return true end
@@ -37,13 +22,13 @@ local function resend_kept(id)
   if not metadata then return false end
   local body_id = read_metadata(metadata).body_id
   if body_id ~= NO_SHARED_BODY then call('HINCRBY', endpoint.workspace.partition.body_uses, body_id, 1) end
-  push(metadata, body)
+  push_again(targets, metadata, body)
   return true
 end
 
 local function resend_dropped(id)
   local metadata, body = remove_from_dropped(endpoint, id)
-  if metadata then push(metadata, body) end
+  if metadata then push_again(targets, metadata, body) end
   return metadata ~= nil
 end
 

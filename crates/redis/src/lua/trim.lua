@@ -7,7 +7,7 @@
 --         again) or `changed` (read the lane generations and call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

@@ -13,6 +13,7 @@ use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX}
 use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
+use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, POSITIONS_PER_MS};
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
@@ -53,6 +54,12 @@ pub const BEHIND_WARNING_KIND: &str = "endpoint.warning.behind";
 
 /// The fields of a workspace's hash that name the endpoint with an external id begin with this. The external id follows.
 pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
+
+/// The word of an event's metadata that has its original number begins with this.
+pub const ORIGINAL_SEQ_PREFIX: &str = "o";
+
+/// A journal expires if no process with an archive looks at it for this long, as when the archive was turned off.
+const JOURNAL_TTL_MS: u64 = 7 * 24 * HOUR_MS;
 
 /// With this many endpoints, the routing of a workspace is not rewritten for each new one.
 const REWRITTEN_ROUTES_MAX: usize = 100;
@@ -141,6 +148,8 @@ fn rules() -> Vec<(&'static str, String)> {
         ("NOTICE_PAUSE_MS_MAX", millis(NOTICE_PAUSE_MAX).to_string()),
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
+        ("ERASURES_BYTES_MAX", ERASURES_BYTES_MAX.to_string()),
+        ("POSITIONS_PER_MS", POSITIONS_PER_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
         ("HOUR_MS", HOUR_MS.to_string()),
         ("LANES_PER_SECOND", LANES_PER_SECOND.to_string()),
@@ -193,6 +202,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
         ("COUNTERS", COUNTERS.to_string()),
         ("FAILED_COUNTER", FAILED_COUNTER.to_string()),
         ("DROPPED_COUNTER", DROPPED_COUNTER.to_string()),
+        ("JOURNAL_TTL_MS", JOURNAL_TTL_MS.to_string()),
         ("SEEN_SETS", SEEN_SETS.to_string()),
         ("SUMMARY_PACKED", SUMMARY_PACKED.to_string()),
         ("SUMMARY_RESENT", SUMMARY_RESENT.to_string()),
@@ -221,6 +231,8 @@ fn names() -> Vec<(&'static str, String)> {
         ("INACTIVE_BACKLOG_PREFIX", lua_string(INACTIVE_BACKLOG_PREFIX)),
         ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
+        ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
+        ("ERASED_WORKSPACE", lua_string(&serde_json::json!(Erased::Workspace).to_string())),
         ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
         ("UNKNOWN_IDENTITY", lua_string(&UNKNOWN_IDENTITY.to_string())),
         ("CHANNELS", list(&Channel::ALL)),

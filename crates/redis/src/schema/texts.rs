@@ -30,7 +30,8 @@ text_record! {
         traceparent: &'a str,
         /// The field of the hash `bodies`, if several lanes share the body.
         body_id: Option<u64>,
-        /// Words that a later release has added. Each begins with a letter.
+        /// Further words, each beginning with a letter: `ORIGINAL_SEQ_PREFIX` with the first number of a resent event, and
+        /// those that a later release has added.
         unknown: Option<&'a str>,
     }
 }
@@ -246,6 +247,15 @@ text_record! {
     }
 }
 
+text_record! {
+    /// The fields of a `Gap`.
+    struct GapText as "gap" separated by ' ', extensible {
+        since_ms: u64,
+        until_ms: u64,
+        records: u64,
+    }
+}
+
 /// The records that scripts can request.
 pub(super) const FORMATS: &[TextFormat] = &[
     MetadataText::FORMAT,
@@ -266,4 +276,5 @@ pub(super) const FORMATS: &[TextFormat] = &[
     ProcessText::FORMAT,
     StampText::FORMAT,
     EphemeralText::FORMAT,
+    GapText::FORMAT,
 ];

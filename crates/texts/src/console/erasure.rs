@@ -41,6 +41,12 @@ texts! {
         ended { en: "Erased at", es: "Fecha de eliminación" }
         waiting_events { en: "Queued events", es: "Eventos en cola" }
         payloads { en: "Delivered or skipped events", es: "Eventos entregados u omitidos" }
+        archive { en: "Older history", es: "Historial anterior" }
+        /// A time follows.
+        archive_deadline {
+            en: "Hidden now, and removed from storage by",
+            es: "Ya está oculto y se borrará del almacenamiento antes del",
+        }
         attempts { en: "Log entries", es: "Entradas del registro" }
     }
 }

@@ -120,6 +120,24 @@ texts! {
             en: "Older entries were deleted early to make room for events, most recently on",
             es: "Se eliminaron entradas antiguas antes de tiempo para dejar espacio a los eventos; la última vez, el",
         }
+        archived(age: &str) {
+            en: format!("The log keeps events and attempts for {age}."),
+            es: format!("El registro conserva los eventos y los intentos durante {age}."),
+        }
+        /// Two times follow.
+        gap { en: "Some entries may be missing from", es: "Pueden faltar entradas desde el" }
+        gap_until { en: "to", es: "hasta el" }
+        incomplete {
+            en: "Older entries cannot be read at the moment, so this list may be incomplete. Try again in a few minutes.",
+            es: "Ahora no se pueden leer las entradas antiguas, así que la lista puede estar incompleta. Vuelve a \
+                 intentarlo en unos minutos.",
+        }
+        nothing_recent { en: "No recent attempts.", es: "No hay intentos recientes." }
+        day { en: "Day", es: "Día" }
+        find { en: "Find", es: "Buscar" }
+        older { en: "Look further back", es: "Buscar más atrás" }
+        resend_day { en: "Resend this day", es: "Reenviar este día" }
+        resend_period { en: "Resend this period", es: "Reenviar este periodo" }
         time { en: "Time", es: "Hora" }
         attempt { en: "Attempt", es: "Intento" }
         /// The number of an attempt, and how many there can be.

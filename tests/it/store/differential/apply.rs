@@ -26,6 +26,7 @@ use recadero::store::search::Search;
 use recadero::store::seek::Seek;
 
 use super::generate::Generator;
+use super::journal::{JournalOp, Parts};
 use crate::store::backends::{ALL_PARTITIONS, EmptyStore};
 use crate::store::store_fixture::{erase_contact, maintenance_round};
 
@@ -80,6 +81,7 @@ pub enum Op {
     RecordTest(WorkspaceId, EndpointId, Box<AttemptRow>),
     Unblock(LaneId, EventId, Unblock),
     EraseContact(WorkspaceId, EndpointId, ContactHash),
+    Journal(JournalOp),
 }
 
 /// Parts of results that later operations use.
@@ -102,12 +104,13 @@ pub struct Observed {
 pub struct Subject {
     fixture: EmptyStore,
     appender: Box<dyn Appender>,
+    parts: Parts,
 }
 
 impl Subject {
     pub async fn new(fixture: EmptyStore) -> Self {
         let appender = fixture.store.open_appender().await.expect("appender");
-        Self { fixture, appender }
+        Self { fixture, appender, parts: Parts::default() }
     }
 
     pub fn now_ms(&self) -> u64 {
@@ -122,6 +125,7 @@ impl Subject {
         let mut observed = Observed::default();
         let store = self.store();
         let result = match op {
+            Op::Journal(op) => self.parts.apply(store, op).await,
             Op::Pass(span) => {
                 self.fixture.clock.advance(*span);
                 String::new()

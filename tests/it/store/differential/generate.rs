@@ -1,6 +1,6 @@
 //! Generates the operations of routers, deliverers and users, including mistakes, repeats and delays.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -215,6 +215,18 @@ impl Generator {
             let change = self.put_endpoint(workspace, endpoint, now_ms);
             self.planned.push(change);
             return append;
+        }
+        if self.policy.archive.is_some()
+            && self.chance(5)
+            && let Some((workspace, endpoint)) = self.pick_busy_endpoint()
+        {
+            let ids: BTreeSet<_> = (0..self.random.random_range(0..5)).map(|_| self.recent_event()).collect();
+            return Op::Journal(super::journal::generate(
+                &mut self.random,
+                workspace,
+                endpoint,
+                ids.into_iter().collect(),
+            ));
         }
         if self.renews
             && self.chance(6)

@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
 use super::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED};
-use super::{MUTATION_SEEDS, batches};
+use super::{MUTATION_SEEDS, batches, journal};
 
 /// The seeds up to this one are tried for a bug that its own seed misses. Any new operation changes what a seed finds.
 /// The test prints the seed that finds each bug. Recording it makes the next run shorter.
@@ -266,6 +266,24 @@ const TIMEOUT_BUGS: &[Bug] = &[
     (300, "lane.due_ms > lease_end_ms and is_leased(lane)", "false"),
 ];
 
+/// Bugs that only an archive shows.
+const JOURNAL_BUGS: &[Bug] = &[
+    (400, "is_first_part and workspace.keeps_payloads and body", "is_first_part and body"),
+    (400, "records[3] or 0", "0"),
+    (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
+    (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
+    (400, "batch.followers + 1 and policy.archives == 0 then", "batch.followers + 1 then"),
+    (400, "if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end", ""),
+    (400, "if records > 0 then add_gap(partition, since_ms, last_ms, records) end", ""),
+    (400, "if partition.gap == ARGV[6] then", "if true then"),
+    (400, "if time_of(line) > tonumber(ARGV[i + 1]) then", "if false then"),
+    (400, "'erased_ms') or '0') ~= ARGV[5] then", "'erased_ms') or '0') == '' then"),
+    (400, "if not is_next_replay(endpoint, ARGV[6]) or not has_room() then", "if not has_room() then"),
+    (400, " or not has_room() then", " then"),
+    (400, "if is_replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
+    (400, "if policy.keeps_original_seq == 1 and", "if false and"),
+];
+
 /// The number of times that the scripts contain a text.
 fn occurrences(text: &str) -> usize {
     let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src/lua");
@@ -292,7 +310,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS).chain(TIMEOUT_BUGS) {
+    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS).chain(TIMEOUT_BUGS).chain(JOURNAL_BUGS) {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -321,6 +339,12 @@ fn every_bug_in_a_script_is_found_when_the_clock_steps() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
     assert_found(TIMEOUT_BUGS, &Vec::from_iter(FIRST_TIMEOUT_SEED..FIRST_TIMEOUT_SEED + SEEDS_MAX));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_with_an_archive() {
+    assert_found(JOURNAL_BUGS, &Vec::from_iter(journal::FIRST_SEED..journal::FIRST_SEED + SEEDS_MAX));
 }
 
 fn assert_found(bugs: &[Bug], seeds: &[u64]) {

@@ -71,8 +71,11 @@ impl ReplayForm {
         let event_type = Some(self.event_type.as_str()).filter(|name| !name.is_empty()).map(known).transpose()?;
         // The field has no fractions of a second, so the last second is included.
         let until_ms = time_field::parse("until", &self.until, offset)?.map(|until_ms| until_ms + 1_000);
+        let since_ms = time_field::parse("since", &self.since, offset)?;
         Ok(ReplayFilter {
-            since_ms: time_field::parse("since", &self.since, offset)?,
+            // The list of dropped events is what the page shows, whatever their age.
+            archive: service.has_archive() && since_ms.is_some() && self.state != "dropped",
+            since_ms,
             until_ms,
             event_types: event_type.into_iter().collect(),
             reason: None,

@@ -58,8 +58,10 @@ new MutationObserver(localize).observe(root, { childList: true, subtree: true })
 document.addEventListener('DOMContentLoaded', localize);
 
 document.addEventListener('submit', (event) => {
-  const { since, until, offset } = event.target.elements;
-  if (since?.dataset.local !== undefined && offset) offset.value = new Date(since.value || until.value).getTimezoneOffset() || 0;
+  const { since, until, day, offset } = event.target.elements;
+  if (since?.dataset.local !== undefined && offset) {
+    offset.value = new Date(since.value || until.value || `${day?.value}T00:00`).getTimezoneOffset() || 0;
+  }
   // Some forms wait for a receiver. A second click would send them twice.
   if (event.submitter?.ariaBusy) event.preventDefault();
   else event.submitter?.setAttribute('aria-busy', 'true');

@@ -58,6 +58,7 @@ mod tests {
             traceparent: None,
             at_ms: 0,
             resend: false,
+            original_seq: None,
             body: Bytes::new(),
         };
         (id, Arc::new(event))

@@ -111,7 +111,7 @@ fn record(
     };
     for (seq, row) in rows {
         let attempt = Attempt { number: 0, seq, at_ms: ended_ms, next_attempt_ms, row };
-        endpoint.attempts_log.push(attempt, &operation.policy.limits);
+        endpoint.log(attempt, operation);
     }
     CommitResult {
         next_step,

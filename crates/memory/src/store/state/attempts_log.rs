@@ -29,8 +29,8 @@ pub struct AttemptsLog {
 }
 
 impl AttemptsLog {
-    /// Adds a row. `attempt.number` is ignored.
-    pub fn push(&mut self, attempt: Attempt, limits: &Limits) {
+    /// Adds a row, and returns its number. `attempt.number` is ignored.
+    pub fn push(&mut self, attempt: Attempt, limits: &Limits) -> u64 {
         if !counts_as_attempt(&attempt)
             && let Some(attempt) = self.newest_attempt()
         {
@@ -49,16 +49,13 @@ impl AttemptsLog {
             }
             keep_newest(&mut self.older_failures, limits.log_attempts);
         }
+        self.last_number
     }
 
-    /// Adds the row of a test event, unless it is among the newest ones. Returns its number.
-    pub fn push_test(&mut self, row: &AttemptRow, at_ms: u64, limits: &Limits) -> u64 {
+    /// The number of a test event's row, if it is among the newest ones.
+    pub fn find_test(&self, row: &AttemptRow) -> Option<u64> {
         let mut newest = self.recent.iter().rev().take(TEST_REPEAT_ROWS);
-        if let Some(known) = newest.find(|known| known.is_test() && known.row.summary() == row.summary()) {
-            return known.number;
-        }
-        self.push(Attempt { number: 0, seq: 0, at_ms, next_attempt_ms: None, row: row.clone() }, limits);
-        self.last_number
+        newest.find(|known| known.is_test() && known.row.summary() == row.summary()).map(|known| known.number)
     }
 
     /// The numbers of recent rows, older failures and summaries.

@@ -83,9 +83,10 @@ impl DroppedList {
         self.by_seq.get(seq).map(|dropped| &dropped.event)
     }
 
-    /// Removes an event from the list.
-    pub fn take(&mut self, id: &EventId) -> Option<Arc<QueuedEvent>> {
-        self.remove(*self.seqs.get(id)?).map(|dropped| dropped.event)
+    /// Removes an event from the list, and returns it with its number.
+    pub fn take(&mut self, id: &EventId) -> Option<(u64, Arc<QueuedEvent>)> {
+        let seq = *self.seqs.get(id)?;
+        self.remove(seq).map(|dropped| (seq, dropped.event))
     }
 
     fn remove(&mut self, seq: u64) -> Option<DroppedEvent> {

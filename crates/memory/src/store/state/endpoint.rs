@@ -10,8 +10,9 @@ use recadero_core::decide::notice::{DropReason, Notice, NoticeKind, WarningReaso
 use recadero_core::decide::policy::Policy;
 use recadero_core::decide::route::Route;
 use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::journal::Record;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Config, Disabled, DroppedSummary, Endpoint};
+use recadero_core::store::records::{Attempt, Config, Disabled, DroppedSummary, Endpoint};
 use recadero_core::store::replays::Replay;
 use recadero_core::store::retrying_lane::RetryingLane;
 
@@ -155,6 +156,30 @@ impl EndpointState {
         was_idle && is_oldest
     }
 
+    /// Appends an event again that had the number `seq`. Returns its lane if that became ready.
+    pub fn append_again(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) -> Option<LaneId> {
+        let lane = self.route().lane(&self.workspace, event.contact);
+        let original_seq = event.original_seq.or(Some(seq));
+        let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, ..event.clone() };
+        self.append(&lane, event, now_ms).then_some(lane)
+    }
+
+    /// Adds a row to the attempts log and to the journal, and returns its number. `attempt.number` is ignored.
+    pub fn log(&mut self, attempt: Attempt, operation: &mut Operation<'_>) -> u64 {
+        let number = self.attempts_log.push(attempt.clone(), &operation.policy.limits);
+        operation.write_journal(&self.workspace, || Record::Attempted {
+            workspace: self.workspace.clone(),
+            endpoint: self.id.clone(),
+            attempt: Box::new(Attempt { number, ..attempt }),
+        });
+        number
+    }
+
+    /// Whether a replay has the version that follows the stored one.
+    pub fn is_next_replay(&self, replay: &Replay) -> bool {
+        self.replay.as_ref().map_or(0, |last| last.version) + 1 == replay.version
+    }
+
     /// Records that an event has left its lane.
     pub fn remove_from_backlog(&mut self, event: &QueuedEvent) {
         self.backlog_events -= 1;
@@ -186,6 +211,11 @@ impl EndpointState {
             state: EventState::Dropped(reason),
             at_ms: operation.now_ms,
         };
+        operation.write_journal(&self.workspace, || Record::Dropped {
+            workspace: self.workspace.clone(),
+            endpoint: self.id.clone(),
+            event: past.clone(),
+        });
         push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
         if is_kept {
@@ -264,10 +294,15 @@ impl EndpointState {
     /// Finds the payload of an event that was delivered or skipped. If several events have the id, returns the one with the
     /// highest number.
     pub fn kept_payload(&self, id: &EventId) -> Option<&Arc<QueuedEvent>> {
+        self.numbered_payload(id).map(|(_, event)| event)
+    }
+
+    /// The same with its number.
+    pub fn numbered_payload(&self, id: &EventId) -> Option<(u64, &Arc<QueuedEvent>)> {
         let kept = self.lanes.values().flat_map(|lane| &lane.kept_payloads);
         kept.filter(|(_, event)| event.id == *id && !event.is_erased())
             .max_by_key(|(seq, _)| **seq)
-            .map(|(_, event)| event)
+            .map(|(seq, event)| (*seq, event))
     }
 
     /// Whether an event with this id was resent and has not left its lane.

@@ -3,7 +3,7 @@
 -- The first line of a row is its summary, the record `row`. Rows are numbered without gaps. The field `log_removed` of the
 -- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
 -- `old_rows`.
---@include time policy
+--@include time policy journal
 --@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ROW_BATCH_EVENTS ABSENT
 
 -- The list may have this many rows more than the limit.
@@ -33,6 +33,12 @@ local function newest_attempt(endpoint)
   return (call('HGET', endpoint.key, 'log_removed') or 0) + call('LLEN', endpoint.log) .. ' ' .. newest
 end
 
+-- Adds a row to the journal. `position` is its place in the list, from 1.
+local function journal_row(endpoint, position, row)
+  local number = (endpoint.removed_rows or call('HGET', endpoint.key, 'log_removed') or 0) + position
+  journal_of_endpoint(endpoint, 'a ', decimal(number) .. ' ' .. row)
+end
+
 -- Adds a row. The last attempt is stored apart while rows about skipped events or test events follow it; `is_skipped` is
 -- true for both. Returns whether the list has too many rows.
 local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
@@ -41,6 +47,8 @@ local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
     if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
   end
   local ended, retry_at = ended_ms == now and now_text or decimal(ended_ms), retry_at_ms == 0 and '0' or decimal(retry_at_ms)
-  local rows = call('RPUSH', endpoint.log, ended .. ' ' .. retry_at .. ' ' .. row)
+  local timed_row = ended .. ' ' .. retry_at .. ' ' .. row
+  local rows = call('RPUSH', endpoint.log, timed_row)
+  if policy.archives == 1 then journal_row(endpoint, rows, timed_row) end
   return rows > policy.log_attempts + LOG_SLACK
 end

@@ -4,7 +4,7 @@
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
---@include queue outbox dropped_list drop_warnings
+--@include queue outbox dropped_list drop_warnings journal
 --@records drop
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
@@ -95,6 +95,7 @@ local function drop_event(lane, is_head, reason, keep)
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
+  if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)
   else

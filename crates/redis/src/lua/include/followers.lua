@@ -15,7 +15,7 @@ end
 local function log_followers(endpoint, batch, first, ended_ms)
   local times, rows, has_old_rows = decimal(ended_ms) .. ' 0 ', {}, false
   for i = 1, batch.followers do rows[i] = times .. ARGV[first + i - 1] end
-  if batch.events == batch.followers + 1 then
+  if batch.events == batch.followers + 1 and policy.archives == 0 then
     for from, to in chunks(1, #rows) do
       has_old_rows = call('RPUSH', endpoint.log, unpack(rows, from, to)) > policy.log_attempts + LOG_SLACK
     end

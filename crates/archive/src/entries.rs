@@ -1,0 +1,275 @@
+//! What the files have: the keys and values of entries. Later releases read them, so nothing here changes its meaning.
+//!
+//! | key | value |
+//! |---|---|
+//! | `·g` start of the gap | a gap |
+//! | `<workspace>·e` | an event, then a line feed and its payload |
+//! | `<workspace>·i<event id>·` and the rest of another key | nothing: the id of that event, attempt or queued event |
+//! | `<workspace>·m` time | an erasure |
+//! | `<workspace>·p<endpoint>·a` the number of the row, inverted | an attempt |
+//! | `<workspace>·p<endpoint>·q` the number of the event | an event was queued for the endpoint |
+//! | `<workspace>·p<endpoint>·s` the number of the event | it was delivered, skipped or dropped |
+//!
+//! `·` is a zero byte. Numbers have eight bytes, and every key ends with the position of its record. Values are JSON.
+
+mod stored;
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::store::history::PastEvent;
+use recadero_core::store::journal::{Erasure, Gap, Record};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Attempt;
+use recadero_core::store::replays::ResendableEvent;
+
+use self::stored::{StoredAttempt, StoredEnd, StoredEvent, from_json, to_json};
+use crate::error::{Error, Result};
+use crate::table::Entry;
+
+const NUMBER_BYTES: usize = size_of::<u64>();
+
+/// The beginning of keys.
+#[derive(Clone)]
+pub struct Key(Vec<u8>);
+
+impl Key {
+    pub fn gaps() -> Self {
+        Self(b"\0g".to_vec())
+    }
+
+    pub fn workspace(workspace: &WorkspaceId) -> Self {
+        Self(Vec::with_capacity(128)).text(workspace.as_str())
+    }
+
+    pub fn events(workspace: &WorkspaceId) -> Self {
+        Self::workspace(workspace).bytes(b"e")
+    }
+
+    pub fn erasures(workspace: &WorkspaceId) -> Self {
+        Self::workspace(workspace).bytes(b"m")
+    }
+
+    /// The entries of an event's id that point to its payload, or to what an endpoint has of it.
+    pub fn id(workspace: &WorkspaceId, event: &EventId, endpoint: Option<&EndpointId>) -> Self {
+        let id = Self::ids(workspace, event);
+        match endpoint {
+            Some(endpoint) => id.bytes(b"p").text(endpoint.as_str()),
+            None => id.bytes(b"e"),
+        }
+    }
+
+    /// The attempts of an endpoint. The newest comes first.
+    pub fn attempts(workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
+        Self::endpoint(workspace, endpoint).bytes(b"a")
+    }
+
+    pub fn queued(workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
+        Self::endpoint(workspace, endpoint).bytes(b"q")
+    }
+
+    pub fn ends(workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
+        Self::endpoint(workspace, endpoint).bytes(b"s")
+    }
+
+    pub fn number(self, number: u64) -> Self {
+        self.bytes(&number.to_be_bytes())
+    }
+
+    pub fn finish(self) -> Bytes {
+        self.0.into()
+    }
+
+    /// The keys with this beginning, which must not end with a number.
+    pub fn range(self) -> Range<Bytes> {
+        let mut end = self.0.clone();
+        *end.last_mut().expect("no key is empty") += 1;
+        self.finish()..end.into()
+    }
+
+    /// Those of them whose number is above this one.
+    pub fn above(self, number: u64) -> Range<Bytes> {
+        self.clone().number(number.saturating_add(1)).finish()..self.range().end
+    }
+
+    fn ids(workspace: &WorkspaceId, event: &EventId) -> Self {
+        Self::workspace(workspace).bytes(b"i").text(event.as_str())
+    }
+
+    fn endpoint(workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
+        Self::workspace(workspace).bytes(b"p").text(endpoint.as_str())
+    }
+
+    fn text(self, text: &str) -> Self {
+        self.bytes(text.as_bytes()).bytes(&[0])
+    }
+
+    fn bytes(mut self, bytes: &[u8]) -> Self {
+        self.0.extend_from_slice(bytes);
+        self
+    }
+}
+
+/// What a key stands for.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Kind {
+    Gap,
+    Event,
+    Id,
+    Erasure,
+    Attempt,
+    Queued,
+    End,
+    /// Something of a later release.
+    Unknown,
+}
+
+impl Kind {
+    pub fn of(key: &[u8]) -> Self {
+        match split_text(key).1 {
+            [b'g', ..] => Self::Gap,
+            [b'e', ..] => Self::Event,
+            [b'i', ..] => Self::Id,
+            [b'm', ..] => Self::Erasure,
+            [b'p', rest @ ..] => match split_text(rest).1 {
+                [b'a', ..] => Self::Attempt,
+                [b'q', ..] => Self::Queued,
+                [b's', ..] => Self::End,
+                _ => Self::Unknown,
+            },
+            _ => Self::Unknown,
+        }
+    }
+}
+
+/// The workspace of a key. It is empty for a gap.
+pub fn workspace_of(key: &[u8]) -> &str {
+    split_text(key).0
+}
+
+pub fn position_of(key: &[u8]) -> u64 {
+    key.last_chunk().map_or(0, |position| u64::from_be_bytes(*position))
+}
+
+impl Entry {
+    /// The endpoint of an attempt, a queued event or an end.
+    pub fn endpoint(&self) -> &str {
+        split_text(split_text(&self.key).1.get(1..).unwrap_or_default()).0
+    }
+
+    /// The key to which an id points.
+    pub fn target(&self) -> Bytes {
+        let (workspace, rest) = split_text(&self.key);
+        [workspace.as_bytes(), &[0], split_text(rest).1].concat().into()
+    }
+
+    /// The number in front of the position.
+    pub fn number(&self) -> u64 {
+        position_of(&self.key[..self.key.len().saturating_sub(NUMBER_BYTES)])
+    }
+
+    /// An event, whose body is empty if it is not kept.
+    pub fn event(&self) -> Result<QueuedEvent> {
+        let end = self.value.iter().position(|byte| *byte == b'\n').unwrap_or(self.value.len());
+        let stored: StoredEvent = from_json(&self.value[..end])?;
+        Ok(stored.into_event(self.at_ms, self.value.slice(self.value.len().min(end + 1)..)))
+    }
+
+    pub fn queued(&self) -> Result<ResendableEvent> {
+        let QueuedEvent { id, event_type, contact, .. } = self.event()?;
+        Ok(ResendableEvent { seq: self.number(), id, event_type, contact, received_ms: self.at_ms, dropped: None })
+    }
+
+    pub fn attempt(&self) -> Result<Attempt> {
+        from_json::<StoredAttempt>(&self.value)?.into_attempt(!self.number(), self.at_ms).ok_or(Error::Entry)
+    }
+
+    pub fn end(&self) -> Result<PastEvent> {
+        from_json::<StoredEnd>(&self.value)?.into_event(self.number(), self.at_ms).ok_or(Error::Entry)
+    }
+
+    pub fn erasure(&self) -> Result<Erasure> {
+        Ok(Erasure { at_ms: self.at_ms, subject: from_json(&self.value)? })
+    }
+
+    pub fn gap(&self) -> Result<Gap> {
+        from_json(&self.value)
+    }
+
+    /// The entry of an event without its payload.
+    pub fn without_payload(mut self) -> Self {
+        if let Some(end) = self.value.iter().position(|byte| *byte == b'\n') {
+            self.value.truncate(end + 1);
+        }
+        self
+    }
+
+    /// The entry of an attempt with another row.
+    pub fn with_attempt(self, attempt: Attempt) -> Self {
+        Self { value: to_json(&StoredAttempt::from(attempt)).into(), ..self }
+    }
+
+    pub fn of_gap(gap: Gap, position: u64) -> Self {
+        Self::new(Key::gaps().number(gap.since_ms), position, gap.until_ms, to_json(&gap))
+    }
+
+    pub fn of_erasure(workspace: &WorkspaceId, erasure: &Erasure, position: u64) -> Self {
+        Self::new(Key::erasures(workspace).number(erasure.at_ms), position, erasure.at_ms, to_json(&erasure.subject))
+    }
+
+    fn new(key: Key, position: u64, at_ms: u64, value: Vec<u8>) -> Self {
+        Self { key: key.number(position).finish(), at_ms, value: value.into() }
+    }
+
+    /// This entry, and the one by which its id finds it.
+    fn with_id(self, workspace: &WorkspaceId, event: &EventId) -> [Self; 2] {
+        let key = Key::ids(workspace, event).bytes(split_text(&self.key).1).finish();
+        [Self { key, at_ms: self.at_ms, value: Bytes::new() }, self]
+    }
+}
+
+/// Adds the entries of a record.
+pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
+    let end = |workspace: &WorkspaceId, endpoint: &EndpointId, event: PastEvent| {
+        Entry::new(
+            Key::ends(workspace, endpoint).number(event.seq),
+            position,
+            event.at_ms,
+            to_json(&StoredEnd::from(event)),
+        )
+    };
+    match record {
+        Record::Routed { workspace, event, is_first_part, recipients } => {
+            let queued = to_json(&StoredEvent { traceparent: None, ..StoredEvent::from(&event) });
+            for (endpoint, seq) in recipients {
+                let entry =
+                    Entry::new(Key::queued(&workspace, &endpoint).number(seq), position, event.at_ms, queued.clone());
+                entries.extend(entry.with_id(&workspace, &event.id));
+            }
+            if is_first_part {
+                let value = [&to_json(&StoredEvent::from(&event))[..], b"\n", &event.body].concat();
+                let entry = Entry::new(Key::events(&workspace), position, event.at_ms, value);
+                entries.extend(entry.with_id(&workspace, &event.id));
+            }
+        }
+        Record::Attempted { workspace, endpoint, attempt } => {
+            if let Some(event) = PastEvent::of_attempt(&attempt).filter(|event| event.seq > 0) {
+                entries.push(end(&workspace, &endpoint, event));
+            }
+            let key = Key::attempts(&workspace, &endpoint).number(!attempt.number);
+            let id = attempt.row.event_id.clone();
+            let entry = Entry::new(key, position, attempt.at_ms, to_json(&StoredAttempt::from(*attempt)));
+            entries.extend(entry.with_id(&workspace, &id));
+        }
+        Record::Dropped { workspace, endpoint, event } => entries.push(end(&workspace, &endpoint, event)),
+        Record::Unreadable | Record::Nothing => {}
+    }
+}
+
+/// The text before the first zero byte, and the bytes behind it.
+fn split_text(bytes: &[u8]) -> (&str, &[u8]) {
+    let mut parts = bytes.splitn(2, |byte| *byte == 0);
+    let text = parts.next().and_then(|text| std::str::from_utf8(text).ok());
+    (text.unwrap_or_default(), parts.next().unwrap_or_default())
+}

@@ -1,0 +1,183 @@
+//! The JSON of values. A later release can add fields, but not change these.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use recadero_core::attempts::remark::Remark;
+use recadero_core::decide::attempt::{ConnectTimes, Outcome};
+use recadero_core::decide::batch::{BatchId, BatchLabel};
+use recadero_core::decide::ids::{ContactHash, EventId, EventType};
+use recadero_core::decide::notice::DropReason;
+use recadero_core::decide::signing::SignedBy;
+use recadero_core::decide::subscription::SkipReason;
+use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, AttemptRow};
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::error::{Error, Result};
+
+pub fn to_json(value: &impl Serialize) -> Vec<u8> {
+    serde_json::to_vec(value).expect("these values can always be serialized")
+}
+
+pub fn from_json<T: DeserializeOwned>(json: &[u8]) -> Result<T> {
+    serde_json::from_slice(json).map_err(|_| Error::Entry)
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct StoredEvent {
+    pub id: EventId,
+    #[serde(rename = "type")]
+    pub event_type: EventType,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub contact: Option<ContactHash>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub traceparent: Option<Arc<str>>,
+}
+
+impl From<&QueuedEvent> for StoredEvent {
+    fn from(event: &QueuedEvent) -> Self {
+        let QueuedEvent { id, event_type, contact, traceparent, .. } = event.clone();
+        Self { id, event_type, contact, traceparent }
+    }
+}
+
+impl StoredEvent {
+    pub fn into_event(self, at_ms: u64, body: Bytes) -> QueuedEvent {
+        let Self { id, event_type, contact, traceparent } = self;
+        QueuedEvent { id, event_type, contact, traceparent, at_ms, resend: false, original_seq: None, body }
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct StoredEnd {
+    id: EventId,
+    #[serde(rename = "type")]
+    event_type: EventType,
+    state: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    reason: String,
+}
+
+impl From<PastEvent> for StoredEnd {
+    fn from(PastEvent { id, event_type, state, .. }: PastEvent) -> Self {
+        Self { id, event_type, state: state.as_str().to_owned(), reason: state.reason().unwrap_or_default().to_owned() }
+    }
+}
+
+impl StoredEnd {
+    pub fn into_event(self, seq: u64, at_ms: u64) -> Option<PastEvent> {
+        let state = match self.state.as_str() {
+            "delivered" => EventState::Delivered,
+            "skipped" => EventState::Skipped(SkipReason::ALL.into_iter().find(|it| it.as_str() == self.reason)?),
+            "dropped" => EventState::Dropped(DropReason::parse(&self.reason)?),
+            _ => return None,
+        };
+        Some(PastEvent { seq, id: self.id, event_type: self.event_type, state, at_ms })
+    }
+}
+
+/// It says which secrets have signed, by their numbers, and has neither them nor a signature.
+#[derive(Serialize, Deserialize)]
+pub struct StoredAttempt {
+    id: EventId,
+    #[serde(rename = "type")]
+    event_type: EventType,
+    seq: u64,
+    attempt: u32,
+    outcome: String,
+    duration_ms: u64,
+    signed_ms: u64,
+    config_version: u64,
+    #[serde(default, skip_serializing_if = "is_default")]
+    reason: Option<String>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    status: Option<u16>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    next_ms: Option<u64>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    contact: Option<ContactHash>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    resend: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    excerpt: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    response_headers: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    detail: String,
+    #[serde(default, skip_serializing_if = "is_default")]
+    remarks: Vec<Remark>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    reconnected: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    connect_times: ConnectTimes,
+    #[serde(default, skip_serializing_if = "is_default")]
+    signed_by: SignedBy,
+    /// The id of the batch, and the number of its events.
+    #[serde(default, skip_serializing_if = "is_default")]
+    batch: Option<(u64, u16)>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    kept_whole: bool,
+}
+
+impl From<Attempt> for StoredAttempt {
+    fn from(Attempt { seq, next_attempt_ms, row, .. }: Attempt) -> Self {
+        Self {
+            id: row.event_id,
+            event_type: row.event_type,
+            seq,
+            attempt: row.attempt,
+            outcome: row.outcome.as_str().to_owned(),
+            duration_ms: row.duration_ms,
+            signed_ms: row.signed_ms,
+            config_version: row.config_version,
+            reason: row.outcome.reason().map(str::to_owned),
+            status: row.status,
+            next_ms: next_attempt_ms,
+            contact: row.contact,
+            resend: row.resend,
+            excerpt: row.excerpt,
+            response_headers: row.response_headers,
+            detail: row.detail,
+            remarks: row.remarks,
+            reconnected: row.reconnected,
+            connect_times: row.connect_times,
+            signed_by: row.signed_by,
+            batch: row.batch.map(|batch| (batch.id.0, batch.events)),
+            kept_whole: row.kept_whole,
+        }
+    }
+}
+
+impl StoredAttempt {
+    pub fn into_attempt(self, number: u64, at_ms: u64) -> Option<Attempt> {
+        let row = AttemptRow {
+            event_id: self.id,
+            event_type: self.event_type,
+            contact: self.contact,
+            attempt: self.attempt,
+            duration_ms: self.duration_ms,
+            outcome: Outcome::parse(&self.outcome, self.reason.as_deref())?,
+            status: self.status,
+            resend: self.resend,
+            excerpt: self.excerpt,
+            response_headers: self.response_headers,
+            detail: self.detail,
+            remarks: self.remarks,
+            reconnected: self.reconnected,
+            connect_times: self.connect_times,
+            signed_ms: self.signed_ms,
+            signed_by: self.signed_by,
+            config_version: self.config_version,
+            batch: self.batch.map(|(id, events)| BatchLabel { id: BatchId(id), events }),
+            kept_whole: self.kept_whole,
+        };
+        Some(Attempt { number, seq: self.seq, at_ms, next_attempt_ms: self.next_ms, row })
+    }
+}

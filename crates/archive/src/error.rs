@@ -1,0 +1,50 @@
+//! Why work on the archive fails.
+
+use std::io;
+
+use recadero_core::store::StoreError;
+
+pub type Result<T> = std::result::Result<T, Error>;
+
+/// Why work on the archive has failed.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum Error {
+    /// The store has failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The object storage has failed.
+    #[error("the archive's storage has failed: {0}")]
+    Storage(#[from] object_store::Error),
+    /// The object storage is too slow.
+    #[error("the archive's storage does not answer in time")]
+    TimedOut,
+    /// A file cannot be decoded.
+    #[error("cannot read the archive's file {file}: {cause}")]
+    Unreadable {
+        /// Its path.
+        file: String,
+        /// What is wrong with it.
+        cause: String,
+    },
+    /// An entry of a readable file cannot be decoded.
+    #[error("the archive has an entry that this release cannot read")]
+    Entry,
+    /// The store's format has no journals.
+    #[error("the archive needs storage format 5; finish the upgrade with `recadero migrate`")]
+    Format,
+    /// Writing has failed.
+    #[error("cannot write: {0}")]
+    Io(#[from] io::Error),
+}
+
+impl Error {
+    /// Whether a file was deleted after it was listed. Another listing has the file that replaces it.
+    pub(crate) fn is_outdated_listing(&self) -> bool {
+        matches!(self, Self::Storage(object_store::Error::NotFound { .. }))
+    }
+
+    pub(crate) fn is_of_unreachable_store(&self) -> bool {
+        matches!(self, Self::Store(StoreError::Unavailable(_)))
+    }
+}

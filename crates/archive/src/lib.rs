@@ -1,0 +1,153 @@
+//! The archive: the history of events and attempts in object storage.
+//!
+//! ```text
+//!  journal ──writer──▶ a file per minute ──housekeeping──▶ per hour ──▶ per day ──▶ deleted
+//!  (store)                    └───────────────────┬────────────┴───────────┘
+//!                                     queries, replays and the export
+//! ```
+//!
+//! - A file is an immutable, sorted `table` of `entries`. Its name says what it covers, so the listing of a partition's
+//!   folder is the whole catalogue (`files`).
+//! - Each entry has the *position* of its record in its key. Two files can have the same entry, and every reader merges
+//!   files by key. Writers therefore need no lock: a crash or a second writer leaves at worst a duplicate.
+//! - A file is deleted only by whoever has merged it into another one, or after its retention.
+//! - Every reader applies the `privacy` of a workspace, whether or not the files have been cleaned yet.
+//!
+//! `docs/design.md#archive` has the reasons.
+
+#![warn(clippy::print_stdout, clippy::print_stderr)]
+
+mod entries;
+mod error;
+mod export;
+mod files;
+mod housekeeping;
+mod privacy;
+mod queries;
+mod replays;
+mod storage;
+mod table;
+mod view;
+mod writer;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use recadero_core::clock::Clock;
+use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::decide::policy::{ArchivePolicy, Limits};
+use recadero_core::keyed_permits::KeyedPermits;
+use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
+use recadero_core::store::Store;
+use recadero_core::store::archive::BlockCipher;
+use recadero_core::store::journal::{JournalStatus, JournalStore};
+use tokio_util::sync::CancellationToken;
+
+pub use self::error::Error;
+use self::error::Result;
+pub use self::export::{Exported, Selection};
+pub use self::housekeeping::{Cleaned, Inventory};
+pub use self::storage::{Location, Storage};
+use self::table::Cache;
+use self::view::Listings;
+
+/// The number of requests that read the archive at the same time, and a workspace's share of them.
+const READS_MAX: usize = 8;
+const READS_PER_WORKSPACE_MAX: usize = 2;
+
+/// What an archive is made of.
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Parts {
+    pub storage: Storage,
+    pub store: Arc<dyn Store>,
+    pub partitions: u16,
+    pub policy: ArchivePolicy,
+    pub limits: Limits,
+    /// The key ring, which may be empty. `None` if the store has none.
+    pub cipher: Option<Arc<dyn BlockCipher>>,
+    pub clock: Clock,
+    pub telemetry: Telemetry,
+    /// A random number, which makes the names of this process's files unique.
+    pub seed: u64,
+}
+
+/// The deliverer of this process, which writes the files of its partitions.
+pub trait Owner: Send + Sync {
+    /// Whether it owns a partition.
+    fn owns(&self, partition: Partition) -> bool;
+
+    /// Reports lanes that became ready.
+    fn notify_ready(&self, lanes: Vec<LaneId>);
+}
+
+/// The archive of an installation.
+pub struct Archive {
+    parts: Parts,
+    cache: Cache,
+    listings: Listings,
+    reads: KeyedPermits<WorkspaceId>,
+    /// The number of files that this process has begun.
+    files: AtomicU64,
+}
+
+impl Archive {
+    /// Creates the handle of an archive. This connects to nothing.
+    pub fn new(parts: Parts) -> Self {
+        Self {
+            parts,
+            cache: Cache::default(),
+            listings: Listings::default(),
+            reads: KeyedPermits::new(READS_MAX, READS_PER_WORKSPACE_MAX),
+            files: AtomicU64::new(0),
+        }
+    }
+
+    /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
+    /// replays, and stores what waits before it returns.
+    pub async fn run(&self, owner: Option<&dyn Owner>, stop: &CancellationToken) {
+        let owned_work = async {
+            if let Some(owner) = owner {
+                tokio::join!(biased; self.write(owner), self.keep_house(owner), self.replay(owner));
+            }
+        };
+        stop.run_until_cancelled(async { tokio::join!(biased; self.limit_journals(), owned_work) }).await;
+        if owner.is_some() {
+            self.write_before_exit().await;
+        }
+    }
+
+    fn partitions(&self) -> impl Iterator<Item = Partition> + use<> {
+        (0..self.parts.partitions).map(Partition)
+    }
+
+    fn journal(&self) -> Result<&dyn JournalStore> {
+        self.parts.store.journal().ok_or(Error::Format)
+    }
+
+    async fn status(&self, partition: Partition) -> Result<JournalStatus> {
+        Ok(self.journal()?.journal_status(&[partition]).await.pop().ok_or(Error::Format)??)
+    }
+
+    /// The time by which data expires. One clock that is ahead must not delete anything.
+    fn now_ms(&self, status: &JournalStatus) -> u64 {
+        status.now_ms.min(self.parts.clock.unix_ms())
+    }
+
+    /// A number that no other file has.
+    fn next_file_id(&self) -> u64 {
+        self.parts.seed.wrapping_add(self.files.fetch_add(1, Ordering::Relaxed))
+    }
+
+    /// The key for a new file. What was encrypted stays so, even if a command lacks the option.
+    fn key_for(&self, was_encrypted: bool) -> Option<String> {
+        let cipher = self.parts.cipher.as_ref()?;
+        if was_encrypted || cipher.is_required() { cipher.key_id().map(str::to_owned) } else { None }
+    }
+
+    /// Reports an error, unless the store's own telemetry does.
+    fn report(&self, work: ArchiveWork, error: &Error) {
+        if !error.is_of_unreachable_store() {
+            self.parts.telemetry.emit(&TelemetryEvent::ArchiveFailed { work, detail: &error.to_string() });
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use recadero_core::decide::endpoint_status::EndpointStatus;
+use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
+use recadero_core::store::history::EventState;
+use recadero_core::store::journal::{ArchivedResend, replay_room};
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+
+use crate::entries::Key;
+use crate::error::{Error, Result};
+use crate::table::Entry;
+use crate::view::View;
+use crate::{Archive, Owner};
+
+/// The events and the bytes that a step appends. It takes at most half of the endpoint's room.
+const STEP_EVENTS_MAX: u64 = 250;
+const STEP_BYTES_MAX: u64 = 1 << 20;
+
+/// The number of events that a step or a count examines.
+const EXAMINED_EVENTS_MAX: usize = 20_000;
+
+/// The time limit of a step, so that one that hangs does not hold up the other replays.
+const STEP_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// The number of replays that a process advances at the same time.
+const STEPS_AT_ONCE: usize = 4;
+
+/// How often new replays are looked for.
+const SEARCH_EVERY: Duration = Duration::from_secs(2);
+
+/// The pause when no endpoint has room.
+const ROOM_PAUSE: Duration = Duration::from_millis(100);
+
+/// What a step has done.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Step {
+    Advanced,
+    /// The endpoint has no room yet.
+    Waiting,
+    /// Nothing is to be done before the next search.
+    Idle,
+}
+
+/// Queued events that match a filter.
+#[derive(Default)]
+struct Selected {
+    entries: Vec<Entry>,
+    /// The first and the last event that was examined.
+    examined: Option<(Entry, Entry)>,
+    has_more: bool,
+}
+
+impl Archive {
+    /// Advances the replays of the owner's partitions, for ever.
+    pub(crate) async fn replay(&self, owner: &dyn Owner) {
+        loop {
+            let search_at = tokio::time::Instant::now() + SEARCH_EVERY;
+            let mut running = self.replaying(owner).await;
+            while !running.is_empty() && tokio::time::Instant::now() < search_at {
+                let mut steps = Vec::new();
+                for (workspace, endpoint) in &running {
+                    steps.push(self.try_step(owner, workspace, endpoint));
+                }
+                let steps: Vec<_> = stream::iter(steps).buffered(STEPS_AT_ONCE).collect().await;
+                let mut results = steps.iter();
+                running.retain(|_| results.next() != Some(&Step::Idle));
+                if !steps.contains(&Step::Advanced) {
+                    tokio::time::sleep(ROOM_PAUSE).await;
+                }
+            }
+            tokio::time::sleep_until(search_at).await;
+        }
+    }
+
+    /// The endpoints with a running replay of either kind. A partition that fails is left to maintenance to report.
+    async fn replaying(&self, owner: &dyn Owner) -> Vec<(WorkspaceId, EndpointId)> {
+        let mine: Vec<_> = self.partitions().filter(|partition| owner.owns(*partition)).collect();
+        match self.parts.store.replaying(&mine).await {
+            Ok(running) => running,
+            Err(_) => {
+                let mut searches = Vec::new();
+                for partition in mine.chunks(1) {
+                    searches.push(self.parts.store.replaying(partition));
+                }
+                futures_util::future::join_all(searches).await.into_iter().flatten().flatten().collect()
+            }
+        }
+    }
+
+    async fn try_step(&self, owner: &dyn Owner, workspace: &WorkspaceId, endpoint: &EndpointId) -> Step {
+        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, workspace, endpoint)).await;
+        step.unwrap_or(Err(Error::TimedOut)).unwrap_or_else(|error| {
+            self.report(ArchiveWork::Read, &error);
+            Step::Idle
+        })
+    }
+
+    async fn step(&self, owner: &dyn Owner, workspace: &WorkspaceId, id: &EndpointId) -> Result<Step> {
+        let store = &self.parts.store;
+        let Some(replay) = store.replay(workspace, id).await? else { return Ok(Step::Idle) };
+        if replay.state != ReplayState::Running || !replay.filter.archive {
+            return Ok(Step::Idle);
+        }
+        let Some(endpoint) = store.endpoint(workspace, id).await? else { return Ok(Step::Idle) };
+        if endpoint.status() != EndpointStatus::Enabled {
+            return Ok(Step::Idle);
+        }
+        let (events_room, bytes_room) = replay_room(&self.parts.limits);
+        let size = (STEP_EVENTS_MAX.min(events_room / 2).max(1), STEP_BYTES_MAX.min(bytes_room / 2));
+        if endpoint.backlog_events > 0 && endpoint.backlog_events + size.0 > events_room {
+            return Ok(Step::Waiting);
+        }
+        // The period can reach up to the request, and so can what became of its events.
+        let partition = Partition::of(workspace, self.parts.partitions);
+        if self.status(partition).await?.archived_until_ms() <= replay.created_ms
+            && self.write_segment(partition).await?
+        {
+            return Ok(Step::Advanced);
+        }
+        let (replay, endpoint) = (&replay, &endpoint);
+        let request = self.read(workspace, |view| self.next_request(view, endpoint, replay, size)).await?;
+        let Some(ready) = self.journal()?.resend_archived(workspace, id, &request).await? else {
+            return Ok(Step::Waiting);
+        };
+        owner.notify_ready(ready);
+        if !request.events.is_empty() {
+            let count = request.events.len() as u64;
+            self.parts.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint: id, count, event_id: None });
+        }
+        Ok(Step::Advanced)
+    }
+
+    /// Reads the next events of a replay, up to a number and a size.
+    async fn next_request(
+        &self,
+        view: View<'_>,
+        endpoint: &Endpoint,
+        replay: &Replay,
+        (events_max, bytes_max): (u64, u64),
+    ) -> Result<ArchivedResend> {
+        let selected = select(&view, &endpoint.id, &replay.filter, replay.after, events_max).await?;
+        let waiting = self.still_waiting(view.workspace, endpoint, &selected.entries).await?;
+        let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
+        let mut payloads = view.scan_for(&keys).await?;
+        let mut after = selected.examined.as_ref().map_or(replay.after, |(_, last)| last.number());
+        let mut has_more = selected.has_more;
+        let mut events: Vec<QueuedEvent> = Vec::new();
+        let mut bytes = 0;
+        for queued in &selected.entries {
+            if waiting.contains(&queued.number()) {
+                continue;
+            }
+            let Some(event) = view.payload(queued, &mut payloads).await? else { continue };
+            bytes += event.body.len() as u64;
+            if bytes > bytes_max && !events.is_empty() {
+                after = queued.number() - 1;
+                has_more = true;
+                break;
+            }
+            events.push(event);
+        }
+        let resent = replay.resent + events.len() as u64;
+        let replay = Replay {
+            version: replay.version + 1,
+            state: if has_more { ReplayState::Running } else { ReplayState::Done },
+            matched: if has_more { replay.matched.max(resent) } else { resent },
+            resent,
+            after,
+            ..replay.clone()
+        };
+        Ok(ArchivedResend { events, erased_ms: view.erased_ms, replay: Some(replay) })
+    }
+
+    /// The numbers of those queued events that have not left their lanes. They will be sent anyway.
+    async fn still_waiting(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        queued: &[Entry],
+    ) -> Result<BTreeSet<u64>> {
+        const NUMBERS_PER_CALL: usize = 500;
+        let mut waiting = BTreeSet::new();
+        let mut known_until = 0;
+        for entry in queued {
+            let is_recent = endpoint.oldest_ms.is_some_and(|oldest_ms| entry.at_ms >= oldest_ms);
+            if is_recent && entry.number() > known_until {
+                let after = entry.number() - 1;
+                let history = self.parts.store.history(workspace, &endpoint.id, after, NUMBERS_PER_CALL).await?;
+                waiting.extend(history.events.iter().filter(|it| it.state == EventState::Waiting).map(|it| it.seq));
+                known_until = after + NUMBERS_PER_CALL as u64;
+            }
+        }
+        Ok(waiting)
+    }
+}
+
+/// Counts the events of a replay. If there are too many to examine, it assumes that the rest of the period is like them.
+pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
+    let selected = select(&view, endpoint, filter, 0, u64::MAX).await?;
+    let count = selected.entries.iter().filter(|queued| view.privacy.keeps_payload(queued.at_ms)).count() as u64;
+    let Some((first, last)) = selected.examined.filter(|_| selected.has_more) else { return Ok(count) };
+    let end_ms = filter.period().end.min(view.status.archived_until_ms());
+    let examined_ms = last.at_ms.saturating_sub(first.at_ms).max(1);
+    Ok(count.max(count.saturating_mul(end_ms.saturating_sub(first.at_ms)) / examined_ms))
+}
+
+/// Selects at most `limit` events with a number above `after`, in order.
+async fn select(
+    view: &View<'_>,
+    endpoint: &EndpointId,
+    filter: &ReplayFilter,
+    after: u64,
+    limit: u64,
+) -> Result<Selected> {
+    let mut queued = view.scan(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
+    let ends_key = Key::ends(view.workspace, endpoint);
+    let mut ends = None;
+    if filter.dropped.is_some() || filter.reason.is_some() {
+        ends = Some(view.scan(ends_key.clone().above(after), filter.period().start..u64::MAX).await?);
+    }
+    let mut selected = Selected::default();
+    for _ in 0..EXAMINED_EVENTS_MAX {
+        let Some(entry) = queued.next().await? else { return Ok(selected) };
+        let first = selected.examined.take().map_or_else(|| entry.clone(), |(first, _)| first);
+        selected.examined = Some((first, entry.clone()));
+        let Some(entry) = view.privacy.apply(entry)? else { continue };
+        let mut event = entry.queued()?;
+        if let Some(ends) = &mut ends {
+            let start = ends_key.clone().number(event.seq).finish();
+            ends.seek(&start);
+            let mut last = None;
+            while let Some(end) = ends.next_if(|key| key.starts_with(&start)).await? {
+                last = Some(end.end()?);
+            }
+            let Some(last) = last else { continue };
+            if let EventState::Dropped(reason) = last.state {
+                event.dropped = Some((reason, last.at_ms));
+            }
+        }
+        // A failover can lose an append, and its repetition then has the same number.
+        let is_repeat =
+            selected.entries.last().is_some_and(|last| last.number() == event.seq && last.value == entry.value);
+        if filter.matches(&event) && !is_repeat {
+            selected.entries.push(entry);
+        }
+        if selected.entries.len() as u64 >= limit {
+            break;
+        }
+    }
+    Ok(Selected { has_more: true, ..selected })
+}

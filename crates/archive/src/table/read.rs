@@ -1,0 +1,140 @@
+//! Reads the entries of one file in order.
+
+use std::ops::Range;
+
+use bytes::{Buf, Bytes};
+use object_store::ObjectStoreExt;
+
+use super::{Bounds, Entry, MAGIC, POINTER_BYTES, Pointer, place};
+use crate::Archive;
+use crate::error::{Error, Result};
+use crate::files::File;
+
+/// This much of a file's end is read first. It has the root, and is all of a small file.
+const TAIL_BYTES: u64 = 16 << 10;
+
+/// A reader that goes on beyond its first block reads ahead, twice as far each time.
+const READ_AHEAD_BYTES: Range<u64> = 32 << 10..512 << 10;
+
+/// No block is larger: it has at most one event beyond its size.
+const BLOCK_BYTES_MAX: usize = 32 << 20;
+
+/// A place in a file.
+pub struct Cursor<'a> {
+    archive: &'a Archive,
+    file: File,
+    /// What is left of the blocks from the root down, each with its level.
+    blocks: Vec<(u8, Bytes)>,
+    /// Parts of the file that were read, each with its offset.
+    tail: (u64, Bytes),
+    window: (u64, Bytes),
+    /// 0 until a block with data was read.
+    read_ahead: u64,
+}
+
+impl<'a> Cursor<'a> {
+    pub async fn open(archive: &'a Archive, file: File) -> Result<Self> {
+        let (tail, window) = Default::default();
+        let mut cursor = Self { archive, file, blocks: Vec::new(), tail, window, read_ahead: 0 };
+        let start = cursor.file.size.saturating_sub(TAIL_BYTES);
+        cursor.tail = (start, cursor.fetch_cached(start..cursor.file.size).await?);
+        let footer = cursor.tail.1.strip_suffix(&MAGIC).and_then(<[u8]>::last_chunk::<POINTER_BYTES>);
+        let root =
+            footer.and_then(|footer| Pointer::decode(footer)).ok_or_else(|| cursor.unreadable("it is cut off"))?;
+        cursor.descend(root, false).await?;
+        Ok(cursor)
+    }
+
+    /// The next entry within the bounds.
+    pub async fn next(&mut self, bounds: &Bounds) -> Result<Option<Entry>> {
+        while let Some((level, rest)) = self.blocks.last_mut() {
+            if rest.is_empty() {
+                self.blocks.pop();
+                continue;
+            }
+            let level = *level;
+            let entry = Entry::decode(rest).ok_or_else(|| self.unreadable("an entry is cut off"))?;
+            if entry.key < bounds.keys.start {
+                continue;
+            }
+            let is_beyond = entry.key >= bounds.keys.end;
+            if level > 0 {
+                let pointer = Pointer::decode(&entry.value).ok_or_else(|| self.unreadable("a pointer is cut off"))?;
+                if pointer.oldest_ms < bounds.period.end && entry.at_ms >= bounds.period.start {
+                    self.descend(pointer, level == 1).await?;
+                    continue;
+                }
+            }
+            if is_beyond {
+                self.blocks.clear();
+            } else if level == 0 && bounds.period.contains(&entry.at_ms) {
+                return Ok(Some(entry));
+            }
+        }
+        Ok(None)
+    }
+
+    async fn descend(&mut self, pointer: Pointer, has_data: bool) -> Result<()> {
+        let range = pointer.offset..pointer.offset.saturating_add(pointer.bytes.into());
+        let mut stored = self.fetch(range, has_data).await?;
+        if let Some(key) = &self.file.label.key {
+            let cipher =
+                self.archive.parts.cipher.as_ref().ok_or_else(|| self.unreadable(format!("it needs the key {key}")))?;
+            let opened = cipher.open(&place(self.file.label.id, pointer.offset), stored.into());
+            stored = opened.map_err(|error| self.unreadable(error))?.into();
+        }
+        let size = zstd::zstd_safe::get_frame_content_size(&stored).ok().flatten().and_then(|it| it.try_into().ok());
+        let block = zstd::bulk::decompress(&stored, size.unwrap_or(0).min(BLOCK_BYTES_MAX));
+        let mut block = Bytes::from(block.map_err(|error| self.unreadable(error))?);
+        let level = block.try_get_u8().map_err(|error| self.unreadable(error))?;
+        self.blocks.push((level, block));
+        // Deliveries share these threads.
+        tokio::task::yield_now().await;
+        Ok(())
+    }
+
+    /// Reads a block as it is stored. Only what a lookup needs goes through the cache.
+    async fn fetch(&mut self, range: Range<u64>, has_data: bool) -> Result<Bytes> {
+        if let Some(block) = slice(&self.tail, &range).or_else(|| slice(&self.window, &range)) {
+            return Ok(block);
+        }
+        if !has_data {
+            return self.fetch_cached(range).await;
+        }
+        let read_ahead = self.read_ahead;
+        self.read_ahead = (2 * read_ahead).clamp(READ_AHEAD_BYTES.start, READ_AHEAD_BYTES.end);
+        if read_ahead == 0 {
+            return self.fetch_cached(range).await;
+        }
+        let end = range.end.saturating_add(read_ahead).min(self.file.size);
+        let objects = &self.archive.parts.storage.objects;
+        self.window = (range.start, objects.get_range(&self.file.path, range.start..end).await?);
+        slice(&self.window, &range).ok_or_else(|| self.unreadable("a block is cut off"))
+    }
+
+    async fn fetch_cached(&self, range: Range<u64>) -> Result<Bytes> {
+        let Archive { cache, parts, .. } = self.archive;
+        if range.is_empty() {
+            return Ok(Bytes::new());
+        }
+        if let Some(known) =
+            cache.get(&self.file.path, range.start).and_then(|part| slice(&(range.start, part), &range))
+        {
+            return Ok(known);
+        }
+        let part = parts.storage.objects.get_range(&self.file.path, range.clone()).await?;
+        cache.insert(&self.file.path, range.start, &part);
+        Ok(part)
+    }
+
+    fn unreadable(&self, cause: impl ToString) -> Error {
+        Error::Unreadable { file: self.file.path.to_string(), cause: cause.to_string() }
+    }
+}
+
+/// A range of the file, if a part that was read has all of it.
+fn slice((offset, part): &(u64, Bytes), range: &Range<u64>) -> Option<Bytes> {
+    let start = usize::try_from(range.start.checked_sub(*offset)?).ok()?;
+    let end = usize::try_from(range.end - offset).ok()?;
+    (end <= part.len()).then(|| part.slice(start..end))
+}

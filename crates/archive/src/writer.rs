@@ -1,0 +1,238 @@
+//! Moves the records of the journals into files, and keeps the journals within their limit.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use futures_util::{StreamExt, stream};
+use recadero_core::clock::millis;
+use recadero_core::decide::ids::Partition;
+use recadero_core::decide::memory_pressure::is_near_pressure;
+use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
+use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
+use recadero_core::store::records::Retention;
+
+use crate::entries::{add_record, workspace_of};
+use crate::error::{Error, Result};
+use crate::files::Label;
+use crate::privacy::Privacy;
+use crate::table::{Entry, Writer};
+use crate::{Archive, Owner};
+
+/// How often the journals are looked at.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+
+/// The pause after the storage has failed. Each try reads its records from the store again.
+const FAILURE_PAUSE: Duration = Duration::from_secs(3);
+
+/// A journal of this size is written before its interval is over.
+const FULL_BYTES: u64 = 2 << 20;
+
+/// Any deliverer writes a journal that is this late. Its owner may lack the archive, or its credentials.
+const OVERDUE_MS: u64 = 20_000;
+
+/// The number of journals that are written at the same time.
+const WRITES_AT_ONCE: usize = 4;
+
+/// The time limit of writing a segment.
+const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
+
+/// How long a process that stops goes on writing. Its successor writes the rest.
+const EXIT_TIME_MAX: Duration = Duration::from_millis(1500);
+
+impl Archive {
+    /// Reports what waits, and cuts the largest journals when that is too much, for ever.
+    pub(crate) async fn limit_journals(&self) {
+        loop {
+            if let Ok(store) = self.journal() {
+                let journals = self.journals().await;
+                let bytes: u64 = journals.iter().map(|journal| journal.bytes).sum();
+                let bytes_max = self.parts.policy.buffer_bytes;
+                if let Some(lag_ms) = journals.iter().map(JournalStatus::lag_ms).max() {
+                    let lag = Duration::from_millis(lag_ms);
+                    self.parts.telemetry.emit(&TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag });
+                }
+                give_way(store, &journals, bytes.saturating_sub(bytes_max), &self.parts.telemetry).await;
+            }
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+    }
+
+    /// Writes the journals that are due, for ever.
+    pub(crate) async fn write(&self, owner: &dyn Owner) {
+        for round in 0.. {
+            let mut due = self.due_journals(owner).await;
+            // A round ends at a failure, so each begins elsewhere.
+            let first = round % due.len().max(1);
+            due.rotate_left(first);
+            match self.write_segments(&due).await {
+                Ok(true) => {}
+                Ok(false) => tokio::time::sleep(LOOK_EVERY).await,
+                Err(error) => {
+                    self.report(ArchiveWork::Write, &error);
+                    tokio::time::sleep(FAILURE_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    pub(crate) async fn write_before_exit(&self) {
+        let _ = tokio::time::timeout(EXIT_TIME_MAX, self.flush()).await;
+    }
+
+    /// Stores all records that wait now.
+    pub async fn flush(&self) -> Result<()> {
+        self.journal()?;
+        let mut until_ms = None;
+        loop {
+            let journals = self.journals().await;
+            let Some(until_ms) = journals.first().map(|first| *until_ms.get_or_insert(first.now_ms)) else {
+                return Ok(());
+            };
+            let waiting = journals.iter().filter(|journal| journal.oldest_ms.is_some_and(|at_ms| at_ms <= until_ms));
+            let waiting: Vec<_> = waiting.map(|journal| journal.partition).collect();
+            if !self.write_segments(&waiting).await? {
+                return Ok(());
+            }
+        }
+    }
+
+    /// The journals that can be read.
+    async fn journals(&self) -> Vec<JournalStatus> {
+        let Ok(store) = self.journal() else { return Vec::new() };
+        let journals = store.journal_status(&self.partitions().collect::<Vec<_>>()).await;
+        let readable = |journal: std::result::Result<_, _>| {
+            journal.map_err(|error| self.report(ArchiveWork::Write, &Error::Store(error))).ok()
+        };
+        journals.into_iter().filter_map(readable).collect()
+    }
+
+    async fn due_journals(&self, owner: &dyn Owner) -> Vec<Partition> {
+        let mut journals = self.journals().await;
+        journals.retain(|journal| journal.oldest_ms.is_some());
+        if journals.is_empty() {
+            return Vec::new();
+        }
+        let is_half_full =
+            journals.iter().map(|journal| journal.bytes).sum::<u64>() > self.parts.policy.buffer_bytes / 2;
+        let is_tight = self.parts.store.memory_usage().await.is_ok_and(|usage| is_near_pressure(usage.fullest));
+        let interval_ms = millis(self.parts.policy.interval);
+        let is_due = |journal: &&JournalStatus| {
+            if !owner.owns(journal.partition) {
+                return journal.lag_ms() >= interval_ms + OVERDUE_MS;
+            }
+            is_half_full
+                || is_tight
+                || journal.has_erasures
+                || journal.bytes >= FULL_BYTES
+                || journal.lag_ms() >= interval_ms
+        };
+        journals.iter().filter(is_due).map(|journal| journal.partition).collect()
+    }
+
+    /// Writes a segment of each partition, unless the storage fails. Returns whether any has more records.
+    async fn write_segments(&self, partitions: &[Partition]) -> Result<bool> {
+        let mut writes = Vec::new();
+        for partition in partitions {
+            writes.push(tokio::time::timeout(WRITE_TIME_MAX, self.write_segment(*partition)));
+        }
+        let mut results = stream::iter(writes).buffer_unordered(WRITES_AT_ONCE);
+        let mut has_more = false;
+        let mut failure = None;
+        while let Some(result) = results.next().await {
+            match result.unwrap_or(Err(Error::TimedOut)) {
+                Ok(more) => has_more |= more,
+                // It may be the partition's own.
+                Err(error @ Error::Store(_)) => failure = Some(error),
+                Err(error) => return Err(error),
+            }
+        }
+        failure.map_or(Ok(has_more), Err)
+    }
+
+    /// Stores the first records of a journal in a file, and trims it. Returns whether more records follow.
+    pub(crate) async fn write_segment(&self, partition: Partition) -> Result<bool> {
+        let store = self.journal()?;
+        let mut part = store.read_journal(partition).await?;
+        let Some(segment) = Segment::of(&mut part).await? else { return Ok(part.has_more) };
+        let label = Label { id: self.next_file_id(), key: self.key_for(false), ..segment.label };
+        let position = *label.positions.end();
+        let mut writer = Writer::new(self, &self.folder(partition), label)?;
+        for entry in segment.entries {
+            writer.push(entry).await?;
+        }
+        writer.finish().await?;
+        store.trim_journal(partition, &part, position).await?;
+        self.parts.telemetry.emit(&TelemetryEvent::Archived { records: segment.records });
+        if segment.unreadable > 0 {
+            self.parts.telemetry.emit(&TelemetryEvent::ArchiveLost { partition, records: segment.unreadable });
+        }
+        Ok(part.has_more)
+    }
+}
+
+/// The content of a new file.
+struct Segment {
+    /// Without an id and a key.
+    label: Label,
+    entries: Vec<Entry>,
+    records: u64,
+    unreadable: u64,
+}
+
+impl Segment {
+    /// Takes the records out of a part. Whoever writes the same records gives them the same positions. `None` without any.
+    async fn of(part: &mut JournalPart) -> Result<Option<Self>> {
+        const RECORDS_PER_TURN: usize = 256;
+        let records = std::mem::take(&mut part.records);
+        let next = |position: u64, at_ms: u64| (position + 1).max(at_ms * POSITIONS_PER_MS);
+        let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
+        let mut position = part.position;
+        let mut entries = Vec::new();
+        let mut count = 0;
+        let mut damage: Option<Gap> = None;
+        for (number, (at_ms, record)) in records.into_iter().enumerate() {
+            position = next(position, at_ms);
+            if record == Record::Unreadable {
+                let gap = damage.get_or_insert(Gap { since_ms: at_ms, until_ms: at_ms, records: 0 });
+                gap.until_ms = at_ms;
+                gap.records += 1;
+            } else if record != Record::Nothing {
+                count += 1;
+            }
+            add_record(&mut entries, record, position);
+            if number % RECORDS_PER_TURN == 0 {
+                tokio::task::yield_now().await;
+            }
+        }
+        let mut entries = without_erased(entries, part)?;
+        let records_end = entries.len();
+        entries.extend(part.gap.into_iter().chain(damage).map(|gap| Entry::of_gap(gap, position)));
+        entries.extend(part.complete_erasures().map(|(workspace, it)| Entry::of_erasure(workspace, it, position)));
+        let label = Label {
+            positions: next(part.position, first_ms)..=position,
+            oldest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::min),
+            newest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::max),
+            is_merged: false,
+            has_notes: entries.len() > records_end,
+            id: 0,
+            key: None,
+        };
+        entries.sort_by(|one, other| one.key.cmp(&other.key));
+        Ok(Some(Self { label, entries, records: count, unreadable: damage.map_or(0, |gap| gap.records) }))
+    }
+}
+
+/// Applies the erasures that wait, so that their data never reaches a file.
+fn without_erased(entries: Vec<Entry>, part: &JournalPart) -> Result<Vec<Entry>> {
+    let mut erasures: BTreeMap<&str, Vec<_>> = BTreeMap::new();
+    for (workspace, erasure) in &part.erasures {
+        erasures.entry(workspace.as_str()).or_default().push(erasure.clone());
+    }
+    let privacies: BTreeMap<_, _> =
+        erasures.into_iter().map(|(workspace, all)| (workspace, Privacy::new(all, Retention::default(), 0))).collect();
+    let apply = |entry: Entry| match privacies.get(workspace_of(&entry.key)) {
+        Some(privacy) => privacy.apply(entry).transpose(),
+        None => Some(Ok(entry)),
+    };
+    entries.into_iter().filter_map(apply).collect()
+}

@@ -1,0 +1,97 @@
+//! The archive: the history of events and attempts in object storage (contract, section 5, *Archive*).
+//!
+//! The crate `recadero-archive` implements it, and fills it from the [journal](super::journal).
+
+use std::ops::Range;
+use std::time::Duration;
+
+use async_trait::async_trait;
+
+use super::Result;
+use super::history::PastEvent;
+use super::queued_event::QueuedEvent;
+use super::records::Attempt;
+use super::replays::ReplayFilter;
+use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
+
+/// Erased data has left the files this long after its erasure.
+pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
+
+/// Reads the archive. Whatever is erased or has exceeded its retention is left out.
+#[async_trait]
+pub trait Archive: Send + Sync {
+    /// The number of partitions of its store.
+    fn partition_count(&self) -> u16;
+
+    /// Returns an event that was routed to the endpoint, and its attempts there.
+    async fn event(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<ArchivedEvent>;
+
+    /// Returns attempts of an endpoint, newest first. It examines a bounded number.
+    async fn attempts(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        query: &AttemptQuery<'_>,
+    ) -> Result<ArchivedAttempts>;
+
+    /// Returns what became of the first `limit` events above a number that have left their lanes, in order.
+    async fn history(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<Vec<PastEvent>>;
+
+    /// Counts the events that a replay would resend. A large number is an estimate.
+    async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64>;
+}
+
+/// What the archive has about an event at an endpoint.
+#[derive(Clone, Default, Debug)]
+pub struct ArchivedEvent {
+    /// The event with its `original_seq`, if its payload is kept.
+    pub event: Option<QueuedEvent>,
+    /// Its attempts, newest first.
+    pub attempts: Vec<Attempt>,
+    /// For [`ArchivedResend::erased_ms`](super::journal::ArchivedResend::erased_ms).
+    pub erased_ms: u64,
+}
+
+/// Selects attempts.
+pub struct AttemptQuery<'a> {
+    /// Only rows with a lower number.
+    pub before: Option<u64>,
+    /// When they ended, in Unix milliseconds.
+    pub period: Range<u64>,
+    /// Only those of this event.
+    pub event: Option<EventId>,
+    /// Any further condition.
+    pub matches: &'a (dyn Fn(&Attempt) -> bool + Sync),
+    /// The maximum number of rows.
+    pub limit: usize,
+}
+
+/// The result of an [`AttemptQuery`].
+#[derive(Clone, Default, Debug)]
+pub struct ArchivedAttempts {
+    /// The rows that match.
+    pub rows: Vec<Attempt>,
+    /// The number of the last row that was examined, if older ones may follow.
+    pub examined_until: Option<u64>,
+}
+
+/// Encrypts the blocks of the archive's files with the key ring.
+pub trait BlockCipher: Send + Sync {
+    /// The id of the key that encrypts, if there is one.
+    fn key_id(&self) -> Option<&str>;
+
+    /// Whether the operator wants payloads encrypted.
+    fn is_required(&self) -> bool;
+
+    /// Encrypts a block. `place` is authenticated with it. `None` without a key.
+    fn seal(&self, place: &str, block: &[u8]) -> Option<Vec<u8>>;
+
+    /// Decrypts a block.
+    fn open(&self, place: &str, block: Vec<u8>) -> Result<Vec<u8>>;
+}

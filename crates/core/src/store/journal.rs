@@ -1,0 +1,254 @@
+//! The journal: what the [archive](super::archive) has not taken yet.
+//!
+//! Each partition has one. While the archive is on, the operations that append, commit and drop add their records to it
+//! in the same step. The archive reads its beginning, stores that in a file, and then trims it. A journal that grows too
+//! large is cut, which leaves a [`Gap`].
+//!
+//! Erasures wait beside the journal, because no cut may lose one.
+
+use std::collections::BTreeMap;
+
+use async_trait::async_trait;
+use serde::{Deserialize, Serialize};
+
+use super::Result;
+use super::history::PastEvent;
+use super::queued_event::QueuedEvent;
+use super::records::{Attempt, Retention};
+use super::replays::Replay;
+use crate::decide::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
+use crate::decide::memory_pressure::relief::lower_largest;
+use crate::decide::policy::Limits;
+use crate::observe::telemetry::{Telemetry, TelemetryEvent};
+
+/// A part of a journal ends with the record that brings it to this size.
+pub const PART_BYTES_MAX: usize = 8 << 20;
+
+/// A part also ends before a record that is this much younger than its first one.
+pub const PART_SPAN_MS_MAX: u64 = 10 * 60 * 1000;
+
+/// A record's position is its time multiplied by this, or one more than the previous position if that is higher.
+pub const POSITIONS_PER_MS: u64 = 1 << 16;
+
+/// While the erasures of a workspace that wait have this size, further ones are refused.
+pub const ERASURES_BYTES_MAX: usize = 1 << 20;
+
+/// A replay adds no events while more than this many wait.
+pub const REPLAY_BACKLOG_MAX: u64 = 1_000;
+
+/// Keeps the journals.
+#[async_trait]
+pub trait JournalStore: Send + Sync {
+    /// When the archive was turned on, as of the last heartbeat.
+    fn archive_since_ms(&self) -> Option<u64>;
+
+    /// Returns the state of each journal. An empty one gets a [`Record::Nothing`] if a gap or an erasure waits.
+    async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>>;
+
+    /// Returns the first records of a journal, and what waits beside it.
+    async fn read_journal(&self, partition: Partition) -> Result<JournalPart>;
+
+    /// Removes what is left of a part, which the archive has stored. `position` is that of its last record.
+    ///
+    /// This removes its [complete erasures](JournalPart::complete_erasures), and its gap unless that has grown. Nothing
+    /// changes if the journal has another record where the part ends, as it can after a failover.
+    async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()>;
+
+    /// Deletes the oldest records until the journal has at most `bytes`, and adds them to its gap. Records of the same
+    /// millisecond go together. Returns how many were deleted.
+    async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64>;
+
+    /// Sets [`JournalStatus::cleaned_ms`].
+    async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()>;
+
+    /// Records an erasure and returns its time, which is now or else just after the workspace's previous one. `None` if
+    /// [too many](ERASURES_BYTES_MAX) wait. Deleting a workspace records its own.
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>>;
+
+    /// Returns the erasures of a workspace that wait, and the time of its last one ever, or 0.
+    async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
+
+    /// Appends events from the archive as [`resend`](super::AdminStore::resend) does, all of them or none. They leave the
+    /// dropped list. Returns the lanes that became ready, or `None` if the request is refused.
+    async fn resend_archived(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: &ArchivedResend,
+    ) -> Result<Option<Vec<LaneId>>>;
+}
+
+/// Something that the archive keeps.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub enum Record {
+    /// An event was appended. Its body is empty unless this is its first part and the workspace keeps payloads.
+    Routed {
+        workspace: WorkspaceId,
+        event: QueuedEvent,
+        is_first_part: bool,
+        /// The endpoints, each with the number that the event has there.
+        recipients: Vec<(EndpointId, u64)>,
+    },
+    /// A row was added to an attempts log.
+    Attempted { workspace: WorkspaceId, endpoint: EndpointId, attempt: Box<Attempt> },
+    /// An event was dropped.
+    Dropped { workspace: WorkspaceId, endpoint: EndpointId, event: PastEvent },
+    /// A record that is damaged.
+    Unreadable,
+    /// Lets a gap or an erasure reach the archive.
+    Nothing,
+}
+
+impl Record {
+    /// About how much memory it takes.
+    pub fn size(&self) -> usize {
+        let texts = match self {
+            Self::Routed { event, recipients, .. } => event.body.len() + 256 * recipients.len(),
+            Self::Attempted { attempt, .. } => attempt.row.excerpt.len() + attempt.row.response_headers.len(),
+            Self::Dropped { .. } | Self::Unreadable | Self::Nothing => 0,
+        };
+        256 + texts
+    }
+}
+
+/// A period of which records are missing, in Unix milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Gap {
+    pub since_ms: u64,
+    /// The time of the last missing record.
+    pub until_ms: u64,
+    pub records: u64,
+}
+
+/// Something that the archive must hide, and then remove. It covers the records of its workspace up to its time.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct Erasure {
+    pub at_ms: u64,
+    pub subject: Erased,
+}
+
+/// What an erasure is about. The archive stores this as JSON.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Erased {
+    /// Everything.
+    Workspace,
+    /// The events of a contact.
+    Events {
+        /// The key of the hash. It lets no two workspaces have the same one for a contact.
+        key: u64,
+        /// The contact, hashed with that key.
+        contact: ContactHash,
+    },
+    /// What identifies a contact in attempts. Each endpoint of the workspace is listed with the hash that its log has.
+    /// Rows of other endpoints lose all of their responses.
+    Attempts(BTreeMap<EndpointId, ContactHash>),
+    /// What this retention did not keep, when the workspace replaced it.
+    Retention(Retention),
+}
+
+/// The state of a journal. Times are in Unix milliseconds of the store's clock.
+#[derive(Clone, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct JournalStatus {
+    pub partition: Partition,
+    pub now_ms: u64,
+    /// The size of its records in the store.
+    pub bytes: u64,
+    /// The time of its first record.
+    pub oldest_ms: Option<u64>,
+    pub has_erasures: bool,
+    /// Its latest gap, whether or not the archive has it.
+    pub last_gap: Option<Gap>,
+    /// How often it was trimmed. The archive has a new file when this changes.
+    pub trims: u64,
+    /// When the last pass began that has removed erased data from the partition's files, or 0.
+    pub cleaned_ms: u64,
+}
+
+impl JournalStatus {
+    /// The archive has all records before this time, apart from gaps.
+    pub fn archived_until_ms(&self) -> u64 {
+        self.oldest_ms.unwrap_or(self.now_ms)
+    }
+
+    /// How long the first record has waited.
+    pub fn lag_ms(&self) -> u64 {
+        // After a step back of the clock, it may lie ahead.
+        self.now_ms.abs_diff(self.archived_until_ms())
+    }
+}
+
+/// The beginning of a journal.
+#[derive(Clone, Default, Debug)]
+pub struct JournalPart {
+    /// The position of the last record that was trimmed, or 0.
+    pub position: u64,
+    /// The records, each with the time at which it was added.
+    pub records: Vec<(u64, Record)>,
+    /// No record that was added up to this time is behind the part.
+    pub until_ms: u64,
+    /// Whether further records follow.
+    pub has_more: bool,
+    /// The gap that the archive does not have yet.
+    pub gap: Option<Gap>,
+    /// Erasures that wait: all of some workspaces, each in order.
+    pub erasures: Vec<(WorkspaceId, Erasure)>,
+    /// Where it ends.
+    pub end: JournalEnd,
+}
+
+impl JournalPart {
+    /// The erasures that cover no record behind the part. They are stored with it, so a file with an erasure is never
+    /// older than one with its records.
+    pub fn complete_erasures(&self) -> impl Iterator<Item = &(WorkspaceId, Erasure)> {
+        self.erasures.iter().filter(|(_, erasure)| erasure.at_ms <= self.until_ms)
+    }
+}
+
+/// The end of a part. Only the store knows what it means.
+#[derive(Clone, Default, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct JournalEnd {
+    pub records: u64,
+    pub bytes: u64,
+    pub check: Vec<u8>,
+}
+
+/// Events from the archive for an endpoint.
+///
+/// The request is refused if the endpoint does not exist, or if the workspace has had another erasure. With a replay, it
+/// is also refused if the version is not the next one, or if events wait and these would exceed the [`replay_room`].
+#[derive(Clone, Debug)]
+pub struct ArchivedResend {
+    /// The events, each with its `original_seq`. Without a replay, one is left out while a resent copy of it waits.
+    pub events: Vec<QueuedEvent>,
+    /// The time of the workspace's last erasure before the events were read.
+    pub erased_ms: u64,
+    /// The record of the replay after this step, which is stored with the events.
+    pub replay: Option<Replay>,
+}
+
+/// The number and the bytes of waiting events up to which a replay fills an endpoint. New events need the rest.
+pub fn replay_room(limits: &Limits) -> (u64, u64) {
+    (REPLAY_BACKLOG_MAX.min(limits.backlog_events / 2), limits.backlog_bytes / 2)
+}
+
+/// Cuts `bytes` from the largest of these journals, and reports what is lost. Returns the bytes that were freed.
+pub async fn give_way(store: &dyn JournalStore, journals: &[JournalStatus], bytes: u64, telemetry: &Telemetry) -> u64 {
+    let mut freed = 0;
+    if bytes == 0 {
+        return 0;
+    }
+    for (journal, loss) in lower_largest(journals.iter().map(|journal| (journal, journal.bytes)).collect(), bytes) {
+        // After an error, the caller's next look tries again.
+        if let Ok(records) = store.cut_journal(journal.partition, journal.bytes - loss).await {
+            telemetry.emit(&TelemetryEvent::ArchiveLost { partition: journal.partition, records });
+            freed += loss;
+        }
+    }
+    freed
+}

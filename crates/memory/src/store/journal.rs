@@ -1,0 +1,154 @@
+//! Keeps the journals.
+
+use async_trait::async_trait;
+use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::store::Result;
+use recadero_core::store::journal::{
+    ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore,
+    PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, replay_room,
+};
+
+use super::MemoryStore;
+
+/// About the size of an erasure in Redis.
+const ERASURE_BYTES: usize = 128;
+
+#[async_trait]
+impl JournalStore for MemoryStore {
+    fn archive_since_ms(&self) -> Option<u64> {
+        Some(self.created_ms)
+    }
+
+    async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let status = |partition: &Partition| {
+            let journal = state.journal(*partition);
+            if journal.records.is_empty() && (journal.gap.is_some() || !journal.erasures.is_empty()) {
+                journal.push(now_ms, Record::Nothing);
+            }
+            Ok(JournalStatus {
+                partition: *partition,
+                now_ms,
+                bytes: journal.bytes,
+                oldest_ms: journal.records.front().map(|(at_ms, _)| *at_ms),
+                has_erasures: !journal.erasures.is_empty(),
+                last_gap: journal.last_gap,
+                trims: journal.trims,
+                cleaned_ms: journal.cleaned_ms,
+            })
+        };
+        partitions.iter().map(status).collect()
+    }
+
+    async fn read_journal(&self, partition: Partition) -> Result<JournalPart> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let journal = state.journal(partition);
+        let late_ms = journal.records.front().map_or(0, |(first_ms, _)| first_ms + PART_SPAN_MS_MAX);
+        let mut records = Vec::new();
+        let mut size = 0;
+        for (at_ms, record) in &journal.records {
+            if size >= PART_BYTES_MAX || *at_ms >= late_ms {
+                break;
+            }
+            size += record.size();
+            records.push((*at_ms, record.clone()));
+        }
+        let next = journal.records.get(records.len());
+        Ok(JournalPart {
+            position: journal.position,
+            until_ms: next.map_or(now_ms, |(at_ms, _)| at_ms.saturating_sub(1)),
+            has_more: next.is_some(),
+            gap: journal.gap,
+            erasures: journal.erasures.clone(),
+            end: JournalEnd { records: journal.removed + records.len() as u64, ..JournalEnd::default() },
+            records,
+        })
+    }
+
+    async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
+        let mut state = self.lock();
+        let journal = state.journal(partition);
+        while journal.removed < part.end.records && journal.pop().is_some() {
+            journal.position = position;
+        }
+        journal.gap.take_if(|gap| Some(*gap) == part.gap);
+        journal.erasures.retain(|waiting| part.complete_erasures().all(|stored| stored != waiting));
+        journal.trims += 1;
+        Ok(())
+    }
+
+    async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64> {
+        let mut state = self.lock();
+        let journal = state.journal(partition);
+        let mut lost = Vec::new();
+        let mut last_ms = None;
+        while journal.bytes > bytes || journal.records.front().is_some_and(|(at_ms, _)| Some(*at_ms) == last_ms) {
+            let Some((at_ms, record)) = journal.pop() else { break };
+            last_ms = Some(at_ms);
+            if record != Record::Nothing {
+                lost.push(at_ms);
+            }
+        }
+        if let (Some(first_ms), Some(until_ms)) = (lost.first(), last_ms) {
+            let known = journal.gap.unwrap_or(Gap { since_ms: *first_ms, until_ms, records: 0 });
+            journal.gap = Some(Gap { until_ms, records: known.records + lost.len() as u64, ..known });
+            journal.last_gap = journal.gap;
+        }
+        Ok(lost.len() as u64)
+    }
+
+    async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
+        self.lock().journal(partition).cleaned_ms = at_ms;
+        Ok(())
+    }
+
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let journal = state.journal_of(workspace);
+        if journal.erasures_of(workspace).len() * ERASURE_BYTES >= ERASURES_BYTES_MAX {
+            return Ok(None);
+        }
+        Ok(Some(journal.mark_erased(workspace, subject.clone(), now_ms)))
+    }
+
+    async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
+        let mut state = self.lock();
+        let journal = state.journal_of(workspace);
+        Ok((journal.erasures_of(workspace), journal.erased_ms.get(workspace).copied().unwrap_or(0)))
+    }
+
+    async fn resend_archived(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: &ArchivedResend,
+    ) -> Result<Option<Vec<LaneId>>> {
+        let mut state = self.lock();
+        if state.journal_of(workspace).erased_ms.get(workspace).copied().unwrap_or(0) != request.erased_ms {
+            return Ok(None);
+        }
+        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        if let Some(replay) = &request.replay {
+            let (events_max, bytes_max) = replay_room(&operation.policy.limits);
+            let events = endpoint.backlog_events + request.events.len() as u64;
+            let bytes = endpoint.backlog_bytes + request.events.iter().map(|it| it.body.len() as u64).sum::<u64>();
+            let fits = events <= events_max && bytes <= bytes_max;
+            let has_room = fits || endpoint.backlog_events == 0 || request.events.is_empty();
+            if !endpoint.is_next_replay(replay) || !has_room {
+                return Ok(None);
+            }
+            endpoint.replay = Some(replay.clone());
+        }
+        let mut ready = Vec::new();
+        for event in &request.events {
+            if request.replay.is_some() || !endpoint.has_resent_event(&event.id) {
+                endpoint.dropped_list.take(&event.id);
+                ready.extend(endpoint.append_again(event.original_seq.unwrap_or(0), event, operation.now_ms));
+            }
+        }
+        Ok(Some(ready))
+    }
+}

@@ -1,0 +1,30 @@
+-- Deletes the oldest elements of a journal. One bounded step.
+--
+-- ARGV[2]  the size that may stay
+-- Returns {`done` or `more` (call again), records that were deleted}.
+--
+--@flags allow-oom
+--@include journal_state
+local BYTES_PER_CALL = 1048576
+local partition, bytes_max = load_journal(1), tonumber(ARGV[2])
+local until_bytes, records, since_ms, last_ms = partition.removed_bytes + BYTES_PER_CALL, 0, nil, nil
+local result = 'done'
+local element = call('LINDEX', partition.journal, 0)
+while element do
+  local at_ms = time_of(element)
+  -- The positions of the records that stay must not change, and they count from the first one of their millisecond.
+  if at_ms ~= last_ms then
+    if partition.bytes - partition.removed_bytes <= bytes_max then break end
+    if partition.removed_bytes >= until_bytes then
+      result = 'more'
+      break
+    end
+  end
+  call('LPOP', partition.journal)
+  partition.removed, partition.removed_bytes = partition.removed + 1, partition.removed_bytes + #element
+  if not string.find(element, '^%d+ n$') then records, since_ms = records + 1, since_ms or at_ms end
+  element, last_ms = call('LINDEX', partition.journal, 0), at_ms
+end
+save_removed(partition)
+if records > 0 then add_gap(partition, since_ms, last_ms, records) end
+return {result, records}

@@ -1,0 +1,30 @@
+-- For the scripts that read and shorten journals. They have no frame.
+--
+-- KEYS     per partition its hash, its journal, and the hash `erasures`
+--@include journal
+--@records gap
+local call = redis.call
+
+-- Returns a partition with the state of its journal. `first` is the position of its first key.
+local function load_journal(first)
+  local partition = {key = KEYS[first], journal = KEYS[first + 1], erasures = KEYS[first + 2]}
+  local fields = call('HMGET', partition.key, 'journal_bytes', 'journal_removed', 'journal_removed_bytes', 'journal_gap')
+  partition.bytes, partition.removed = tonumber(fields[1] or 0), tonumber(fields[2] or 0)
+  partition.removed_bytes, partition.gap = tonumber(fields[3] or 0), fields[4]
+  return partition
+end
+
+local function save_removed(partition)
+  call('HSET', partition.key, 'journal_removed', decimal(partition.removed),
+    'journal_removed_bytes', decimal(partition.removed_bytes))
+end
+
+-- The time of an element or of an erasure.
+local function time_of(text) return tonumber(string.match(text, '^%d+')) or now end
+
+-- Adds lost records to the gap that waits.
+local function add_gap(partition, since_ms, until_ms, records)
+  local known = partition.gap and read_gap(partition.gap) or {since_ms = since_ms, records = 0}
+  partition.gap = make_gap(known.since_ms, until_ms, known.records + records)
+  call('HSET', partition.key, 'journal_gap', partition.gap, 'journal_last_gap', partition.gap)
+end

@@ -1,0 +1,24 @@
+-- Appends events again. All lanes of the endpoint must be loaded.
+--@include dropped release waiting lane_choice
+--@constants METADATA_FROM_BYTES ORIGINAL_SEQ_PREFIX
+
+-- Returns the lanes of an endpoint's newest generation.
+local function newest_lanes(endpoint)
+  local generations = generations_of(endpoint)
+  return lanes_by_generation(endpoint)[generations[#generations].number]
+end
+
+-- Appends an event with a new number, and marks it as resent. It keeps the number that it had first.
+local function push_again(targets, metadata, body)
+  local event = read_metadata(metadata)
+  local lane = lane_of(event.contact, targets)
+  event.resent = 1
+  if policy.keeps_original_seq == 1 and not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
+    event.unknown = ORIGINAL_SEQ_PREFIX .. decimal(event.seq) .. (event.unknown == '' and '' or ' ' .. event.unknown)
+  end
+  push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
+  record_copy(lane, event.id, lane.endpoint.last_seq)
+  if lane.state == IDLE then
+    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
+  end
+end

@@ -1,0 +1,49 @@
+//! Metrics of the archive. They are 0 without one.
+
+use prometheus::{Gauge, IntCounter, IntCounterVec, IntGauge};
+use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
+
+use super::clamp;
+use super::factory::{Factory, options};
+
+pub struct ArchiveMetrics {
+    waiting: IntGauge,
+    waiting_max: IntGauge,
+    lag: Gauge,
+    stored: IntCounter,
+    lost: IntCounter,
+    errors: IntCounterVec,
+}
+
+impl ArchiveMetrics {
+    pub fn new(make: &Factory<'_>) -> Self {
+        let errors = make.counters("archive_errors_total", "Times that work on the archive failed", &["work"]);
+        for work in ArchiveWork::ALL {
+            errors.with_label_values(&[work.as_str()]);
+        }
+        let lag = options("archive_lag_seconds", "How long the oldest record has waited for the archive");
+        Self {
+            waiting: make.gauge("archive_waiting_bytes", "Size of all records that wait in Redis for the archive"),
+            waiting_max: make.gauge("archive_waiting_max_bytes", "Size at which waiting records are given up"),
+            lag: make.register(Gauge::with_opts(lag)),
+            stored: make.counter("archive_records_total", "Events, attempts and drops stored in the archive"),
+            lost: make
+                .counter("archive_lost_records_total", "Records that were given up, and are missing in the archive"),
+            errors,
+        }
+    }
+
+    pub fn record(&self, event: &TelemetryEvent<'_>) {
+        match event {
+            TelemetryEvent::ArchiveBacklog { bytes, bytes_max, lag } => {
+                self.waiting.set(clamp(*bytes));
+                self.waiting_max.set(clamp(*bytes_max));
+                self.lag.set(lag.as_secs_f64());
+            }
+            TelemetryEvent::Archived { records } => self.stored.inc_by(*records),
+            TelemetryEvent::ArchiveLost { records, .. } => self.lost.inc_by(*records),
+            TelemetryEvent::ArchiveFailed { work, .. } => self.errors.with_label_values(&[work.as_str()]).inc(),
+            _ => {}
+        }
+    }
+}

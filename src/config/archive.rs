@@ -1,0 +1,91 @@
+//! The options of the archive, for `serve` and for the commands that work on its files.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use clap::Args;
+use recadero_archive::{Archive, Location, Parts};
+use recadero_core::clock::Clock;
+use recadero_core::decide::policy::{ArchivePolicy, Policy};
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::store::Store;
+
+use super::options::{self, DAY, YEAR};
+use super::parse::{duration, size};
+use super::{ConfigError, RawOptions, StoreSettings};
+
+const SECOND: Duration = Duration::from_secs(1);
+
+#[derive(Args, Clone)]
+#[command(next_help_heading = "Archive")]
+pub struct ArchiveOptions {
+    /// Where the history of events and attempts is kept: s3://bucket/prefix with the usual AWS_* variables, or
+    /// file:///folder on one machine. Without it, there is no archive
+    #[arg(long, env = "RECADERO_ARCHIVE_URL", value_name = "URL", value_parser = Location::parse)]
+    pub archive_url: Option<Location>,
+    /// How long the archive keeps events and attempts
+    #[arg(long, env = "RECADERO_ARCHIVE_RETENTION", value_name = "DURATION")]
+    #[arg(default_value = "30d", value_parser = duration(SECOND..=10 * YEAR + 3 * DAY))]
+    pub archive_retention: Duration,
+    /// How long records wait in Redis to share a file; a shorter time makes more requests to the storage
+    #[arg(long, env = "RECADERO_ARCHIVE_INTERVAL", value_name = "DURATION")]
+    #[arg(default_value = "60s", value_parser = duration(SECOND..=90 * SECOND))]
+    pub archive_interval: Duration,
+    /// Maximum size of the records that wait in Redis while the storage is slow or away; beyond it the oldest are given up
+    #[arg(long, env = "RECADERO_ARCHIVE_BUFFER_BYTES", value_name = "SIZE")]
+    #[arg(default_value = "256MiB", value_parser = size(1 << 10..=1 << 40))]
+    pub archive_buffer_bytes: u64,
+}
+
+impl ArchiveOptions {
+    /// The rules of the archive, if there is one.
+    pub fn policy(&self) -> Option<ArchivePolicy> {
+        self.archive_url.as_ref()?;
+        let mut policy = ArchivePolicy::default();
+        policy.retention = self.archive_retention;
+        policy.interval = self.archive_interval;
+        policy.buffer_bytes = self.archive_buffer_bytes;
+        Some(policy)
+    }
+}
+
+#[derive(Args, Clone)]
+pub struct StoredData {
+    #[command(flatten)]
+    store: options::Store,
+    #[command(flatten)]
+    archive: ArchiveOptions,
+}
+
+/// The options of commands that need Redis and the archive, not yet validated.
+pub type StoredDataOptions = RawOptions<StoredData>;
+
+impl StoredDataOptions {
+    /// Validates the options. The name of the connections contains `command`.
+    pub fn check(&self, command: &str) -> Result<(StoreSettings, Policy, Option<Location>), ConfigError> {
+        let archive: ArchiveOptions = self.only().parse()?;
+        let policy = Policy { archive: archive.policy(), ..Policy::default() };
+        Ok((self.only::<options::Store>().check(command)?, policy, archive.archive_url))
+    }
+}
+
+/// The archive of a store that was opened with these settings and this policy. This connects to nothing.
+pub fn open_archive(
+    location: &Location,
+    store: Arc<dyn Store>,
+    settings: &StoreSettings,
+    policy: &Policy,
+    telemetry: Telemetry,
+) -> Result<Archive, ConfigError> {
+    Ok(Archive::new(Parts {
+        storage: location.open().map_err(|error| ConfigError::new("archive-url", error))?,
+        store,
+        partitions: settings.partitions,
+        policy: policy.archive.unwrap_or_default(),
+        limits: policy.limits.clone(),
+        cipher: Some(Arc::new(settings.encryption.clone())),
+        clock: Clock::system(),
+        telemetry,
+        seed: rand::random(),
+    }))
+}

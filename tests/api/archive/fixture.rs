@@ -1,0 +1,181 @@
+//! A service with an archive, whose files the test writes when it lets time pass.
+
+use std::ops::{Deref, Range};
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use async_trait::async_trait;
+use object_store::memory::InMemory;
+use recadero::archive::{Archive, Exported, Parts, Selection};
+use recadero::decide::attempt::Outcome;
+use recadero::decide::ids::{Partition, WorkspaceId};
+use recadero::decide::policy::{ArchivePolicy, Limits, Policy};
+use recadero::decide::retry::AfterFailure;
+use recadero::observe::telemetry::Telemetry;
+use recadero::store::history::EventState;
+use serde_json::Value;
+
+use crate::service::{PARTITIONS, Service, StoreKind, lane};
+use crate::storage::{self, Gate};
+
+pub const HOUR: Duration = Duration::from_secs(3_600);
+pub const DAY: Duration = Duration::from_secs(86_400);
+
+pub struct Archived {
+    service: Service,
+    pub archive: Arc<Archive>,
+    objects: Arc<InMemory>,
+    is_away: Arc<AtomicBool>,
+}
+
+#[async_trait]
+impl Gate for AtomicBool {
+    async fn admits(&self) -> bool {
+        !self.load(Ordering::SeqCst)
+    }
+}
+
+impl Deref for Archived {
+    type Target = Service;
+
+    fn deref(&self) -> &Service {
+        &self.service
+    }
+}
+
+impl Archived {
+    pub async fn start(kind: StoreKind) -> Self {
+        Self::with_limits(kind, Limits::default()).await
+    }
+
+    pub async fn with_limits(kind: StoreKind, limits: Limits) -> Self {
+        let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..limits };
+        let policy = Policy { archive: Some(ArchivePolicy::default()), limits: limits.clone(), ..Policy::default() };
+        let mut service = Service::with_policy(kind, policy).await;
+        service.store.heartbeat(None).await.unwrap();
+        let (objects, is_away) = (Arc::new(InMemory::new()), Arc::new(AtomicBool::new(false)));
+        let archive = Arc::new(Archive::new(Parts {
+            storage: storage::gated(objects.clone(), is_away.clone()),
+            store: service.store.clone(),
+            partitions: PARTITIONS,
+            policy: ArchivePolicy::default(),
+            limits,
+            cipher: None,
+            clock: service.api.clock.clone(),
+            telemetry: Telemetry::default(),
+            seed: 0,
+        }));
+        service.serve_with(archive.clone()).await;
+        assert_eq!(service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await.status, 200);
+        Self { service, archive, objects, is_away }
+    }
+
+    pub fn partition(&self) -> Partition {
+        Partition::of(&WorkspaceId::trusted("acme"), PARTITIONS)
+    }
+
+    pub fn set_away(&self, is_away: bool) {
+        self.is_away.store(is_away, Ordering::SeqCst);
+    }
+
+    /// Archives what waits, lets time pass, and lets the store forget what has expired.
+    pub async fn after(&self, span: Duration) -> &Self {
+        self.archive.flush().await.unwrap();
+        self.pass(span);
+        // The first round takes a long time for a jump of the clock.
+        for _ in 0..2 {
+            let mut from = None;
+            while let Some(next) = self.store.maintain(self.partition(), from).await.unwrap().next {
+                from = Some(next);
+            }
+        }
+        self
+    }
+
+    pub async fn clean(&self) {
+        self.archive.clean(&|_| {}).await.unwrap();
+    }
+
+    /// The text of each file's blocks.
+    pub async fn files(&self) -> Vec<String> {
+        let files = storage::objects(&*self.objects).await.into_iter();
+        files.map(|(_, file)| String::from_utf8_lossy(&storage::blocks(&file).unwrap()).into_owned()).collect()
+    }
+
+    pub async fn has_text(&self, text: &str) -> bool {
+        self.files().await.iter().any(|file| file.contains(text))
+    }
+
+    /// All records of an export, as text.
+    pub async fn export(&self) -> String {
+        let mut text = String::new();
+        let mut sink = |record: Exported<'_>| {
+            text += &format!("{record:?}\n");
+            Ok(())
+        };
+        self.archive.export(&Selection { period: 0..u64::MAX, workspace: None }, &mut sink).await.unwrap();
+        text
+    }
+
+    pub async fn deliver(&self, endpoint: &str) {
+        self.attempt(endpoint, Outcome::Delivered, AfterFailure::Drop).await;
+    }
+
+    /// Appends and delivers events, each of a contact of its own.
+    pub async fn deliver_new(&self, endpoint: &str, events: Vec<String>) {
+        for event in events {
+            self.append_for(
+                endpoint,
+                0,
+                &event,
+                Some(&format!("of-{event}")),
+                &format!(r#"{{"text":"body of {event}"}}"#),
+            )
+            .await;
+            self.deliver(endpoint).await;
+        }
+    }
+
+    /// Delivers the events that wait now. Returns their ids and original numbers.
+    pub async fn deliver_all(&self, endpoint: &str) -> Vec<(String, Option<u64>)> {
+        let lane = lane(endpoint, 0);
+        let (mut after, mut delivered) = (Some(0), Vec::new());
+        while let Some(from) = after {
+            let history = self.store.history(&lane.workspace, &lane.endpoint, from, 500).await.unwrap();
+            after = history.next;
+            for waiting in history.events.iter().filter(|event| event.state == EventState::Waiting) {
+                let event = self.store.payload(&lane.workspace, &lane.endpoint, &waiting.id).await.unwrap().unwrap();
+                delivered.push((event.id.to_string(), event.original_seq));
+                self.deliver(endpoint).await;
+            }
+        }
+        delivered
+    }
+
+    pub async fn stored_attempts(&self, endpoint: &str) -> usize {
+        let lane = lane(endpoint, 0);
+        self.store.attempts(&lane.workspace, &lane.endpoint, None, 500).await.unwrap().len()
+    }
+
+    /// The items of all pages of a list.
+    pub async fn all(&self, path: &str) -> Vec<Value> {
+        let (mut items, mut cursor) = (Vec::new(), String::new());
+        loop {
+            let page = self.get(&format!("{path}{}cursor={cursor}", if path.contains('?') { '&' } else { '?' })).await;
+            items.extend(page.body["data"].as_array().unwrap_or_else(|| panic!("{page:?}")).clone());
+            match page.body["next_cursor"].as_str() {
+                Some(next) => cursor = next.to_owned(),
+                None => return items,
+            }
+        }
+    }
+}
+
+pub fn names(prefix: &str, numbers: Range<u32>) -> Vec<String> {
+    numbers.map(|number| format!("{prefix}-{number}")).collect()
+}
+
+pub fn ids(rows: &[Value]) -> Vec<&str> {
+    rows.iter().map(|row| row["event_id"].as_str().unwrap()).collect()
+}

@@ -1,0 +1,96 @@
+//! What is erased, or was not to be kept, is hidden at once and leaves the files.
+
+use std::time::Duration;
+
+use serde_json::Value;
+
+use super::fixture::{Archived, DAY, HOUR, ids, names};
+use crate::service::StoreKind;
+
+promises! {
+    an_erased_contact_is_hidden_at_once_and_then_leaves_every_block,
+    records_that_wait_are_erased_before_they_reach_a_file,
+    a_deleted_workspace_leaves_nothing_to_its_successor,
+    what_a_workspace_does_not_keep_is_hidden_for_good,
+}
+
+const ERASE: &str = "/v1/workspaces/acme/contacts/of-ana-0/data";
+
+async fn an_erased_contact_is_hidden_at_once_and_then_leaves_every_block(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, [names("ana", 0..1), names("bo", 0..1)].concat()).await;
+    it.after(8 * DAY).await;
+    let receipt = it.delete(ERASE).await;
+    assert_eq!(receipt.body["archive_deadline"], "2026-01-16T00:00:00.000Z", "{receipt:?}");
+    it.pass(Duration::from_secs(1));
+    it.append_for(&endpoint, 0, "again", Some("of-ana-0"), r#"{"text":"she is back"}"#).await;
+    it.deliver(&endpoint).await;
+
+    let is_hidden = async || {
+        let event = it.get(&format!("{endpoint}/events/ana-0")).await.body;
+        assert_eq!(
+            (&event["payload"], &event["attempts"][0]["response_excerpt"]),
+            (&Value::Null, &"".into()),
+            "{event}"
+        );
+        assert_eq!(it.post(&format!("{endpoint}/events/ana-0/resend"), "").await.body["code"], "payload_gone");
+        assert_eq!(ids(&it.all(&format!("{endpoint}/attempts?contact_id=of-ana-0")).await), ["again"]);
+        assert_eq!(it.get(&format!("{endpoint}/events/bo-0")).await.body["payload"]["text"], "body of bo-0");
+        let export = it.export().await;
+        assert!(!export.contains("body of ana") && export.contains("body of bo"), "{export}");
+    };
+    is_hidden().await;
+    it.after(HOUR).await;
+    assert!(it.has_text("body of ana").await, "only the pass changes files");
+    is_hidden().await;
+    it.clean().await;
+    is_hidden().await;
+    assert!(!it.has_text("body of ana").await && !it.has_text("of-ana-0").await);
+    assert!(it.has_text("body of bo").await && it.has_text("she is back").await, "it covers only her earlier records");
+}
+
+async fn records_that_wait_are_erased_before_they_reach_a_file(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, [names("ana", 0..1), names("bo", 0..1)].concat()).await;
+    assert_eq!(it.delete(ERASE).await.status, 200);
+    it.after(HOUR).await;
+    assert!(it.has_text("body of bo").await && !it.has_text("body of ana").await);
+}
+
+async fn a_deleted_workspace_leaves_nothing_to_its_successor(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("first", 0..3)).await;
+    it.after(DAY).await;
+    assert_eq!(it.delete("/v1/workspaces/acme").await.body["archive_deadline"], "2026-01-09T00:00:00.000Z");
+    assert!(!it.export().await.contains("first-"));
+    it.after(HOUR).await.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await;
+    it.deliver_new(&it.endpoint().await, names("second", 0..1)).await;
+    it.after(HOUR).await.clean().await;
+    assert!(!it.has_text("first-").await && it.export().await.contains("body of second-0"));
+}
+
+async fn what_a_workspace_does_not_keep_is_hidden_for_good(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("old", 0..1)).await;
+    it.after(3 * DAY).await.deliver_new(&endpoint, names("recent", 0..1)).await;
+    it.after(HOUR)
+        .await
+        .put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false, "log_days": 2}"#)
+        .await;
+    it.deliver_new(&endpoint, names("private", 0..1)).await;
+    it.after(HOUR).await;
+    assert!(!it.has_text("body of private").await, "it is never written");
+    for settings in ["", r#"{"plan": "advanced"}"#] {
+        if !settings.is_empty() {
+            assert_eq!(it.put("/v1/workspaces/acme", settings).await.status, 200);
+        }
+        assert_eq!(ids(&it.all(&format!("{endpoint}/attempts")).await), ["private-0", "recent-0"]);
+        assert!(!it.export().await.contains("body of"), "{settings}");
+    }
+    it.after(HOUR).await.clean().await;
+    assert!(!it.has_text("body of").await && !it.has_text("old-0").await && it.has_text("recent-0").await);
+}

@@ -1,0 +1,188 @@
+//! The archive with real processes (contract, section 5, *Archive*). `tests/api/archive.rs` has its routes and pages.
+
+mod commands;
+mod ledger;
+mod on_virtual_time;
+
+use std::path::{Path, PathBuf};
+
+use serde_json::{Value, json};
+use tempfile::TempDir;
+
+use crate::faults::installation::metric;
+use crate::rig::receiver::{Receiver, Response};
+use crate::rig::{TIMEOUT, recadero, until};
+use crate::service::{Endpoint, Service};
+
+/// A service whose archive is in a folder, and whose Redis keeps next to no history.
+struct Archived {
+    service: Service,
+    folder: TempDir,
+    variables: Vec<(String, String)>,
+}
+
+impl Archived {
+    async fn start(more: &[(&str, &str)]) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        let url = format!("file://{}/the%20archive", folder.path().display());
+        let own = [
+            ("RECADERO_ARCHIVE_URL", url.as_str()),
+            ("RECADERO_ARCHIVE_INTERVAL", "1s"),
+            ("RECADERO_PARTITIONS", "4"),
+            ("RECADERO_LOG_ATTEMPTS", "1"),
+            ("RECADERO_LOG_EVENTS", "0"),
+            ("RECADERO_LOG_PAYLOADS", "0"),
+        ];
+        let variables = [&own[..], more].concat();
+        let service = Service::start(&variables).await;
+        let mut variables: Vec<_> =
+            variables.iter().map(|(name, value)| (name.to_string(), value.to_string())).collect();
+        variables.push(("RECADERO_REDIS_URL".to_owned(), service.redis.url()));
+        Self { service, folder, variables }
+    }
+
+    fn root(&self) -> PathBuf {
+        self.folder.path().join("the archive")
+    }
+
+    fn variables<'a>(&'a self, more: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
+        self.variables.iter().map(|(name, value)| (name.as_str(), value.as_str())).chain(more.iter().copied()).collect()
+    }
+
+    /// Runs a command with the variables of the service, and these.
+    async fn run(&self, arguments: &[&str], more: &[(&str, &str)]) -> (i32, String) {
+        recadero::run(arguments, &self.variables(more)).await
+    }
+
+    async fn export(&self, arguments: &[&str]) -> Vec<Value> {
+        let (status, output) = self.run(&[&["archive", "export"], arguments].concat(), &[]).await;
+        assert_eq!(status, 0, "{output}");
+        lines(&output).collect()
+    }
+
+    /// Publishes events with these numbers. Each is of one of three contacts.
+    async fn publish(&self, workspace: &str, numbers: std::ops::Range<usize>) {
+        let body = |number| json!({"contact": {"id": number % 3}, "text": format!("words of contact {}", number % 3)});
+        let events: Vec<_> = numbers.map(|number| (format!("e{number}"), format!("{:#}", body(number)))).collect();
+        let events = events.iter().map(|(id, body)| ("message.sent", workspace, id.as_str(), body.as_bytes()));
+        self.service.publisher.events(events).await;
+    }
+
+    /// Waits until nothing waits for the endpoint or for the archive.
+    async fn until_archived(&self, endpoint: &Endpoint) {
+        self.service.until_idle(endpoint).await;
+        until("the journals are empty", TIMEOUT, async || {
+            self.service.redis.cli(&["KEYS", "*:journal"]).await == redis::Value::Array(Vec::new())
+        })
+        .await;
+    }
+}
+
+/// The records in the output of an export.
+fn lines(output: &str) -> impl Iterator<Item = Value> {
+    output.lines().filter(|line| line.starts_with('{')).map(|line| serde_json::from_str(line).expect(line))
+}
+
+/// The contents of all files below a folder.
+fn files(folder: &Path) -> Vec<Vec<u8>> {
+    let paths = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
+    paths
+        .flat_map(|path| if path.is_dir() { files(&path) } else { std::fs::read(path).into_iter().collect() })
+        .collect()
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_replay_survives_a_crash_and_each_event_has_its_original_number() {
+    const EVENTS: usize = 1_500;
+    let mut it = Archived::start(&[("RECADERO_TIMEOUT", "1s"), ("RECADERO_BACKLOG_MAX_EVENTS", "1600")]).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = it.service.connect("w", &receiver.url()).await;
+    it.publish("w", 0..EVENTS).await;
+    receiver.wait_for(EVENTS, TIMEOUT).await;
+    it.until_archived(&endpoint).await;
+
+    let request = json!({"archive": true, "filter": {"since": "2020-01-01T00:00:00Z"}});
+    assert_eq!(it.service.call_endpoint(&endpoint, "POST", "/replay", request).await["matched"], EVENTS);
+    receiver.wait_for(EVENTS + 100, TIMEOUT).await;
+    it.service.process.restart().await;
+    let is_done = async || it.service.call_endpoint(&endpoint, "GET", "/replay", Value::Null).await["state"] == "done";
+    until("the replay is done", TIMEOUT, is_done).await;
+    it.service.until_idle(&endpoint).await;
+
+    let requests = receiver.requests();
+    assert!(requests[..EVENTS].iter().all(|request| request.header("x-webhook-original-sequence").is_none()));
+    let mut resent: Vec<_> = requests[EVENTS..].iter().collect();
+    // The crash can repeat a request, which then has the same number.
+    resent.dedup_by_key(|request| request.header("x-webhook-sequence"));
+    assert_eq!(resent.len(), EVENTS);
+    for (first, again) in requests.iter().zip(resent) {
+        assert_eq!(again.header("x-webhook-original-sequence"), first.header("x-webhook-sequence"));
+        assert_eq!((&again.body, again.header("webhook-id")), (&first.body, first.header("webhook-id")));
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_batch_has_the_original_number_of_each_resent_event() {
+    let it = Archived::start(&[]).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = it.service.connect_with("w", json!({"url": receiver.url(), "events": ["*"], "batch": {}})).await;
+    let members =
+        || Vec::from_iter(receiver.requests().iter().flat_map(|it| it.json()["events"].as_array().unwrap().clone()));
+    it.publish("w", 0..20).await;
+    until("all have arrived", TIMEOUT, async || members().len() == 20).await;
+    it.until_archived(&endpoint).await;
+    assert_eq!(it.export(&[]).await.iter().filter(|line| line["kind"] == "attempt").count(), 20);
+    it.service
+        .call_endpoint(&endpoint, "POST", "/replay", json!({"archive": true, "filter": {"since": "2020-01-01"}}))
+        .await;
+    until("all have arrived again", TIMEOUT, async || members().len() == 40).await;
+    for (first, again) in members().iter().zip(&members()[20..]) {
+        assert_eq!((first.get("original_sequence"), &again["original_sequence"]), (None, &first["sequence"]));
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn without_its_storage_all_is_delivered_and_the_gap_is_counted_and_shown() {
+    let it = Archived::start(&[("RECADERO_ARCHIVE_BUFFER_BYTES", "16KiB")]).await;
+    // A file in the place of the folder stops even a process that may write anywhere.
+    std::fs::write(it.root(), "").unwrap();
+    let receiver = Receiver::start(|_| Response::ok()).await;
+    let endpoint = it.service.connect("w", &receiver.url()).await;
+    it.publish("w", 0..300).await;
+    receiver.wait_for(300, TIMEOUT).await;
+    it.service.until_idle(&endpoint).await;
+    let process = &it.service.process;
+    until("the journal is within its limit", TIMEOUT, async || {
+        (1.0..=16_384.0).contains(&metric(process, "archive_waiting_bytes", "").await)
+            && metric(process, "archive_lost_records_total", "").await > 0.0
+            && metric(process, "archive_errors_total", "write").await > 0.0
+    })
+    .await;
+    assert!(process.log().contains("the archive has a gap"));
+
+    std::fs::remove_file(it.root()).unwrap();
+    it.until_archived(&endpoint).await;
+    let (gaps, records): (Vec<_>, Vec<_>) = it.export(&[]).await.into_iter().partition(|line| line["kind"] == "gap");
+    let lost: u64 = gaps.iter().map(|gap| gap["records"].as_u64().unwrap()).sum();
+    assert_eq!(lost + records.len() as u64, 600, "each record is stored or counted");
+    assert_eq!(metric(process, "archive_lost_records_total", "").await, lost as f64);
+    let page = it.service.call_endpoint(&endpoint, "GET", "/attempts", Value::Null).await;
+    assert_eq!(page["reach"]["archive"]["gap"]["until"], gaps.last().unwrap()["until"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_without_the_option_leaves_no_hole() {
+    let it = Archived::start(&[("RECADERO_ROLES", "api,deliverer"), ("RECADERO_DECLARE", "true")]).await;
+    let router = it.service.start_another(&[("RECADERO_ROLES", "router"), ("RECADERO_PARTITIONS", "4")]).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = it.service.connect("w", &receiver.url()).await;
+    it.publish("w", 0..5).await;
+    receiver.wait_for(5, TIMEOUT).await;
+    it.until_archived(&endpoint).await;
+    assert_eq!(it.export(&[]).await.iter().filter(|line| line["kind"] == "event").count(), 5);
+    assert!(router.log().contains("give all the same RECADERO_ARCHIVE_URL"), "{}", router.log());
+}

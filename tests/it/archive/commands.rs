@@ -1,0 +1,199 @@
+//! `recadero archive`, and what `keys` and `doctor` say about the archive.
+
+use std::process::Command;
+
+use serde_json::{Value, json};
+
+use super::{Archived, files, lines};
+use crate::rig::python::python;
+use crate::rig::receiver::{Receiver, Response};
+use crate::rig::redis::Redis;
+use crate::rig::storage::blocks;
+use crate::rig::{TIMEOUT, recadero};
+use crate::service::Endpoint;
+
+const OLD_KEY: &str = "old:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
+const NEW_KEY: &str = "new:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=";
+
+/// Workspace `w` with two endpoints and six events, of which the second endpoint drops one, and `other` with one event.
+async fn with_history(variables: &[(&str, &str)]) -> (Archived, Endpoint, Receiver) {
+    let it = Archived::start(&[&[("RECADERO_RETRY_DELAYS", "10ms")], variables].concat()).await;
+    let receiver = Receiver::start(|request| match (request.path.as_str(), request.header("webhook-id")) {
+        ("/picky", Some("e4")) => Response::status(422).body("no"),
+        _ => Response::ok().body(request.body.clone()),
+    })
+    .await;
+    let with_header = json!({"url": receiver.url(), "events": ["*"], "headers": {"X-Key": "a-credential"}});
+    let first = it.service.connect_with("w", with_header).await;
+    let picky = it.service.connect("w", &format!("{}/picky", receiver.url())).await;
+    let other = it.service.connect("other", &receiver.url()).await;
+    it.publish("w", 0..6).await;
+    it.publish("other", 0..1).await;
+    receiver.wait_for(14, TIMEOUT).await;
+    for endpoint in [&first, &picky, &other] {
+        it.until_archived(endpoint).await;
+    }
+    (it, first, receiver)
+}
+
+fn count(lines: &[Value], kind: &str) -> usize {
+    lines.iter().filter(|line| line["kind"] == kind).count()
+}
+
+fn text_of_blocks(it: &Archived) -> String {
+    files(&it.root()).iter().map(|file| String::from_utf8_lossy(&blocks(file).unwrap()).into_owned()).collect()
+}
+
+fn manual(page: &str) -> String {
+    std::fs::read_to_string(format!("{}/docs/{page}", env!("CARGO_MANIFEST_DIR"))).unwrap()
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_export_has_each_event_once_with_the_documented_fields_and_no_secret() {
+    let (it, endpoint, receiver) = with_history(&[]).await;
+    let all = it.export(&[]).await;
+    assert_eq!(["event", "attempt", "drop"].map(|kind| count(&all, kind)), [7, 14, 1]);
+    let event = all.iter().find(|line| line["kind"] == "event" && line["event_id"] == "e4").unwrap();
+    let sent = receiver.requests().into_iter().find(|request| request.header("webhook-id") == Some("e4")).unwrap();
+    assert_eq!(event["payload"], sent.json());
+    let dropped = all.iter().find(|line| line["kind"] == "drop").unwrap();
+    assert_eq!(json!([dropped["event_id"], dropped["sequence"], dropped["reason"]]), json!(["e4", 5, "retries"]));
+    let reference = manual("reference/commands.md");
+    for field in all.iter().flat_map(|line| line.as_object().unwrap().keys()) {
+        assert!(reference.contains(&format!("`{field}`")), "commands.md lacks `{field}`");
+    }
+
+    assert_eq!(it.export(&["--workspace", "other", "--since", "1h"]).await.len(), 2);
+    assert_eq!(it.export(&["--until", "2020-01-01"]).await.len(), 0);
+    for (arguments, expected) in
+        [(&["--since", "tuesday"][..], "is not a time"), (&["--since", "1h", "--until", "2h"], "must be later")]
+    {
+        let (status, output) = it.run(&[&["archive", "export"], arguments].concat(), &[]).await;
+        assert!(status == 2 && output.contains(expected), "{output}");
+    }
+    let (status, output) = it.run(&["archive", "export"], &[("RECADERO_ARCHIVE_URL", "")]).await;
+    assert!(status == 2 && output.contains("RECADERO_ARCHIVE_URL): is missing"), "{output}");
+
+    let stored = text_of_blocks(&it);
+    let request = receiver.requests().remove(0);
+    let signatures =
+        [request.header("x-webhook-signature").unwrap(), &request.header("webhook-signature").unwrap()[3..]];
+    assert!(stored.contains("words of contact 1"));
+    assert!(![&endpoint.secret[6..], "a-credential"].iter().chain(&signatures).any(|secret| stored.contains(secret)));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_erasure_outlasts_redis_and_leaves_every_block_on_command() {
+    let (it, endpoint, _receiver) = with_history(&[]).await;
+    it.service.call("DELETE", "/v1/workspaces/w/contacts/1/data", Value::Null).await;
+    crate::rig::until("the erasure is in a file", TIMEOUT, async || {
+        it.service.redis.cli(&["KEYS", "*:erasures"]).await == redis::Value::Array(Vec::new())
+    })
+    .await;
+    it.until_archived(&endpoint).await;
+    let empty = Redis::start_with(&[]).await;
+    let (status, output) = it.run(&["archive", "export"], &[("RECADERO_REDIS_URL", &empty.url())]).await;
+    assert!(status == 0 && output.contains("words of contact 2") && !output.contains("words of contact 1"), "{output}");
+
+    let (status, output) = it.run(&["archive", "clean"], &[]).await;
+    assert!(status == 0 && output.contains("none has erased data"), "{output}");
+    let stored = text_of_blocks(&it);
+    assert!(
+        stored.contains("words of contact 2") && !stored.contains("words of contact 1"),
+        "the receiver has quoted it too"
+    );
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn files_are_encrypted_and_keys_says_which_old_key_they_need() {
+    let (mut it, ..) =
+        with_history(&[("RECADERO_ENCRYPTION_KEYS", OLD_KEY), ("RECADERO_ENCRYPT_PAYLOADS", "true")]).await;
+    it.service.process.term(TIMEOUT).await;
+    assert!(
+        files(&it.root()).iter().all(|file| blocks(file).is_err() && !String::from_utf8_lossy(file).contains("words"))
+    );
+    let before = it.export(&[]).await;
+    assert_eq!(count(&before, "event"), 7);
+
+    let both = format!("{NEW_KEY},{OLD_KEY}");
+    let keys = [("RECADERO_ENCRYPTION_KEYS", both.as_str())];
+    let (status, output) = it.run(&["keys", "rotate"], &[keys[0], ("RECADERO_ARCHIVE_URL", "")]).await;
+    assert!(status == 2 && output.contains("the archive is on and may need the old keys"), "{output}");
+    let (_, output) = it.run(&["keys", "rotate"], &keys).await;
+    assert!(output.contains("the archive still needs old") && !output.contains("can be removed"), "{output}");
+    assert_eq!(it.run(&["archive", "clean"], &keys).await.0, 0);
+    let (_, output) = it.run(&["keys", "rotate"], &keys).await;
+    assert!(output.contains("can be removed from RECADERO_ENCRYPTION_KEYS: old"), "{output}");
+    let (_, output) = it.run(&["archive", "export"], &[("RECADERO_ENCRYPTION_KEYS", NEW_KEY)]).await;
+    let after: Vec<_> = lines(&output).collect();
+    assert!(after.len() == before.len() && before.iter().all(|line| after.contains(line)), "{output}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_queries_of_the_guide_work_on_an_export() {
+    let (it, ..) = with_history(&[]).await;
+    let export: String = it.export(&[]).await.iter().map(|line| format!("{line}\n")).collect();
+    std::fs::write(it.folder.path().join("history.ndjson"), export).unwrap();
+    let guide = manual("guides/history.md");
+    let queries = guide.split("```sql\n").skip(1).map(|rest| rest.split("```").next().unwrap());
+    let program = "import duckdb, json, sys\n\
+                   print(json.dumps([duckdb.execute(query).fetchall() for query in sys.argv[1:]][1:], default=str))";
+    let output =
+        Command::new(python().await).args(["-c", program]).args(queries).current_dir(&it.folder).output().unwrap();
+    let [failures, undelivered, of_contact]: [Vec<Value>; 3] =
+        serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
+    let total = |column: usize| failures.iter().map(|row| row[column].as_u64().unwrap()).sum::<u64>();
+    assert_eq!((&failures[0][0], total(2), total(3)), (&json!("w"), 2, 13), "{failures:?}");
+    assert_eq!(Vec::from_iter(undelivered.iter().map(|row| &row[2])), ["e4"]);
+    assert_eq!(Vec::from_iter(of_contact.iter().map(|row| &row[1])), ["e2", "e5"]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn doctor_tries_the_storage() {
+    let it = Archived::start(&[]).await;
+    let nowhere = crate::rig::ports::Port::take();
+    let (address, url) = (format!("127.0.0.1:{}", nowhere.number()), format!("http://127.0.0.1:{}", nowhere.number()));
+    let finding = async |more: &[(&str, &str)]| {
+        let servers = [
+            ("RECADERO_AMQP_URL", it.service.rabbit.url()),
+            ("RECADERO_NAME_SERVERS", &address),
+            ("RECADERO_ROLES", "router"),
+        ];
+        let (_, output) = it.run(&["doctor", "--management-url", &url], &[&servers, more].concat()).await;
+        output.lines().find(|line| line.split_whitespace().nth(1) == Some("archive")).expect(&output).to_owned()
+    };
+    let in_folder = finding(&[]).await;
+    assert!(in_folder.starts_with("ok") && files(&it.root()).is_empty(), "{in_folder}");
+    let key = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "a-secret"), ("AWS_ENDPOINT_URL", &url)];
+    let away = finding(&[&key[..], &[("RECADERO_ARCHIVE_URL", "s3://bucket/x")]].concat()).await;
+    assert!(away.starts_with("problem") && away.contains("AWS_ENDPOINT_URL") && !away.contains("a-secret"), "{away}");
+}
+
+/// The files were written by the first release with an archive. Never write them again.
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn files_of_version_1_are_read() {
+    let folder = format!("{}/tests/releases/archive-1", env!("CARGO_MANIFEST_DIR"));
+    let (redis, url) = (Redis::start_with(&[]).await, format!("file://{folder}"));
+    let variables = [
+        ("RECADERO_REDIS_URL", &*redis.url()),
+        ("RECADERO_ARCHIVE_URL", &url),
+        ("RECADERO_ARCHIVE_RETENTION", "10years"),
+        ("RECADERO_PARTITIONS", "4"),
+        ("RECADERO_ENCRYPTION_KEYS", OLD_KEY),
+    ];
+    let (_, output) = recadero::run(&["archive", "export"], &variables).await;
+    let expected = std::fs::read_to_string(format!("{folder}/export.ndjson")).unwrap();
+    assert_eq!(lines(&output).count(), lines(&expected).count(), "{output}");
+    for (line, expected) in lines(&output).zip(lines(&expected)) {
+        assert!(
+            expected.as_object().unwrap().iter().all(|(name, value)| line[name] == *value),
+            "{line} is not {expected}"
+        );
+    }
+}

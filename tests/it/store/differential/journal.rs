@@ -1,0 +1,129 @@
+//! The operations of the archive on a store.
+
+use std::collections::BTreeMap;
+use std::sync::Mutex;
+
+use rand::RngExt as _;
+use rand::rngs::StdRng;
+use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
+use recadero::store::Store;
+use recadero::store::journal::{ArchivedResend, Erased, JournalPart, JournalStatus};
+use recadero::store::queued_event::QueuedEvent;
+use recadero::store::replays::{Replay, ReplayState};
+
+use crate::store::backends::PARTITIONS;
+use crate::store::contract::replays::new_replay;
+
+/// The seeds from this one on have an archive.
+pub const FIRST_SEED: u64 = 400;
+
+#[derive(Clone, Debug)]
+pub enum JournalOp {
+    Read(Partition),
+    /// Trims the part that was read last, also if that was done before.
+    Trim(Partition, u64),
+    /// Cuts all records, because each store has its own sizes.
+    Cut(Partition),
+    MarkErased(WorkspaceId, Erased),
+    Resend {
+        workspace: WorkspaceId,
+        endpoint: EndpointId,
+        events: Vec<QueuedEvent>,
+        knows_erasures: bool,
+        /// How far the version of a replay is ahead of the stored one.
+        replay: Option<u64>,
+    },
+}
+
+pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointId, ids: Vec<EventId>) -> JournalOp {
+    let partition = Partition::of(&workspace, PARTITIONS);
+    match random.random_range(0..20) {
+        0..7 => JournalOp::Read(partition),
+        7..13 => JournalOp::Trim(partition, random.random_range(1..1 << 60)),
+        13 => JournalOp::Cut(partition),
+        14 => JournalOp::MarkErased(
+            workspace,
+            Erased::Events { key: random.random(), contact: ContactHash(random.random()) },
+        ),
+        15 => JournalOp::MarkErased(workspace, Erased::Attempts([(endpoint, ContactHash(random.random()))].into())),
+        _ => {
+            let (knows_erasures, replay) = (random.random_range(0..6) > 0, random.random_range(0..6));
+            let event = |id| QueuedEvent {
+                id,
+                event_type: EventType::trusted("message.sent"),
+                contact: Some(ContactHash(random.random_range(0..6))),
+                traceparent: None,
+                at_ms: 1,
+                resend: false,
+                original_seq: Some(random.random_range(1..9)),
+                body: vec![b'7'; random.random_range(1..400)].into(),
+            };
+            let replay = [None, None, Some(1), Some(1), Some(1), Some(2)][replay];
+            JournalOp::Resend {
+                workspace,
+                endpoint,
+                events: ids.into_iter().map(event).collect(),
+                knows_erasures,
+                replay,
+            }
+        }
+    }
+}
+
+/// The part of each journal that was read last.
+#[derive(Default)]
+pub struct Parts(Mutex<BTreeMap<Partition, JournalPart>>);
+
+impl Parts {
+    pub async fn apply(&self, store: &dyn Store, op: &JournalOp) -> String {
+        let journal = store.journal().expect("the archive is on");
+        match op {
+            JournalOp::Read(partition) => {
+                let status = status(store, *partition).await;
+                let part = journal.read_journal(*partition).await.expect("read_journal");
+                self.0.lock().unwrap().insert(*partition, part.clone());
+                // The order of the records of one operation is not defined, nor that of the workspaces.
+                let mut records: Vec<_> = part.records.iter().map(|record| format!("{record:?}")).collect();
+                records.sort();
+                let JournalPart { position, until_ms, has_more, gap, mut erasures, .. } = part;
+                erasures.sort_by(|one, other| one.0.cmp(&other.0));
+                format!("{status} {position} {until_ms} more: {has_more} {gap:?} {erasures:?}\n{}", records.join("\n"))
+            }
+            JournalOp::Trim(partition, position) => {
+                let Some(part) = self.0.lock().unwrap().get(partition).cloned() else { return String::new() };
+                journal.trim_journal(*partition, &part, *position).await.expect("trim_journal");
+                status(store, *partition).await
+            }
+            JournalOp::Cut(partition) => {
+                format!("{:?} {}", journal.cut_journal(*partition, 0).await, status(store, *partition).await)
+            }
+            JournalOp::MarkErased(workspace, subject) => {
+                format!(
+                    "{:?} {:?}",
+                    journal.mark_erased(workspace, subject).await,
+                    journal.waiting_erasures(workspace).await
+                )
+            }
+            JournalOp::Resend { workspace, endpoint, events, knows_erasures, replay } => {
+                let erased_ms = journal.waiting_erasures(workspace).await.expect("waiting_erasures").1;
+                let version = store.replay(workspace, endpoint).await.expect("replay").map_or(0, |last| last.version);
+                let state = if events.len() % 2 == 0 { ReplayState::Done } else { ReplayState::Running };
+                let request = ArchivedResend {
+                    events: events.clone(),
+                    erased_ms: erased_ms + u64::from(!knows_erasures),
+                    replay: replay.map(|ahead| Replay { state, ..new_replay(version + ahead) }),
+                };
+                let mut ready = journal.resend_archived(workspace, endpoint, &request).await.expect("resend_archived");
+                ready.iter_mut().for_each(|lanes| lanes.sort());
+                let (replay, endpoint) =
+                    (store.replay(workspace, endpoint).await, store.endpoint(workspace, endpoint).await);
+                format!("archived {ready:?} {replay:?} {endpoint:?}")
+            }
+        }
+    }
+}
+
+async fn status(store: &dyn Store, partition: Partition) -> String {
+    let status = store.journal().unwrap().journal_status(&[partition]).await.remove(0).expect("journal_status");
+    format!("{:?}", JournalStatus { bytes: status.bytes.min(1), ..status })
+}

@@ -1,0 +1,153 @@
+//! The archive in the scenarios of [`ARCHIVE_SEEDS`]. Its storage loses requests and replies, and is away with the store.
+
+#[path = "../it/rig/storage.rs"]
+mod storage;
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use async_trait::async_trait;
+use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
+use recadero::clock::Clock;
+use recadero::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero::decide::policy::ArchivePolicy;
+use recadero::observe::telemetry::Telemetry;
+use recadero::store::journal::{ArchivedResend, Erased, Erasure, JournalPart, JournalStatus, JournalStore};
+use recadero::store::{Result, Store};
+
+use crate::process::Process;
+use crate::simulation::Simulation;
+use crate::store::Connection;
+use crate::trace::{START_UNIX_MS, TraceEvent};
+
+pub const ARCHIVE_SEEDS: Range<u64> = 600_000_000..600_016_000;
+
+/// One in this many requests to the storage is lost, and as many replies.
+const LOSS_ODDS: u64 = 12;
+
+/// The rules of a seed's archive. A quarter of the seeds have room for few records.
+pub fn policy(seed: u64) -> Option<ArchivePolicy> {
+    let mut policy = ArchivePolicy::default();
+    policy.interval = Duration::from_secs(1 + seed % 7);
+    if seed % 4 == 3 {
+        policy.buffer_bytes = 4 << 10;
+    }
+    ARCHIVE_SEEDS.contains(&seed).then_some(policy)
+}
+
+impl Simulation {
+    /// The archive as a process reaches it.
+    pub fn archive_of(&self, process: &Arc<Process>, store: Arc<dyn Store>) -> Option<Arc<Archive>> {
+        self.policy.archive?;
+        let storage = storage::gated(self.objects.clone(), process.clone());
+        Some(Arc::new(self.archive(storage, store, process.clock(), process.random(u64::MAX))))
+    }
+
+    fn archive(&self, storage: Storage, store: Arc<dyn Store>, clock: Clock, seed: u64) -> Archive {
+        let (policy, limits) = (self.policy.archive.unwrap(), self.policy.limits.clone());
+        let (partitions, telemetry) = (self.partitions, Telemetry::default());
+        Archive::new(Parts { storage, store, partitions, policy, limits, cipher: None, clock, telemetry, seed })
+    }
+
+    /// Writes what an export has to the trace, after the processes have had two minutes for the last records.
+    pub async fn trace_archive(&self) {
+        if self.policy.archive.is_none() {
+            return;
+        }
+        let (end_ms, traced) = (self.trace.now_ms(), self.trace.take());
+        tokio::time::sleep(Duration::from_secs(120)).await;
+        // The final state was traced, so what has happened since is left out.
+        self.trace.replace(traced);
+        let clock = Clock::new(self.store_clock.clone());
+        let archive = self.archive(Storage::of(self.objects.clone()), Arc::new(self.store.memory.clone()), clock, 0);
+        let mut rows = Vec::new();
+        let mut sink = |record: Exported<'_>| {
+            match record {
+                Exported::Event { event, .. } => {
+                    self.trace.record(TraceEvent::EventArchived { event: event.id.to_string() })
+                }
+                Exported::Attempt { endpoint, attempt, .. } => {
+                    rows.push((attempt.number, endpoint.to_owned(), attempt.row))
+                }
+                Exported::Drop { endpoint, event, .. } => {
+                    self.trace.record(TraceEvent::DropArchived {
+                        endpoint: endpoint.to_owned(),
+                        event: event.id.to_string(),
+                    });
+                }
+                Exported::Gap { gap, .. } => self.trace.record(TraceEvent::ArchiveGap { records: gap.records }),
+                Exported::PartitionDone { .. } => {}
+            }
+            Ok(())
+        };
+        archive.export(&Selection { period: 0..START_UNIX_MS + end_ms + 1, workspace: None }, &mut sink).await.unwrap();
+        rows.sort_by_key(|(number, ..)| *number);
+        for (_, endpoint, row) in rows {
+            let (event, outcome) = (row.event_id.to_string(), row.outcome.as_str());
+            self.trace.record(TraceEvent::RowArchived { endpoint, event, attempt: row.attempt, outcome });
+        }
+        self.trace.record(TraceEvent::ArchiveExported);
+    }
+}
+
+#[async_trait]
+impl storage::Gate for Process {
+    async fn admits(&self) -> bool {
+        self.step().await;
+        self.call(async { Ok(()) }).await.is_ok() && self.random(LOSS_ODDS) > 0
+    }
+
+    async fn returns(&self) -> bool {
+        self.admits().await
+    }
+}
+
+#[async_trait]
+impl JournalStore for Connection {
+    fn archive_since_ms(&self) -> Option<u64> {
+        self.memory().archive_since_ms()
+    }
+
+    async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
+        let journals = self.process.call(async { Ok(self.memory().journal_status(partitions).await) }).await;
+        journals.unwrap_or_else(|error| vec![Err(error); partitions.len()])
+    }
+
+    async fn read_journal(&self, partition: Partition) -> Result<JournalPart> {
+        self.process.call(self.memory().read_journal(partition)).await
+    }
+
+    async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
+        let (memory, part) = (self.memory().clone(), part.clone());
+        self.process
+            .call_with_faults("trim_journal", async move { memory.trim_journal(partition, &part, position).await })
+            .await
+    }
+
+    async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64> {
+        let memory = self.memory().clone();
+        self.process.call_with_faults("cut_journal", async move { memory.cut_journal(partition, bytes).await }).await
+    }
+
+    async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
+        self.process.call(self.memory().note_cleaned(partition, at_ms)).await
+    }
+
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
+        self.process.call(self.memory().mark_erased(workspace, subject)).await
+    }
+
+    async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
+        self.process.call(self.memory().waiting_erasures(workspace)).await
+    }
+
+    async fn resend_archived(
+        &self,
+        _: &WorkspaceId,
+        _: &EndpointId,
+        _: &ArchivedResend,
+    ) -> Result<Option<Vec<LaneId>>> {
+        panic!("no scenario replays the archive")
+    }
+}

@@ -1,0 +1,47 @@
+//! Compares an export of the archive with the logs and the dropped lists of the endpoints.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Invariant, Violation};
+use crate::trace::{Entry, TraceEvent};
+
+pub fn check(trace: &[Entry]) -> Vec<Violation> {
+    let Some(at) = trace.iter().position(|entry| entry.event == TraceEvent::ArchiveExported) else { return Vec::new() };
+    // How often the store and the archive have each record.
+    let mut counts: BTreeMap<String, (u64, u64)> = BTreeMap::new();
+    let (mut routed, mut existing, mut given_up) = (BTreeSet::new(), BTreeSet::new(), 0);
+    for entry in trace {
+        match &entry.event {
+            TraceEvent::LogRow { endpoint, event, attempt, outcome } => {
+                routed.insert(event);
+                counts.entry(format!("row {endpoint} {event} {attempt} {outcome}")).or_default().0 += 1;
+            }
+            TraceEvent::InDroppedList { endpoint, event, .. } => {
+                routed.insert(event);
+                counts.entry(format!("drop {endpoint} {event}")).or_default().0 = 1;
+            }
+            TraceEvent::EndpointState { endpoint, .. } => drop(existing.insert(endpoint)),
+            TraceEvent::RowArchived { endpoint, event, attempt, outcome } if existing.contains(endpoint) => {
+                counts.entry(format!("row {endpoint} {event} {attempt} {outcome}")).or_default().1 += 1;
+            }
+            // An event can be dropped again after it was resent.
+            TraceEvent::DropArchived { endpoint, event } => {
+                counts.entry(format!("drop {endpoint} {event}")).and_modify(|(_, archived)| *archived = 1);
+            }
+            TraceEvent::EventArchived { event } => counts.entry(format!("event {event}")).or_insert((1, 0)).1 += 1,
+            TraceEvent::ArchiveGap { records } => given_up += records,
+            _ => {}
+        }
+    }
+    for event in routed {
+        counts.entry(format!("event {event}")).or_insert((1, 0));
+    }
+    let missing: u64 = counts.values().map(|(stored, archived)| stored.saturating_sub(*archived)).sum();
+    let is_wrong = |(stored, archived): &(u64, u64)| archived > stored || (archived < stored && missing > given_up);
+    let violation = |(record, (stored, archived)): (String, (u64, u64))| Violation {
+        invariant: Invariant::Archive,
+        at,
+        text: format!("the archive has `{record}` {archived} times, not {stored}; its gaps count {given_up} records"),
+    };
+    counts.into_iter().filter(|(_, counts)| is_wrong(counts)).map(violation).collect()
+}
