@@ -144,3 +144,26 @@ async fn a_load_that_cannot_be_measured_is_refused_with_the_reason() {
         assert!(status != 0 && printed.contains(reason), "{arguments}: {printed}");
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_platform_is_delivered_in_order_with_full_logs_and_a_distant_redis() {
+    let short_logs = ["--log-attempts", "20", "--log-events", "20"];
+    let report = bench(&[&["--platform", "--workspaces", "100", "--events", "500"][..], &short_logs].concat()).await;
+    assert_eq!((&report["order"]["right"], &report["load"]["endpoints"]), (&true.into(), &199.into()));
+    assert_eq!((&report["load"]["tls"], report["load"]["redis_delay_ms"].as_f64()), (&true.into(), Some(2.0)));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_platform_on_a_cluster_is_measured_on_all_primaries() {
+    let cluster = crate::rig::redis_cluster::RedisCluster::start_without_replicas(&[]).await;
+    let (urls, rabbit) = (cluster.urls(), Rabbit::shared().await);
+    let servers = [("RECADERO_REDIS_URL", &*urls), ("RECADERO_AMQP_URL", rabbit.url())];
+    let load = "bench --json --platform --workspaces 100 --events 500 --log-events 20 --queues 2 --redis-delay 0s";
+    let load: Vec<_> = load.split(' ').collect();
+    let (status, output) = run_within(RUN_MAX, &load, &servers).await;
+    assert!(status == 0 && output.contains(r#""right": true"#), "{output}");
+    let (status, output) = run(&load[..load.len() - 2], &servers).await;
+    assert!(status == 2 && output.contains("pass --redis-delay 0s"), "{output}");
+}

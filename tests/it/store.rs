@@ -41,5 +41,6 @@ mod redis_encryption;
 mod redis_later_data;
 mod redis_lists;
 mod redis_open;
+mod redis_platform;
 mod redis_search;
 pub mod store_fixture;

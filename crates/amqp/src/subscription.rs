@@ -67,7 +67,9 @@ impl AmqpSubscription {
     fn take_ackers(&mut self, tags: &[Tag]) -> Vec<Acker> {
         let index = |tag: &Tag| self.unacked.binary_search_by_key(tag, |(tag, _)| *tag).ok();
         let taken = tags.iter().filter_map(|tag| Some(self.unacked[index(tag)?].1.clone())).collect();
-        self.unacked.retain(|(tag, _)| !tags.contains(tag));
+        let mut tags = tags.to_vec();
+        tags.sort_unstable();
+        self.unacked.retain(|(tag, _)| tags.binary_search(tag).is_err());
         taken
     }
 

@@ -1,6 +1,7 @@
-//! Flow control: backoff, batches of limited size, permits and rate limits.
+//! Flow control: backoff, batches of limited size, permits, rate limits and caches.
 
 pub mod backoff;
 pub mod batching;
 pub mod keyed_permits;
 pub mod rate_limiter;
+pub mod sized_cache;

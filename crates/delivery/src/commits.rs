@@ -3,6 +3,8 @@
 //! Redis needs several times as long for a call with one commit as for each further commit in it. So:
 //!
 //! - Outcomes that arrive while a call is in flight share the next one.
+//! - If the store is far away, a call spends most of its time on the network. An urgent outcome then starts another call as
+//!   soon as the store has probably executed the previous one ([`round_trips`]).
 //! - An outcome is *urgent* if events wait behind it in its lane, or if the attempt failed. Others wait for up to
 //!   [`SHARE_WITHIN`] for company. They also leave with the next append of this process, which wakes Redis anyway.
 //! - A lane is *quiet* if this process has appended its only event, and none since. Its next event will come through this
@@ -17,6 +19,8 @@
 //! Rejected: a connection per worker, which costs a round trip for each attempt
 //! (`docs/design.md#shared-calls`).
 
+mod round_trips;
+
 use std::collections::HashSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -30,6 +34,7 @@ use recadero_core::store::{Result, StoreError};
 use tokio::sync::{Notify, oneshot};
 use tokio::time::Instant;
 
+use self::round_trips::RoundTrips;
 use crate::components::Components;
 use crate::memory::Histories;
 use crate::turns::Turns;
@@ -42,6 +47,9 @@ const FOLLOWERS_PER_CALL: usize = 512;
 
 /// The maximum number of calls in flight for each call group. A second one starts only when the next is full.
 const CALLS_IN_FLIGHT_MAX: usize = 4;
+
+/// The same for urgent outcomes if the store is far away.
+const DISTANT_CALLS_IN_FLIGHT_MAX: usize = 32;
 
 /// How long an outcome that is not urgent waits for others.
 const SHARE_WITHIN: Duration = Duration::from_millis(1);
@@ -85,7 +93,10 @@ struct QueueState {
     /// Whether any of them belongs to a lane that is not quiet.
     leaves_with_append: bool,
     quiet_lanes: HashSet<LaneId>,
-    calls_in_flight: usize,
+    /// The number of tasks that send calls, and how many of them have none in flight.
+    senders: usize,
+    idle_senders: usize,
+    round_trips: RoundTrips,
 }
 
 struct PendingCommit {
@@ -122,8 +133,17 @@ impl CommitQueue {
             let is_full = queue.waiting.len() >= COMMITS_PER_CALL_MAX;
             let share_within = if is_quiet { QUIET_SHARE_WITHIN } else { SHARE_WITHIN };
             group.send_within(&mut queue, if is_urgent || is_full { Duration::ZERO } else { share_within });
-            let starts_call = queue.calls_in_flight == 0 || is_full && queue.calls_in_flight < CALLS_IN_FLIGHT_MAX;
-            queue.calls_in_flight += usize::from(starts_call);
+            let is_distant = queue.round_trips.is_distant();
+            let overlaps = is_distant && is_urgent && queue.idle_senders == 0;
+            let starts_call = queue.senders == 0
+                || is_full && queue.senders < CALLS_IN_FLIGHT_MAX
+                || overlaps && queue.senders < DISTANT_CALLS_IN_FLIGHT_MAX;
+            queue.senders += usize::from(starts_call);
+            queue.idle_senders += usize::from(starts_call);
+            // A timer cannot wait for less than a millisecond.
+            if is_distant && queue.leaves_at().is_some_and(|at| at <= Instant::now()) {
+                group.flush.notify_one();
+            }
             starts_call
         };
         if starts_call {
@@ -169,10 +189,12 @@ impl CommitQueue {
             let mut commits = {
                 let mut queue = group.lock();
                 let commits = queue.take_call();
+                queue.idle_senders -= 1;
                 if commits.is_empty() {
-                    queue.calls_in_flight -= 1;
+                    queue.senders -= 1;
                     return;
                 }
+                queue.round_trips.begin(Instant::now());
                 for pending in &commits {
                     queue.quiet_lanes.remove(&pending.commit.lane);
                 }
@@ -186,6 +208,7 @@ impl CommitQueue {
                 // The worker may have been stopped. The store has the outcome in any case.
                 let _ = pending.reply.send(result);
             }
+            group.lock().idle_senders += 1;
         }
     }
 
@@ -193,8 +216,12 @@ impl CommitQueue {
         let mut backoff = Backoff::new(RETRY_PAUSE_MIN, RETRY_PAUSE_MAX);
         let mut retrying = None;
         loop {
+            let started_at = Instant::now();
             match self.call(commits).await {
-                Ok(results) => return results,
+                Ok(results) => {
+                    self.group(partition).lock().round_trips.end(started_at, Instant::now());
+                    return results;
+                }
                 Err(StoreError::Refused(_)) => return self.commit_one_by_one(commits).await,
                 Err(error) => {
                     tracing::debug!(%error, partition = partition.0, "commit failed; retrying");
@@ -248,6 +275,15 @@ impl CommitQueue {
 }
 
 impl QueueState {
+    /// When the next call leaves. `None` if no commit waits.
+    fn leaves_at(&self) -> Option<Instant> {
+        let is_overlapping = self.senders > self.idle_senders && self.waiting.len() < COMMITS_PER_CALL_MAX;
+        match self.round_trips.executed_at() {
+            Some(executed_at) if is_overlapping => self.send_at.map(|at| at.max(executed_at)),
+            _ => self.send_at,
+        }
+    }
+
     /// Takes the commits of the next call.
     fn take_call(&mut self) -> Vec<PendingCommit> {
         let (mut commits, mut followers) = (Vec::new(), 0);
@@ -274,7 +310,7 @@ impl GroupQueue {
 
     /// When the commits stop waiting for others. `None` if they are not waiting.
     fn waits_until(&self) -> Option<Instant> {
-        self.lock().send_at.filter(|at| *at > Instant::now())
+        self.lock().leaves_at().filter(|at| *at > Instant::now())
     }
 
     fn lock(&self) -> std::sync::MutexGuard<'_, QueueState> {

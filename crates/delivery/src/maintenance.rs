@@ -1,14 +1,16 @@
 //! Maintenance of the partitions that this process owns, and the gauges for them.
 //!
-//! - **Gauges** come from counters that are read in every round.
-//! - **Maintenance** visits one endpoint after another. Each round spends a limited time on it, and the next round
-//!   continues where it stopped. A few endpoints are visited in every round, a hundred thousand within some minutes.
-//!   That is soon enough, because the limits that it enforces are measured in hours.
+//! - **What is due** is done in a pass through each partition every ten seconds. That pass also yields the gauges of the
+//!   oldest events. The other gauges come from counters that are read in every round.
+//! - **The sweep** visits all endpoints, at a fixed rate: a few in every round, a hundred thousand within an hour. It repairs
+//!   lanes, and finds what an older release has left to do.
 //! - **Replays.** Each round moves some events of every running replay ([`replays`]).
-//! - **Memory.** Maintenance also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
-//!   between the rounds. While more has to be freed than is known, rounds are longer and more frequent.
+//! - **Memory.** The sweep also measures the endpoints, for [`Memory`]. If the store has a limit, its memory is read
+//!   between the rounds. The sweep hurries when memory gets short, and more so while more has to be freed than is known.
 //!
 //! What fails is [passed over](recadero_core::store::damage), and the next pass tries it again.
+
+mod walk;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,6 +18,7 @@ use std::time::Duration;
 
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::Partition;
+use recadero_core::decide::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};
@@ -23,6 +26,7 @@ use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
+use self::walk::{Budget, OldestEvents, Walk};
 use crate::components::Components;
 use crate::members::Members;
 use crate::memory::{Memory, Urgency};
@@ -32,7 +36,20 @@ use crate::{partition_reads, replays};
 /// The pause between two rounds.
 const ROUND_PAUSE: Duration = Duration::from_secs(2);
 
-/// How long a round may spend on maintenance. Its last step may exceed this.
+/// The pause between two passes over what is due in a partition. The next round follows within [`ROUND_PAUSE`].
+const DUE_PAUSE: Duration = Duration::from_secs(8);
+
+/// What a round may spend on that. Its last step may exceed this, as it may every limit of a round.
+const DUE_VISITS_PER_ROUND: u64 = 1_024;
+const DUE_TIME_MAX: Duration = Duration::from_secs(1);
+
+/// The number of endpoints that the sweep visits in a round.
+const SWEPT_PER_ROUND: u64 = 64;
+
+/// Above this memory usage, in thousandths of the limit, only time limits the sweep. Cuts of history need its estimates soon.
+const HURRY_ABOVE_PERMILLE: u64 = 600;
+
+/// How long a round may spend on such a sweep, or on finding partitions empty.
 const ROUND_TIME_MAX: Duration = Duration::from_millis(20);
 
 /// The same limit while memory is short, when freed memory is soon used again.
@@ -71,9 +88,13 @@ async fn run_rounds(
         urgency: Urgency::default(),
         components,
         waker,
-        position: (Partition(0), None),
         partitions,
-        passes: BTreeMap::new(),
+        due: Walk::starting_at(Partition(0)),
+        due_again_at: BTreeMap::new(),
+        // If each process began with the first partition, frequent restarts would keep the sweep from the last.
+        sweep: Walk::starting_at(Partition((clock.unix_ms() % u64::from(partitions.max(1))) as u16)),
+        swept_in_advance: 0,
+        is_filling: false,
         suppressed_notices: None,
     };
     let mut full_round_at = clock.monotonic();
@@ -89,7 +110,9 @@ async fn run_rounds(
             () = tokio::time::sleep(pause) => {}
         }
         let mine = (0..partitions).map(Partition).filter(|partition| members.is_mine(*partition)).collect::<Vec<_>>();
-        maintenance.passes.retain(|partition, _| mine.contains(partition));
+        maintenance.due.keep_only(&mine);
+        maintenance.due_again_at.retain(|partition, _| mine.contains(partition));
+        maintenance.sweep.keep_only(&mine);
         maintenance.memory.keep_only(&mine);
         let is_full = pause == ROUND_PAUSE || clock.monotonic().saturating_sub(full_round_at) >= ROUND_PAUSE;
         // The heartbeat reports a store that is unavailable. The gauges keep their values then.
@@ -105,40 +128,26 @@ async fn run_rounds(
 struct Maintenance {
     components: Components,
     waker: Waker,
-    /// Where the next step continues.
-    position: (Partition, Option<u64>),
     /// The number of partitions of the store.
     partitions: u16,
-    /// The last pass through each partition that has ended, and the pass in progress.
-    passes: BTreeMap<Partition, (Pass, Pass)>,
+    due: Walk,
+    /// When the next pass over what is due may begin in each partition, in monotonic time.
+    due_again_at: BTreeMap<Partition, Duration>,
+    sweep: Walk,
+    /// By how many endpoints the sweep has exceeded its rate.
+    swept_in_advance: u64,
+    /// Whether the memory usage is above [`HURRY_ABOVE_PERMILLE`].
+    is_filling: bool,
     memory: Memory,
     urgency: Urgency,
     /// The number of notices suppressed because the outbox was full, as of the last round.
     suppressed_notices: Option<u64>,
 }
 
-/// What a pass through a partition has found for the gauges.
-#[derive(Clone, Copy, Default)]
-struct Pass {
-    oldest: OldestEvents,
-    paced_endpoints: u64,
-    is_incomplete: bool,
-}
-
-/// When the oldest waiting events arrived, in monotonic time.
-#[derive(Clone, Copy, Default)]
-struct OldestEvents {
-    of_all: Option<Duration>,
-    /// Among the events of enabled endpoints.
-    of_enabled: Option<Duration>,
-}
-
-impl OldestEvents {
-    /// The older one of each.
-    fn merge(self, other: Self) -> Self {
-        let min = |one: Option<Duration>, other| [one, other].into_iter().flatten().min();
-        Self { of_all: min(self.of_all, other.of_all), of_enabled: min(self.of_enabled, other.of_enabled) }
-    }
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Work {
+    Due,
+    Sweep,
 }
 
 impl Maintenance {
@@ -148,14 +157,17 @@ impl Maintenance {
         let urgency = self.urgency;
         self.urgency = urgency.min(Urgency::Watching);
         if is_full || urgency >= Urgency::Searching {
-            let failures = self.maintain(mine, urgency, stop).await;
-            self.report_failures(failures).await?;
+            self.sweep(mine, urgency, stop).await?;
+        }
+        if is_full {
+            self.maintain_due(mine, urgency, stop).await?;
         }
         // None of the following depends on another. Each reports its own failures, or the store does.
         if is_full {
             let _ = replays::advance(&self.components, &self.waker, mine, self.partitions).await;
         }
         let usage = self.components.store.memory_usage().await?;
+        self.is_filling = usage_permille(usage.fullest.0, usage.fullest.1) > HURRY_ABOVE_PERMILLE;
         if let Ok(urgency) = self.memory.relieve(usage).await {
             self.urgency = urgency;
         }
@@ -179,48 +191,88 @@ impl Maintenance {
         Ok(())
     }
 
-    /// Maintains partitions for a limited time. Returns those that have failed.
-    async fn maintain(
+    async fn maintain_due(&mut self, mine: &[Partition], urgency: Urgency, stop: &CancellationToken) -> Result<()> {
+        let now = self.components.clock.monotonic();
+        let is_due = |partition: &Partition| self.due_again_at.get(partition).is_none_or(|at| *at <= now);
+        let due: Vec<Partition> = mine.iter().copied().filter(is_due).collect();
+        let time = if self.is_short(urgency) { ROUND_TIME_MAX_UNDER_PRESSURE } else { DUE_TIME_MAX };
+        let mut budget = Budget::new(DUE_VISITS_PER_ROUND, time, time);
+        let failures = self.walk(Work::Due, &due, &mut budget, stop).await;
+        self.report_failures(failures).await
+    }
+
+    async fn sweep(&mut self, mine: &[Partition], urgency: Urgency, stop: &CancellationToken) -> Result<()> {
+        let is_hurried = self.is_filling || urgency >= Urgency::Searching;
+        let mut budget = if is_hurried {
+            let time = if self.is_short(urgency) { ROUND_TIME_MAX_UNDER_PRESSURE } else { ROUND_TIME_MAX };
+            Budget::new(u64::MAX, time, time)
+        } else {
+            Budget::new(SWEPT_PER_ROUND.saturating_sub(self.swept_in_advance), DUE_TIME_MAX, ROUND_TIME_MAX)
+        };
+        let failures = self.walk(Work::Sweep, mine, &mut budget, stop).await;
+        let swept = self.swept_in_advance + budget.visited();
+        self.swept_in_advance = if is_hurried { 0 } else { swept.saturating_sub(SWEPT_PER_ROUND) };
+        self.report_failures(failures).await
+    }
+
+    fn is_short(&self, urgency: Urgency) -> bool {
+        urgency == Urgency::Racing || self.memory.is_under_pressure()
+    }
+
+    fn walk_of(&mut self, work: Work) -> &mut Walk {
+        match work {
+            Work::Due => &mut self.due,
+            Work::Sweep => &mut self.sweep,
+        }
+    }
+
+    /// Continues through partitions while the budget lasts, at most once. Returns those that have failed.
+    async fn walk(
         &mut self,
-        mine: &[Partition],
-        urgency: Urgency,
+        work: Work,
+        partitions: &[Partition],
+        budget: &mut Budget,
         stop: &CancellationToken,
     ) -> Vec<(Partition, StoreError)> {
         let mut failures = Vec::new();
         let clock = self.components.clock.clone();
-        let started_at = clock.monotonic();
-        let is_short = urgency == Urgency::Racing || self.memory.is_under_pressure();
-        let time_max = if is_short { ROUND_TIME_MAX_UNDER_PRESSURE } else { ROUND_TIME_MAX };
-        for _ in mine {
-            let (last, cursor) = self.position;
-            // The partition of the last step, or the next one that this process owns, or the first one again.
-            let next = mine.iter().find(|partition| **partition >= last).or(mine.first());
-            let Some(partition) = next.copied() else { break };
-            let mut cursor = cursor.filter(|_| partition == last);
+        for _ in partitions {
+            let Some((partition, mut cursor)) = self.walk_of(work).next_in(partitions) else { break };
             loop {
-                if stop.is_cancelled() || clock.monotonic().saturating_sub(started_at) > time_max {
-                    self.position = (partition, cursor);
+                if stop.is_cancelled() || budget.is_spent() {
+                    self.walk_of(work).position = (partition, cursor);
                     return failures;
                 }
-                cursor = self.step(partition, cursor).await.unwrap_or_else(|error| {
+                let started_at = clock.monotonic();
+                let visited;
+                (cursor, visited) = self.step(work, partition, cursor).await.unwrap_or_else(|error| {
                     failures.push((partition, error));
-                    None
+                    (None, 1)
                 });
+                budget.spend(visited, clock.monotonic().saturating_sub(started_at));
                 if cursor.is_none() {
                     break;
                 }
             }
-            self.position = (Partition(partition.0.wrapping_add(1)), None);
+            self.walk_of(work).position = (Partition(partition.0.wrapping_add(1)), None);
         }
         failures
     }
 
-    /// Carries out one step of a partition's maintenance and returns where the next one continues.
-    async fn step(&mut self, partition: Partition, cursor: Option<u64>) -> Result<Option<u64>> {
-        let mut step = match self.components.store.maintain(partition, cursor).await {
+    /// Carries out one step of a pass. Returns where the next one continues, and the number of endpoints that it has visited.
+    async fn step(&mut self, work: Work, partition: Partition, cursor: Option<u64>) -> Result<(Option<u64>, u64)> {
+        let step = match work {
+            Work::Due => self.components.store.maintain_due(partition, cursor).await,
+            Work::Sweep => self.components.store.maintain(partition, cursor).await,
+        };
+        let mut step = match step {
             Ok(step) => step,
             Err(error) => {
-                self.abandon_pass(partition, cursor.is_none(), &error).await;
+                self.walk_of(work).abandon_pass(partition);
+                // Evictions wait for a new report from each partition of the node, and damage does not end by itself.
+                if work == Work::Sweep && matches!(error, StoreError::Refused(_)) {
+                    let _ = self.memory.record(partition, cursor.is_none(), &MaintenanceStep::default()).await;
+                }
                 return Err(error);
             }
         };
@@ -240,29 +292,19 @@ impl Maintenance {
             self.waker.notify_ready(std::mem::take(&mut step.ready));
         }
         let now = self.components.clock.monotonic();
-        let arrived_at = |age_ms: u64| (age_ms > 0).then(|| now.saturating_sub(Duration::from_millis(age_ms)));
-        let oldest =
-            OldestEvents { of_all: arrived_at(step.oldest_ms), of_enabled: arrived_at(step.oldest_enabled_ms) };
-        let (ended, in_progress) = self.passes.entry(partition).or_default();
-        in_progress.oldest = in_progress.oldest.merge(oldest);
-        in_progress.paced_endpoints += step.paced_endpoints;
-        in_progress.is_incomplete |= step.is_incomplete;
-        if step.next.is_none() {
-            *ended = std::mem::take(in_progress);
+        self.walk_of(work).record(partition, &step, now);
+        match work {
+            Work::Due if step.next.is_none() => drop(self.due_again_at.insert(partition, now + DUE_PAUSE)),
+            Work::Due => {}
+            Work::Sweep => {
+                // A small partition is swept in one step, and more often than every ten seconds.
+                if cursor.is_none() && step.next.is_none() {
+                    self.due.adopt_last_pass(partition, &self.sweep);
+                }
+                self.memory.record(partition, cursor.is_none(), &step).await?;
+            }
         }
-        self.memory.record(partition, cursor.is_none(), &step).await?;
-        Ok(step.next)
-    }
-
-    /// Ends a pass whose step has failed. The gauges keep what the previous one has found.
-    async fn abandon_pass(&mut self, partition: Partition, is_first_step: bool, error: &StoreError) {
-        let (ended, in_progress) = self.passes.entry(partition).or_default();
-        ended.is_incomplete = true;
-        *in_progress = Pass::default();
-        // Evictions wait for a new report from each partition of the node, and damage does not end by itself.
-        if matches!(error, StoreError::Refused(_)) {
-            let _ = self.memory.record(partition, is_first_step, &MaintenanceStep::default()).await;
-        }
+        Ok((step.next, step.visited))
     }
 
     /// Updates the gauges. Returns whether they cover all partitions of this process, and all nodes.
@@ -285,7 +327,7 @@ impl Maintenance {
                 "outbox full: suppressing notices about drops, quota warnings and the audit log"
             );
         }
-        let passes = || self.passes.values().map(|(ended, _)| ended);
+        let passes = || self.due.last_passes();
         let oldest = passes().fold(OldestEvents::default(), |oldest, pass| oldest.merge(pass.oldest));
         let now = self.components.clock.monotonic();
         let age = |arrived_at: Option<Duration>| {
@@ -310,6 +352,8 @@ impl Maintenance {
         let count = passes().map(|pass| pass.paced_endpoints).sum();
         telemetry.emit(&TelemetryEvent::PacedEndpoints { count });
         telemetry.emit(&TelemetryEvent::Memory { used: memory.used, max: memory.max });
-        Ok(!omissions.is_incomplete() && !memory.is_incomplete && !passes().any(|pass| pass.is_incomplete))
+        Ok(!omissions.is_incomplete()
+            && !memory.is_incomplete
+            && !passes().chain(self.sweep.last_passes()).any(|pass| pass.is_incomplete))
     }
 }

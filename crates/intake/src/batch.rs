@@ -191,7 +191,7 @@ impl Item {
 
     /// By how many bytes the event is larger than its message.
     pub(super) fn inflated_bytes(&self) -> usize {
-        self.prepared.event.body.len().saturating_sub(self.message.body.len())
+        size_of::<PreparedEvent>() + self.prepared.event.body.len().saturating_sub(self.message.body.len())
     }
 
     /// The number of lanes that the event goes to, or `None` if the routing of its workspace is not cached.

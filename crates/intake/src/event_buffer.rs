@@ -9,9 +9,9 @@ use crate::batch::{AppendContext, Decoder, Item};
 use crate::fair::FairScheduler;
 use crate::rejecter::Rejected;
 
-/// Maximum number of buffered events. Further ones stay in the broker's client.
-const BUFFER_MAX: usize = 1_024;
-/// By how much decompression may enlarge the buffered events. The broker's client limits only the bytes of messages.
+/// With more buffered events than this, workspaces take turns even if each event is cheap. It takes a raised prefetch.
+const LONG_BUFFER: usize = 1_024;
+/// By how much decoding and decompression may enlarge the buffered events. The broker's client limits only the bytes of messages.
 const INFLATED_BYTES_MAX: usize = 16 << 20;
 /// Maximum number of copies that one batch writes. Redis needs about 20 ms for this many, and
 /// the next batch waits for that.
@@ -27,13 +27,16 @@ pub(super) struct EventBuffer {
     events: VecDeque<Item>,
     /// Later messages, which are decoded when the events leave room.
     undecoded: VecDeque<Message>,
+    /// The maximum number of events. Further ones stay in the broker's client.
+    events_max: usize,
     scheduler: FairScheduler,
 }
 
 impl EventBuffer {
-    pub(super) fn new(whole_lanes_max: usize) -> Self {
+    pub(super) fn new(whole_lanes_max: usize, prefetch: u16) -> Self {
         let scheduler = FairScheduler::new(1 + whole_lanes_max as u64);
-        Self { events: VecDeque::new(), undecoded: VecDeque::new(), scheduler }
+        let events_max = usize::from(prefetch).max(LONG_BUFFER);
+        Self { events: VecDeque::new(), undecoded: VecDeque::new(), events_max, scheduler }
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -42,7 +45,7 @@ impl EventBuffer {
 
     /// How many more events fit into the buffer.
     pub(super) fn room(&self) -> usize {
-        if self.has_undecoded() { 0 } else { BUFFER_MAX.saturating_sub(self.events.len()) }
+        if self.has_undecoded() { 0 } else { self.events_max.saturating_sub(self.events.len()) }
     }
 
     /// Whether messages wait for the next [`EventBuffer::extend`].
@@ -86,7 +89,8 @@ impl EventBuffer {
         let fitting = fitting_prefix(costs.iter().copied(), BATCH_COPIES_MAX);
         let is_paused = context.pause.ends_at().is_some();
         let has_costly = costs[..fitting].iter().any(|cost| self.scheduler.is_costly(*cost));
-        let is_unfair = fitting < costs.len() && self.exceeds_share(&costs[..fitting]);
+        let is_crowded = fitting < costs.len() || self.events.len() > LONG_BUFFER;
+        let is_unfair = is_crowded && self.exceeds_share(&costs[..fitting]);
         if !is_paused && !has_costly && !is_unfair {
             self.scheduler.reset();
             return self.take_oldest(fitting);

@@ -71,14 +71,18 @@ impl FairScheduler {
         count_max: usize,
         is_paused: bool,
     ) -> Vec<usize> {
-        let mut finish_times: HashMap<&WorkspaceId, u64> = HashMap::new();
-        let mut by_start: Vec<(u64, usize)> = Vec::with_capacity(waiting.len());
+        let mut finish_times: HashMap<&WorkspaceId, (u64, usize)> = HashMap::new();
+        let mut by_start: Vec<(u64, usize)> = Vec::new();
         for (index, (workspace, cost)) in waiting.iter().enumerate() {
-            let finish = finish_times
+            let (finish, count) = finish_times
                 .entry(workspace)
-                .or_insert_with(|| self.finish_times.get(*workspace).copied().unwrap_or(self.virtual_time));
-            by_start.push((*finish, index));
-            *finish += cost;
+                .or_insert_with(|| (self.finish_times.get(*workspace).copied().unwrap_or(self.virtual_time), 0));
+            // Later events of a burst cannot be selected, and need not be sorted.
+            if *count < count_max {
+                by_start.push((*finish, index));
+                *finish += cost;
+                *count += 1;
+            }
         }
         by_start.sort_unstable();
         let (mut selected, mut cost) = (Vec::new(), 0);

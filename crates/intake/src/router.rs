@@ -227,7 +227,7 @@ impl Router {
 
     async fn consume(&mut self, session: &mut Session<'_>, stop: &CancellationToken) -> SessionEnd {
         // `resume_at` is set while all buffered events have to wait for the end of a pause.
-        let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max), None);
+        let (mut buffer, mut resume_at) = (EventBuffer::new(self.options.whole_lanes_max, self.options.prefetch), None);
         loop {
             if buffer.has_undecoded() {
                 session.reject(buffer.extend(Vec::new(), &self.decoder()));

@@ -3,25 +3,30 @@
 //! Entries may be outdated. The store checks the routing version of every event and returns the current routing if it
 //! differs. The cache therefore needs no invalidation, only a bound.
 
-use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use lru::LruCache;
 use recadero_core::decide::event_types::EventTypes;
 use recadero_core::decide::ids::WorkspaceId;
 use recadero_core::decide::route::{Routing, RoutingTable};
+use recadero_core::flow::sized_cache::SizedCache;
 
-/// Maximum number of workspaces. A new one then replaces the one that was used least recently.
-const WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(16_384).expect("it is not 0");
+/// The maximum memory of the cache. It has room for some 60,000 workspaces with two endpoints.
+const BYTES_MAX: usize = 64 << 20;
+
+/// About what a workspace, a route and a subscribed type take with their indexes, and a byte of a condition once it is parsed.
+const WORKSPACE_BYTES: usize = 400;
+const ROUTE_BYTES: usize = 150;
+const TYPE_BYTES: usize = 150;
+const CONDITION_BYTES: usize = 8;
 
 pub(super) struct RoutingCache {
-    tables: Mutex<LruCache<WorkspaceId, Arc<RoutingTable>>>,
+    tables: Mutex<SizedCache<WorkspaceId, Arc<RoutingTable>>>,
     types: Arc<EventTypes>,
 }
 
 impl RoutingCache {
     pub(super) fn new(types: Arc<EventTypes>) -> Self {
-        Self { tables: Mutex::new(LruCache::sparse(WORKSPACES_MAX)), types }
+        Self { tables: Mutex::new(SizedCache::new(BYTES_MAX)), types }
     }
 
     /// Returns the cached routing, or one with version 0, which never matches the current version in the store.
@@ -30,10 +35,12 @@ impl RoutingCache {
     }
 
     pub(super) fn put(&self, workspace: WorkspaceId, routing: Routing) {
-        self.lock().put(workspace, Arc::new(RoutingTable::new(routing, &self.types)));
+        let routes: usize = routing.routes.iter().map(|route| ROUTE_BYTES + TYPE_BYTES * route.events.len()).sum();
+        let bytes = WORKSPACE_BYTES + routes + CONDITION_BYTES * routing.conditions_size();
+        self.lock().put(workspace, Arc::new(RoutingTable::new(routing, &self.types)), bytes);
     }
 
-    fn lock(&self) -> MutexGuard<'_, LruCache<WorkspaceId, Arc<RoutingTable>>> {
+    fn lock(&self) -> MutexGuard<'_, SizedCache<WorkspaceId, Arc<RoutingTable>>> {
         self.tables.lock().expect("nothing panics while it holds this lock")
     }
 }
@@ -48,11 +55,11 @@ mod tests {
         let named = |n: usize| WorkspaceId::trusted(format!("w{n}"));
         let busy = WorkspaceId::trusted("busy");
         cache.put(busy.clone(), Routing { version: 9, ..Routing::default() });
-        for n in 0..WORKSPACES_MAX.get() * 3 {
+        for n in 0..BYTES_MAX / WORKSPACE_BYTES {
             cache.put(named(n), Routing { version: 1, ..Routing::default() });
             assert_eq!(cache.get(&busy).version(), 9);
         }
-        assert_eq!(cache.lock().len(), WORKSPACES_MAX.get());
+        assert_eq!(cache.get(&named(1)).version(), 1);
         assert_eq!(cache.get(&named(0)).version(), 0, "evicted");
     }
 }

@@ -1,5 +1,7 @@
 //! Appends events over a connection of their own, and waits until they are durable.
 
+mod limits;
+
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -7,7 +9,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures_util::future::try_join_all;
+use futures_util::future::{join, try_join_all};
 use recadero_core::batching::fitting_prefix;
 use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::decide::route::Routing;
@@ -17,18 +19,17 @@ use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
-use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::format::FORMAT_ID_CONTENTS;
 use recadero_core::store::identity::Stamp;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Mutex;
 
+use self::limits::FullEndpoints;
 use crate::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
 use crate::durability::SYNC_BEGUN_AFTER;
 use crate::frame::{Frame, number as to_number};
 use crate::keys::Keys;
 use crate::lease::token_bytes;
-use crate::maintenance::{Trimmed, split_path};
 use crate::memory::{self, LimitCheck};
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
@@ -79,6 +80,7 @@ struct RedisAppender {
     /// When the server's settings were checked, in monotonic time.
     checked_at: Mutex<Duration>,
     limit_check: Mutex<LimitCheck>,
+    full_endpoints: Mutex<FullEndpoints>,
 }
 
 impl RedisAppender {
@@ -87,8 +89,15 @@ impl RedisAppender {
         connection.send(&redis::cmd("PING")).await.map_err(store_error)?;
         check_server(&mut connection, &store.keys).await?;
         let checked_at = Mutex::new(store.clock.monotonic());
-        let (unconfirmed, limit_check) = Default::default();
-        Ok(Self { store, connection: Mutex::new(Some(connection)), unconfirmed, checked_at, limit_check })
+        let (unconfirmed, limit_check, full_endpoints) = Default::default();
+        Ok(Self {
+            store,
+            connection: Mutex::new(Some(connection)),
+            unconfirmed,
+            checked_at,
+            limit_check,
+            full_endpoints,
+        })
     }
 
     /// Refuses events if a server has reached a limit that it does not enforce itself.
@@ -139,7 +148,9 @@ impl RedisAppender {
             frame.partitions().map(|partition| (partition, identities.expected(partition))).collect();
         let requirement = |(_, stamp): &(Partition, Stamp)| format!("{} {} ", stamp.identity, stamp.age_min_s());
         call.arg(expected.iter().map(requirement).collect::<String>());
-        let reply = call.run(&mut self.connection().await?).await;
+        let connection = self.connection().await?;
+        let trims = self.expected_trims(events).await;
+        let (reply, trimmed) = join(call.run(&mut connection.clone()), limits::run_all(trims, &connection)).await;
         let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until, appends] =
             array_of(self.close_on_error(reply).await?)?;
         for ((partition, stamp), appends) in expected.into_iter().zip(array(appends)?) {
@@ -182,9 +193,7 @@ impl RedisAppender {
                 event: Arc::new(event.queued_event(now_ms)),
             });
         }
-        for endpoint in array(beyond_limits)? {
-            self.enforce_limits(&string(endpoint)?, appended).await?;
-        }
+        self.enforce_limits(beyond_limits, trimmed, appended).await?;
         for routing in array(routings)? {
             let [workspace, routing] = array_of(routing)?;
             let workspace = WorkspaceId::trusted(string(workspace)?);
@@ -246,27 +255,6 @@ impl RedisAppender {
             call.arg(event::encode(event)).arg(self.store.stored_body(&event.workspace, &event.id, &event.body));
         }
         (call, frame)
-    }
-
-    /// Enforces the limits of an endpoint. Its events are stored, so an error is not the fault of their publisher. If the
-    /// store refuses the operation, the next append tries again.
-    async fn enforce_limits(&self, endpoint: &str, appended: &mut Appended) -> Result<()> {
-        let (workspace, endpoint) = split_path(endpoint)?;
-        let mut trimmed = Trimmed::default();
-        let mut connection = self.connection().await?;
-        match self.store.trim(&mut connection, &workspace, &endpoint, &mut trimmed).await {
-            Err(StoreError::Refused(reason)) => {
-                tracing::warn!(%workspace, %endpoint, reason, "could not enforce the limits of an endpoint");
-            }
-            result => self.close_on_error(result).await?,
-        }
-        appended.ready.retain(|lane| !trimmed.emptied.contains(lane));
-        appended.ready.extend(trimmed.ready);
-        for (reason, count) in trimmed.dropped {
-            let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
-            DroppedEvents { reason, workspace, endpoint, count }.add_to(&mut appended.dropped);
-        }
-        Ok(())
     }
 
     /// Checks that the current primaries know the events. In a Cluster, a replica without them may have become a primary

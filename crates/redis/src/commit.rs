@@ -1,13 +1,14 @@
 //! Records the outcomes of attempts, and reads the next events of their lanes.
 //!
-//! A group of deliveries goes to the script `commit_deliveries`, which is short and covers the usual case. Commits that
-//! it leaves out, and groups with a batch or another outcome, go to `commit` or `commit_failures`. If a later step fails, the caller
-//! repeats the whole group. What was committed before then has the same result again.
+//! Deliveries go to the script `commit_deliveries`, which is short and covers the usual case. Batches and other outcomes go
+//! to `commit` or `commit_failures` at the same time, and so do afterwards the deliveries that it leaves out. If a step fails,
+//! the caller repeats the whole group. What was committed before then has the same result again.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::try_join;
 use recadero_core::clock::millis;
 use recadero_core::decide::attempt::Outcome;
 use recadero_core::decide::health::outage::Evidence;
@@ -15,14 +16,14 @@ use recadero_core::decide::health::{FailureScope, failure_scope};
 use recadero_core::decide::ids::LaneId;
 use recadero_core::decide::policy::Policy;
 use recadero_core::decide::retry::AfterFailure;
-use recadero_core::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep};
+use recadero_core::store::lease::{Claim, ClaimRequest, Commit, CommitResult, LeaseStore as _, NextStep, ReadAhead};
 use recadero_core::store::records::{Config, DURATION_BUCKETS_MS};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::connection::ScriptCall;
-use crate::event_reader::HeadRequest;
 use crate::lease::token_bytes;
+use crate::next_events::events_to_read;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
 use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
@@ -36,24 +37,28 @@ use crate::{RedisStore, followers, frame, scripts};
 impl RedisStore {
     /// Commits outcomes of different lanes.
     pub(super) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
-        let mut committed = self.commit_deliveries(commits).await?;
-        if committed.iter().any(Option::is_none) {
-            self.commit_others(commits, &mut committed).await?;
-        }
-        self.next_leases(commits, committed.into_iter().flatten().collect()).await
+        // What happens to an endpoint depends on the order of its outcomes, so they stay in one call.
+        let is_plain = |commit: &Commit| commit.outcome == Outcome::Delivered && commit.row.batch.is_none();
+        let unusual: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();
+        let (others, plain): (Vec<usize>, Vec<usize>) = (0..commits.len())
+            .partition(|position| unusual.iter().any(|lane| lane.endpoint == commits[*position].lane.endpoint));
+        let (mut committed, more) =
+            try_join(self.commit_deliveries(commits, &plain), self.commit_others(commits, others)).await?;
+        let left_out = missing(plain, &committed);
+        committed.extend(more);
+        committed.extend(self.commit_others(commits, left_out).await?);
+        self.next_leases(commits, committed.into_values().collect()).await
     }
 
-    /// Commits usual deliveries, which are most of all outcomes. The result is `None` for others. If the group has a
-    /// batch or an outcome other than a delivery, this leaves all of it to the next script, so that one call is enough.
-    async fn commit_deliveries(&self, commits: &[Commit]) -> Result<Vec<Option<CommittedLane>>> {
-        if commits.iter().any(|commit| commit.outcome != Outcome::Delivered || commit.row.batch.is_some()) {
-            return Ok(commits.iter().map(|_| None).collect());
+    /// Commits those at these positions that are usual deliveries, which are most of all outcomes.
+    async fn commit_deliveries(&self, commits: &[Commit], positions: &[usize]) -> Result<Committed> {
+        if positions.is_empty() {
+            return Ok(Committed::new());
         }
-        let commits: Vec<&Commit> = commits.iter().collect();
-        let mut call = self.deliveries_call(&commits);
-        self.add_rows(&mut call, &commits);
-        let (results, _) = self.run_commits(&call, &commits).await?;
-        results.into_iter().map(|reply| CommittedLane::decode_if_any(&bytes(reply)?)).collect()
+        let deliveries: Vec<&Commit> = positions.iter().map(|position| &commits[*position]).collect();
+        let mut call = self.deliveries_call(&deliveries);
+        self.add_rows(&mut call, &deliveries);
+        self.run_commits(&call, &deliveries, positions).await
     }
 
     /// A call of the script `commit_deliveries`, without the rows.
@@ -71,20 +76,24 @@ impl RedisStore {
             keys.extend(self.keys.of_delivery(partition, &commit.lane, &lane_id));
             let partition_at = *partitions.entry(partition).or_insert_with(|| {
                 let position = share(self.keys.partition(partition));
-                share(self.keys.of_partition(partition, "due_healthy"));
-                share(self.keys.of_partition(partition, "journal"));
+                let prefix = self.keys.partition_prefix(partition);
+                for name in ["due_healthy", "journal", "bodies", "body_uses", "visits"] {
+                    share([&prefix, name].concat());
+                }
                 position
             });
             let workspace_at =
                 *workspaces.entry(workspace).or_insert_with(|| share(self.keys.workspace(partition, workspace)));
-            let CommitArguments { attempt, ended_ago_ms, duration_bucket, body_bytes, wants_next, .. } =
-                commit_arguments(commit, &self.policy);
+            let CommitArguments {
+                attempt, ended_ago_ms, duration_bucket, body_bytes, wants_next, events_to_read, ..
+            } = commit_arguments(commit, &self.policy);
             let delivery = DeliveryArguments {
                 attempt,
                 ended_ago_ms,
                 duration_bucket,
                 body_bytes,
                 wants_next,
+                events_to_read,
                 partition_at,
                 workspace_at,
                 lane_id,
@@ -96,15 +105,23 @@ impl RedisStore {
         ScriptCall { script: &scripts::COMMIT_DELIVERIES, keys, arguments }
     }
 
-    /// Runs a script for commits in this order. Returns its results, and the store's time.
-    async fn run_commits(&self, call: &ScriptCall, commits: &[&Commit]) -> Result<(Vec<Value>, u64)> {
-        let [results, long_logs, now_ms] = array_of(self.connections.run(call).await?)?;
+    /// Runs a script for commits in this order, which have these positions in their group.
+    async fn run_commits(&self, call: &ScriptCall, commits: &[&Commit], positions: &[usize]) -> Result<Committed> {
+        let [results, long_logs, now_ms, events, bodies] = array_of(self.connections.run(call).await?)?;
         let long_logs = array(long_logs)?.into_iter().map(small_number).collect::<Result<Vec<_>>>()?;
         if !long_logs.is_empty() {
             let lanes = long_logs.iter().filter_map(|position| commits.get(*position as usize - 1));
             self.move_old_rows(lanes.map(|commit| &commit.lane)).await;
         }
-        Ok((array(results)?, number(now_ms)?))
+        let now_ms = number(now_ms)?;
+        let next_events = self.read_next_events(commits, events, bodies)?;
+        let mut committed = Committed::new();
+        for ((position, reply), next_events) in positions.iter().zip(array(results)?).zip(next_events) {
+            if let Some(lane) = CommittedLane::decode_if_any(&bytes(reply)?)? {
+                committed.insert(*position, CommittedLane { now_ms, next_events, ..lane });
+            }
+        }
+        Ok(committed)
     }
 
     /// Adds the rows for the attempts logs.
@@ -124,28 +141,26 @@ impl RedisStore {
         }
     }
 
-    /// Commits the outcomes that have no result yet.
-    async fn commit_others(&self, commits: &[Commit], committed: &mut [Option<CommittedLane>]) -> Result<()> {
-        if !commits.iter().any(|commit| matches!(commit.outcome, Outcome::Failed(_))) {
-            self.commit_with(&scripts::COMMIT, commits, committed).await?;
+    /// Commits the outcomes at these positions, whatever they are.
+    async fn commit_others(&self, commits: &[Commit], positions: Vec<usize>) -> Result<Committed> {
+        let mut committed = Committed::new();
+        if !positions.iter().any(|position| matches!(commits[*position].outcome, Outcome::Failed(_))) {
+            committed = self.commit_with(&scripts::COMMIT, commits, &positions).await?;
         }
         // That script leaves out deliveries to disabled endpoints, which enable them.
-        if committed.iter().any(Option::is_none) {
-            self.commit_with(&scripts::COMMIT_FAILURES, commits, committed).await?;
-        }
-        Ok(())
+        let left_out = missing(positions, &committed);
+        committed.extend(self.commit_with(&scripts::COMMIT_FAILURES, commits, &left_out).await?);
+        Ok(committed)
     }
 
-    async fn commit_with(
-        &self,
-        script: &'static Script,
-        commits: &[Commit],
-        committed: &mut [Option<CommittedLane>],
-    ) -> Result<()> {
-        let others: Vec<_> = (0..commits.len()).filter(|position| committed[*position].is_none()).collect();
-        let (frame, order) = self.lanes_in_order(&others, |position| &commits[*position].lane);
+    async fn commit_with(&self, script: &'static Script, commits: &[Commit], positions: &[usize]) -> Result<Committed> {
+        if positions.is_empty() {
+            return Ok(Committed::new());
+        }
+        let (frame, order) = self.lanes_in_order(positions, |position| &commits[*position].lane);
+        let positions: Vec<usize> = order.into_iter().map(|index| positions[index]).collect();
         let mut call = self.call(script, &frame);
-        let in_order: Vec<&Commit> = order.iter().map(|other| &commits[others[*other]]).collect();
+        let in_order: Vec<&Commit> = positions.iter().map(|position| &commits[*position]).collect();
         // The records come first, but name the positions of the batches.
         let (records_at, mut records) = (call.arguments.len(), Vec::new());
         self.add_rows(call.arg(Vec::new()), &in_order);
@@ -154,47 +169,23 @@ impl RedisStore {
             CommitArguments { batch_at, ..commit_arguments(commit, &self.policy) }.encode(&mut records);
         }
         call.arguments[records_at] = records.into();
-        let (results, now_ms) = self.run_commits(&call, &in_order).await?;
-        for (other, reply) in order.into_iter().zip(results) {
-            let lane = CommittedLane::decode_if_any(&bytes(reply)?)?;
-            committed[others[other]] = lane.map(|lane| CommittedLane { now_ms, ..lane });
-        }
-        Ok(())
+        self.run_commits(&call, &in_order, &positions).await
     }
 
     /// Adds the events to the leases that commits have returned.
     async fn next_leases(&self, commits: &[Commit], committed: Vec<CommittedLane>) -> Result<Vec<CommitResult>> {
-        let (mut heads, mut unread, mut versions) = (Vec::with_capacity(commits.len()), Vec::new(), Vec::new());
-        for (commit, lane) in commits.iter().zip(&committed) {
-            let Some(lease) = &lane.lease else {
-                heads.push(None);
-                continue;
-            };
-            let head = commit.read_ahead.get(lease.attempt.seq);
-            if head.is_none() {
-                unread.push(HeadRequest {
-                    lane: &commit.lane,
-                    seq: lease.attempt.seq,
-                    position: lease.kept_events,
-                    // The followers of a batch are read when they are leased.
-                    waiting_events: if commit.row.batch.is_some() { 1 } else { lease.waiting_events },
-                    body_bytes: commit.body_bytes,
-                    read_before: commit.read_ahead.events_read(),
-                });
-            }
-            versions.push((commit, lease.config_version));
-            heads.push(head);
-        }
-        let mut read = self.read_heads(&unread).await?.into_iter();
-        let configs = self.changed_configs(versions.into_iter()).await?;
+        let leases = commits.iter().zip(&committed);
+        let versions = leases.filter_map(|(commit, lane)| Some((commit, lane.lease.as_ref()?.config_version)));
+        let configs = self.changed_configs(&versions.collect::<Vec<_>>()).await?;
         let mut results = Vec::with_capacity(commits.len());
-        for ((commit, lane), head) in commits.iter().zip(committed).zip(heads) {
+        for (commit, lane) in commits.iter().zip(committed) {
             let next_step = match lane.lease {
                 None => lane.next_step()?,
                 Some(lease) => {
                     let config = configs.iter().find(|(lane, _)| **lane == commit.lane);
                     let config = config.map_or_else(|| Some(commit.config.clone()), |(_, config)| config.clone());
-                    match head.or_else(|| read.next().flatten()).zip(config) {
+                    let events = lane.next_events.as_ref().unwrap_or(&commit.read_ahead);
+                    match events.get(lease.attempt.seq).zip(config) {
                         Some(((event, read_ahead), config)) => {
                             let lease = lease.into_lease(&commit.lane, commit.token, config, event, read_ahead);
                             NextStep::Next(Box::new(lease))
@@ -215,7 +206,7 @@ impl RedisStore {
         Ok(results)
     }
 
-    /// Claims a lane again whose next event moved in its queue before it was read, or could not be read. The token
+    /// Claims a lane again whose next event is not among those that were read ahead, or could not be read. The token
     /// already has the lease.
     async fn claim_next(&self, commit: &Commit) -> Result<NextStep> {
         let request = ClaimRequest {
@@ -241,9 +232,10 @@ impl RedisStore {
     /// Reads the configurations that have changed since the last lease. One that cannot be decrypted is `None`.
     async fn changed_configs<'a>(
         &self,
-        leased: impl Iterator<Item = (&'a Commit, u64)>,
+        leased: &[(&'a Commit, u64)],
     ) -> Result<Vec<(&'a LaneId, Option<Arc<Config>>)>> {
         let changed: Vec<&LaneId> = leased
+            .iter()
             .filter(|(commit, version)| *version != commit.config.version)
             .map(|(commit, _)| &commit.lane)
             .collect();
@@ -262,11 +254,22 @@ impl RedisStore {
     }
 }
 
+/// The results of commits, by their positions in the group.
+type Committed = BTreeMap<usize, CommittedLane>;
+
+/// The positions that have no result.
+fn missing(mut positions: Vec<usize>, committed: &Committed) -> Vec<usize> {
+    positions.retain(|position| !committed.contains_key(position));
+    positions
+}
+
 /// What the script returns for a commit.
 struct CommittedLane {
     result: CommitReply,
     /// The lease for the next event.
     lease: Option<LeaseReply>,
+    /// The events from that one on, if they were read.
+    next_events: Option<ReadAhead>,
     /// The store's time.
     now_ms: u64,
 }
@@ -281,7 +284,7 @@ impl CommittedLane {
             let result = CommitReply::decode(&mut reply)?;
             let has_lease = result.step == Step::Next as u8;
             let lease = if has_lease { Some(LeaseReply::decode(&mut reply)?) } else { None };
-            Some(Self { result, lease, now_ms: 0 })
+            Some(Self { result, lease, next_events: None, now_ms: 0 })
         };
         decode().map(Some).ok_or_else(|| corrupt("the result of a commit"))
     }
@@ -345,6 +348,7 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         duration_bucket: u8::try_from(bucket).expect("there are few buckets"),
         body_bytes: u32::try_from(commit.body_bytes).unwrap_or(u32::MAX),
         wants_next: commit.wants_next.into(),
+        events_to_read: events_to_read(commit),
         config_version: commit.config.version,
         batch_at: 0,
     }

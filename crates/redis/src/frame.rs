@@ -201,6 +201,7 @@ mod tests {
                 "r:{p0000}:partition",
                 "r:{p0000}:due_healthy",
                 "r:{p0000}:due_suspect",
+                "r:{p0000}:visits",
                 "r:{p0000}:workspace:a",
                 "r:{p0000}:endpoint:a/ep_1",
                 "r:{p0000}:workspace:b",

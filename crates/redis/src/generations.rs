@@ -101,10 +101,14 @@ impl RedisStore {
         workspace: &WorkspaceId,
         endpoints: &[EndpointId],
     ) -> Result<Vec<Generations>> {
-        let partition = self.partition(workspace);
+        self.generations_at(&endpoints.iter().map(|endpoint| (workspace, endpoint)).collect::<Vec<_>>()).await
+    }
+
+    /// The same for endpoints of any workspaces of one partition.
+    pub(super) async fn generations_at(&self, endpoints: &[(&WorkspaceId, &EndpointId)]) -> Result<Vec<Generations>> {
         let mut commands = Pipeline::with_capacity(endpoints.len());
-        for endpoint in endpoints {
-            let key = self.keys.endpoint(partition, &format!("{workspace}/{endpoint}"));
+        for (workspace, endpoint) in endpoints {
+            let key = self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"));
             commands.cmd("HMGET").arg(key).arg("record").arg("generations").arg("ended_generations");
         }
         self.connections.send_all(&commands).await?.into_iter().map(Generations::decode).collect()

@@ -104,11 +104,6 @@ impl Keys {
         self.of_partition(partition, ENDPOINT_KIND) + ":" + path
     }
 
-    /// The queue of a lane.
-    pub fn queue(&self, partition: Partition, lane: &LaneId) -> String {
-        format!("{}{QUEUE_KIND}:{lane}", self.partition_prefix(partition))
-    }
-
     /// The keys that the script `commit_deliveries` needs of a lane. `id` is `<generation>.<index>`.
     pub fn of_delivery(&self, partition: Partition, lane: &LaneId, id: &str) -> [String; 3] {
         let prefix = self.partition_prefix(partition);
@@ -158,7 +153,6 @@ mod tests {
             (keys.configs(partition, &workspace), "r:{p0007}:configs:w"),
             (keys.audit_log(partition, &workspace), "r:{p0007}:audit:w"),
             (keys.endpoint(partition, "w/e"), "r:{p0007}:endpoint:w/e"),
-            (keys.queue(partition, &lane), "r:{p0007}:queue:w/e.1.2"),
             (keys.seen(partition).last().expect("there are sets"), "r:{p0007}:seen_4"),
         ];
         for (name, stored) in names {

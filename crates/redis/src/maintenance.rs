@@ -3,24 +3,19 @@
 //! Work that is too much for one script is done in bounded steps. Each leaves the data consistent, and maintenance
 //! completes what a process left unfinished.
 
-use std::sync::{MutexGuard, PoisonError};
-use std::time::Duration;
+mod passes;
+mod visits;
 
 use async_trait::async_trait;
-use recadero_core::clock::millis;
-use recadero_core::decide::clock_steps::{ClockReading, ClockWatch, WaitLimits};
 use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
+use recadero_core::decide::memory_pressure::report::{MemoryReport, NodeMemory};
 use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::decide::notice::DropReason;
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::store::damage::{Omissions, StorePart};
-use recadero_core::store::dropped_events::DroppedEvents;
-use recadero_core::store::lease::LEASE_MARGIN;
+use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
-use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::admin::flag;
@@ -35,22 +30,6 @@ use crate::{RedisStore, scripts};
 
 /// The maximum number of events that one script deletes.
 pub(super) const EVENTS_PER_STEP: usize = 1_000;
-/// The maximum number of steps to enforce an endpoint's limits. The next append continues.
-const TRIM_STEPS_MAX: usize = 1_000;
-/// The maximum number of steps in one visit to endpoints. The next round continues.
-const MAINTAIN_STEPS_MAX: usize = 16;
-/// The number of unfinished operations that one step of maintenance completes.
-const REPAIRS_PER_STEP: usize = 100;
-/// The maximum number of workspaces in one step of maintenance.
-const WORKSPACES_PER_STEP: usize = 100;
-/// After this many endpoints, a step of maintenance visits no further workspace.
-const ENDPOINTS_PER_STEP: usize = 256;
-/// A call ends with the endpoint that brings it to this many lanes.
-const LANES_PER_CALL: usize = 16;
-/// In a workspace with more endpoints, a pause follows each call. Smaller ones take only a few milliseconds.
-const PAUSES_ABOVE_ENDPOINTS: usize = 128;
-/// The maximum sum of these pauses in a workspace. Evictions and replays wait for them.
-const PAUSES_MAX: Duration = Duration::from_millis(300);
 
 /// The result of enforcing limits.
 #[derive(Default)]
@@ -67,34 +46,11 @@ pub(super) struct Trimmed {
 #[async_trait]
 impl MaintenanceStore for RedisStore {
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
-        let maintain = async {
-            let mut step = MaintenanceStep::default();
-            let omissions = Omissions::new(&self.telemetry, "maintenance");
-            if from.is_none() {
-                let begun = self.begin_round(partition, &mut step, &omissions).await;
-                omissions.unless_damaged(begun, || StorePart::Partition(partition))?;
-            }
-            let start = from.unwrap_or(0);
-            let mut command = redis::cmd("ZRANGE");
-            let end = start + WORKSPACES_PER_STEP as u64 - 1;
-            command.arg(self.keys.of_partition(partition, "workspaces")).arg(start).arg(end);
-            let workspaces = self.strings(&command).await?;
-            let (mut visited, mut endpoints) = (0, 0);
-            for workspace in &workspaces {
-                if endpoints >= ENDPOINTS_PER_STEP {
-                    break;
-                }
-                let workspace = WorkspaceId::trusted(workspace.as_str());
-                let maintained = self.maintain_workspace(&workspace, &mut step, &omissions).await;
-                endpoints += omissions.unless_damaged(maintained, || StorePart::Workspace(workspace))?.unwrap_or(0);
-                visited += 1;
-            }
-            let is_complete = visited == workspaces.len() && workspaces.len() < WORKSPACES_PER_STEP;
-            step.next = (!is_complete).then_some(start + visited as u64);
-            step.is_incomplete = omissions.is_incomplete();
-            Ok(step)
-        };
-        self.timed(StoreOperation::Maintain, maintain).await
+        self.timed(StoreOperation::Maintain, self.sweep_step(partition, from)).await
+    }
+
+    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
+        self.timed(StoreOperation::Maintain, self.due_step(partition, from)).await
     }
 
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted> {
@@ -158,27 +114,6 @@ impl MaintenanceStore for RedisStore {
 }
 
 impl RedisStore {
-    /// Enforces the limits of an endpoint, over the connection of the append that exceeded them.
-    pub(super) async fn trim(
-        &self,
-        connection: &mut Connection,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        trimmed: &mut Trimmed,
-    ) -> Result<()> {
-        for _ in 0..TRIM_STEPS_MAX {
-            let generations = self.generations(workspace, endpoint).await?;
-            if !generations.exists() {
-                break;
-            }
-            let call = self.limits_call(&scripts::TRIM, workspace, endpoint, &generations);
-            if read_trimmed(self, call.run(connection).await?, trimmed)? == "done" {
-                break;
-            }
-        }
-        Ok(())
-    }
-
     async fn evict_from(&self, candidate: &EvictionCandidate, bytes: u64, includes_behind: bool) -> Result<Evicted> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
         let evict = async {
@@ -206,7 +141,7 @@ impl RedisStore {
     }
 
     /// A call of `trim` or `evict`, with the arguments that both have.
-    fn limits_call(
+    pub(super) fn limits_call(
         &self,
         script: &'static scripts::Script,
         workspace: &WorkspaceId,
@@ -226,62 +161,6 @@ impl RedisStore {
         let usage = info.map_or((0, 0), |info| memory::usage(&info, self.policy.memory_max));
         let excess = if includes_behind { critical_bytes(usage) } else { bytes_to_free(usage) };
         Ok(excess > 0 || usage.1 == 0 && self.connections.is_one_server())
-    }
-
-    /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
-    async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep, omissions: &Omissions) -> Result<()> {
-        let asked_at = self.monotonic();
-        let [ids_bytes, releasing, purging, now_ms, late_notices] = array_of(self.run_begin(partition, false).await?)?;
-        let reading = ClockReading { store_ms: number(now_ms)?, asked_at, answered_at: self.monotonic() };
-        step.clock_step_ms = self.clock_watch().step_ms(partition, reading);
-        if step.clock_step_ms.is_some_and(i64::is_positive) {
-            self.run_begin(partition, true).await?;
-        }
-        self.clock_watch().record(partition, reading);
-        let mut shortened = number(late_notices)?;
-        step.has_shortened_waits = shortened > 0;
-        for _ in 1..MAINTAIN_STEPS_MAX {
-            if shortened < EVENTS_PER_STEP as u64 {
-                break;
-            }
-            let [_, _, _, _, late_notices] = array_of(self.run_begin(partition, false).await?)?;
-            shortened = number(late_notices)?;
-        }
-        step.ids_bytes = number(ids_bytes)?;
-        for path in array(releasing)? {
-            let (workspace, endpoint) = split_path(&string(path)?)?;
-            let ready = self.apply_workspace(&workspace, &endpoint, true).await;
-            let ready = omissions.unless_damaged(ready, || StorePart::Endpoint(workspace, endpoint))?;
-            step.ready.extend(ready.unwrap_or_default());
-        }
-        for path in array(purging)? {
-            let (workspace, endpoint) = split_path(&string(path)?)?;
-            let purged = self.purge(&workspace, &endpoint).await;
-            omissions.unless_damaged(purged, || StorePart::Endpoint(workspace, endpoint))?;
-        }
-        Ok(())
-    }
-
-    async fn run_begin(&self, partition: Partition, suspends_expiry: bool) -> Result<Value> {
-        let key = |name| self.keys.of_partition(partition, name);
-        let mut keys = vec![self.keys.partition(partition), key("releasing"), key("purging")];
-        keys.extend(self.keys.seen(partition).chain([key("outbox")]).chain(self.keys.ids(partition)));
-        let mut call = ScriptCall {
-            script: &scripts::BEGIN_MAINTENANCE,
-            keys,
-            arguments: vec![self.now(), self.policy_argument()],
-        };
-        call.arg(REPAIRS_PER_STEP.to_string()).arg(flag(suspends_expiry)).arg(EVENTS_PER_STEP.to_string());
-        self.connections.run(&call).await
-    }
-
-    /// The monotonic time with which the time of scripts is compared.
-    fn monotonic(&self) -> Duration {
-        self.script_clock.as_ref().unwrap_or(&self.clock).monotonic()
-    }
-
-    fn clock_watch(&self) -> MutexGuard<'_, ClockWatch> {
-        self.clock_watch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Applies a change of a workspace to one of its endpoints. On request, its held lanes become ready.
@@ -307,159 +186,6 @@ impl RedisStore {
         let mut call = self.all_lanes_call(&scripts::PURGE, workspace, endpoint, &generations);
         call.arg(EVENTS_PER_STEP.to_string()).arg(deleted.shares_bodies.to_string());
         while string(self.connections.run(&call).await?)? == "more" {}
-        Ok(())
-    }
-
-    /// Maintains all endpoints of a workspace. Returns how many there are.
-    async fn maintain_workspace(
-        &self,
-        workspace: &WorkspaceId,
-        step: &mut MaintenanceStep,
-        omissions: &Omissions,
-    ) -> Result<usize> {
-        let mut command = redis::cmd("HKEYS");
-        command.arg(self.keys.configs(self.partition(workspace), workspace));
-        let mut endpoints: Vec<EndpointId> =
-            self.strings(&command).await?.into_iter().map(|id| EndpointId::trusted(id.as_str())).collect();
-        // The order determines that of the notices.
-        endpoints.sort_unstable();
-        let mut pauses_left = if endpoints.len() > PAUSES_ABOVE_ENDPOINTS { PAUSES_MAX } else { Duration::ZERO };
-        let (mut group, mut lanes) = (Vec::new(), 0);
-        for (endpoint, generations) in self.readable_generations(workspace, &endpoints, omissions).await? {
-            lanes += generations.lane_count();
-            group.push((endpoint, generations));
-            if lanes >= LANES_PER_CALL {
-                let started_at = self.clock.monotonic();
-                self.maintain_group(workspace, &std::mem::take(&mut group), step, omissions).await?;
-                // A delivery needs several calls. Without a pause, each of them would wait for one of these.
-                let pause = pauses_left.min(2 * self.clock.monotonic().saturating_sub(started_at));
-                if !pause.is_zero() {
-                    pauses_left -= pause;
-                    tokio::time::sleep(pause).await;
-                }
-                lanes = 0;
-            }
-        }
-        self.maintain_group(workspace, &group, step, omissions).await?;
-        Ok(endpoints.len())
-    }
-
-    /// The lane generations of the endpoints whose hash can be read.
-    async fn readable_generations<'a>(
-        &self,
-        workspace: &WorkspaceId,
-        endpoints: &'a [EndpointId],
-        omissions: &Omissions,
-    ) -> Result<Vec<(&'a EndpointId, Generations)>> {
-        match self.generations_of(workspace, endpoints).await {
-            Err(StoreError::Refused(_)) => {}
-            result => return Ok(endpoints.iter().zip(result?).collect()),
-        }
-        let mut readable = Vec::new();
-        for endpoint in endpoints {
-            let generations = self.generations(workspace, endpoint).await;
-            let part = || StorePart::Endpoint(workspace.clone(), endpoint.clone());
-            readable.extend(omissions.unless_damaged(generations, part)?.map(|generations| (endpoint, generations)));
-        }
-        Ok(readable)
-    }
-
-    /// Maintains endpoints in one call. If the script cannot even load them, each gets a call of its own.
-    async fn maintain_group(
-        &self,
-        workspace: &WorkspaceId,
-        endpoints: &[(&EndpointId, Generations)],
-        step: &mut MaintenanceStep,
-        omissions: &Omissions,
-    ) -> Result<()> {
-        match self.maintain_endpoints(workspace, endpoints, step, omissions).await {
-            Err(StoreError::Refused(_)) => {}
-            result => return result,
-        }
-        for one in endpoints.chunks(1) {
-            let maintained = self.maintain_endpoints(workspace, one, step, omissions).await;
-            omissions.unless_damaged(maintained, || StorePart::Endpoint(workspace.clone(), one[0].0.clone()))?;
-        }
-        Ok(())
-    }
-
-    async fn maintain_endpoints(
-        &self,
-        workspace: &WorkspaceId,
-        endpoints: &[(&EndpointId, Generations)],
-        step: &mut MaintenanceStep,
-        omissions: &Omissions,
-    ) -> Result<()> {
-        if endpoints.is_empty() {
-            return Ok(());
-        }
-        let mut frame = self.frame();
-        endpoints.iter().for_each(|(endpoint, generations)| generations.add_all_lanes(&mut frame, workspace, endpoint));
-        let mut call = self.call(&scripts::MAINTAIN, &frame.sorted());
-        let trusted_until_ms = self.clock_watch().trusted_until_ms(self.partition(workspace), self.monotonic());
-        call.arg(EVENTS_PER_STEP.to_string()).arg(trusted_until_ms.map(|ms| ms.to_string()).unwrap_or_default());
-        let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
-        call.arg(retry_ms.to_string()).arg(enabled_ms.to_string()).arg(disabled_ms.to_string());
-        call.arg(millis(self.policy.longest_timeout() + LEASE_MARGIN).to_string());
-        for (_, generations) in endpoints {
-            call.arg(generations.version.clone());
-        }
-        let mut last = MaintenanceStep::default();
-        for _ in 0..MAINTAIN_STEPS_MAX {
-            let [rest, now_ms, ready, results, is_shortened] = array_of(self.connections.run(&call).await?)?;
-            step.has_shortened_waits |= number(is_shortened)? == 1;
-            step.ready.extend(self.lanes(ready)?);
-            let now_ms = number(now_ms)?;
-            last = MaintenanceStep::default();
-            for ((endpoint, _), result) in endpoints.iter().zip(array(results)?) {
-                let [dropped, state] = array_of(result)?;
-                let count = number(dropped)?;
-                if count > 0 {
-                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
-                    let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
-                    dropped.add_to(&mut step.dropped);
-                }
-                if !matches!(state, Value::Array(_)) {
-                    let part = StorePart::Endpoint(workspace.clone(), (*endpoint).clone());
-                    omissions.add(&part, &StoreError::Refused(string(state)?));
-                    continue;
-                }
-                let [oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
-                    array_of(state)?;
-                let may_send = number(may_send)? == 1;
-                if number(is_entitled)? == 1 {
-                    step.served_workspaces.insert(workspace.clone());
-                }
-                let footprint = read_footprint(footprint)?;
-                if footprint.total() > 0 {
-                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
-                    last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
-                }
-                if number(is_warned)? == 1 {
-                    step.expiring_certificates.push((workspace.clone(), (*endpoint).clone()));
-                }
-                let oldest_at_ms = number(oldest_at_ms)?;
-                let age_ms = if oldest_at_ms > 0 { now_ms.saturating_sub(oldest_at_ms) } else { 0 };
-                last.oldest_ms = last.oldest_ms.max(age_ms);
-                if may_send {
-                    last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
-                }
-                last.paced_endpoints += number(is_paced)?;
-                let bytes = number(evictable_bytes)?;
-                if bytes > 0 {
-                    let (workspace, endpoint) = (workspace.clone(), (*endpoint).clone());
-                    last.eviction_candidates.push(EvictionCandidate { bytes, workspace, endpoint });
-                }
-            }
-            if number(rest)? > 0 {
-                break;
-            }
-        }
-        step.oldest_ms = step.oldest_ms.max(last.oldest_ms);
-        step.oldest_enabled_ms = step.oldest_enabled_ms.max(last.oldest_enabled_ms);
-        step.paced_endpoints += last.paced_endpoints;
-        step.eviction_candidates.extend(last.eviction_candidates);
-        step.memory.extend(last.memory);
         Ok(())
     }
 
@@ -505,7 +231,7 @@ impl RedisStore {
 }
 
 /// Adds the result of a step of `trim` or `evict`. Returns `done`, `more` or `changed`.
-fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Result<String> {
+pub(super) fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Result<String> {
     let [result, for_events, for_bytes, freed_bytes, emptied, ready, deleted] = array_of(reply)?;
     for (reason, count) in [(DropReason::BacklogEvents, for_events), (DropReason::BacklogBytes, for_bytes)] {
         let count = number(count)?;

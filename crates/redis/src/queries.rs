@@ -325,8 +325,8 @@ impl RedisStore {
         let locate = async {
             // Each call continues at a higher number, so the search ends.
             let mut continue_at = 0;
+            let generations = self.generations(workspace, endpoint).await?;
             loop {
-                let generations = self.generations(workspace, endpoint).await?;
                 let mut call = self.all_lanes_call(&scripts::LOCATE_EVENT, workspace, endpoint, &generations);
                 call.arg(event.to_string()).arg(continue_at.to_string()).arg(flag(finds_erased));
                 let mut reply = array(self.connections.run(&call).await?)?.into_iter();

@@ -58,8 +58,8 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     (
         "key",
         "hash",
-        "counters, identity, token generation, the state of the sets of seen ids, the report on its memory, and until when \
-         expiry is suspended",
+        "counters, identity, token generation, the state of the sets of seen ids, the report on its memory, the state of \
+         its visits, and until when expiry is suspended",
     ),
     ("due_healthy", "sorted set", "healthy lanes that are due, by time in ms"),
     ("due_suspect", "sorted set", "suspect lanes that are due, by time in ms"),
@@ -81,6 +81,9 @@ pub(super) const PARTITION_KEYS: &[(&str, &str, &str)] = &[
     ("disabled", "sorted set", "disabled endpoints, by time in ms"),
     ("backlogs", "sorted set", "endpoints with events in their lanes, by number, as of the last maintenance"),
     ("oldest", "sorted set", "the same endpoints, by the time of their oldest event, in ms"),
+    ("oldest_enabled", "sorted set", "the same for those of them that may send"),
+    ("paced", "set", "those of them whose events wait because of their pace"),
+    ("visits", "sorted set", "endpoints, by the time at which maintenance is due, in ms; see lua/include/visits.lua"),
     ("releasing", "set", "endpoints to which a new plan or rate of their workspace has to be applied"),
     ("replaying", "set", "endpoints with a running replay"),
     ("purging", "hash", "deleted endpoints that have left data behind, with their lane generations"),

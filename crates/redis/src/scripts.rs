@@ -79,6 +79,7 @@ scripts! {
     DROPPED = "dropped",
     DROPPED_SPAN = "dropped_span",
     DUE = "due",
+    DUE_VISITS = "due_visits",
     ENABLE = "enable",
     ENDPOINT = "endpoint",
     ERASE_CONTACT = "erase_contact",
@@ -178,6 +179,7 @@ includes!(
     "lease",
     "limits",
     "memory_usage",
+    "next_events",
     "old_rows",
     "outage",
     "outbox",
@@ -192,12 +194,14 @@ includes!(
     "retry",
     "routing",
     "seen",
+    "shared_bodies",
     "states",
     "statistics",
     "subscription",
     "successes",
     "time",
     "token_generation",
+    "visits",
     "waiting",
 );
 
@@ -413,6 +417,13 @@ mod tests {
         let constants = BTreeMap::from_iter(schema::constants::lua_constants());
         for (file, script) in ALL {
             assert_eq!(script.text.split(ends_name).find(|name| constants.contains_key(name)), None, "{file}");
+        }
+    }
+
+    #[test]
+    fn every_script_that_can_request_a_visit_has_the_key_for_it() {
+        for (file, script) in ALL.iter().filter(|(_, script)| script.text.contains("partition.visits")) {
+            assert!(script.text.contains("visits = KEYS["), "{file}");
         }
     }
 

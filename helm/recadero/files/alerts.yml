@@ -117,7 +117,7 @@ groups:
             has its roles, another alert says so.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoreunreachablefromprocess
       - alert: RecaderoStoreDamaged
-        # With 100,000 endpoints, maintenance comes to each only every few minutes.
+        # An idle endpoint is only read by the sweep of maintenance, which takes half an hour for 60,000.
         expr: sum by (namespace, job) (increase(recadero_store_passed_over_total{job="recadero",reason="damaged"}[30m])) > 0
         labels: {severity: warning}
         annotations:

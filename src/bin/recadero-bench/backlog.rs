@@ -44,20 +44,7 @@ pub async fn add_backlog(
         ensure!(store.disable(&workspace, &endpoint).await?, "cannot disable {endpoint}");
         let routing_version = store.routing(&workspace).await?.version;
         let lane = LaneId { workspace: workspace.clone(), endpoint, generation: 1, index: 0 };
-        let event = |number: u64| {
-            let Event { id, body, .. } = plan.event(FIRST_NUMBER + number);
-            Append {
-                workspace: workspace.clone(),
-                id,
-                event_type: event_type.clone(),
-                contact: Some(ContactHash::of(&number.to_string())),
-                traceparent: None,
-                body,
-                routing_version,
-                lanes: vec![lane.clone()],
-                part: Part::WHOLE,
-            }
-        };
+        let event = |number: u64| append_of(plan, number, &lane, &event_type, routing_version);
         let numbers: Vec<_> = (number..events).step_by(usize::try_from(ENDPOINTS)?).collect();
         for numbers in numbers.chunks(usize::try_from(BATCH)?) {
             let batch: Vec<_> = numbers.iter().copied().map(event).collect();
@@ -67,4 +54,20 @@ pub async fn add_backlog(
         }
     }
     Ok(())
+}
+
+/// An event for a lane that is not published.
+pub fn append_of(plan: Plan, number: u64, lane: &LaneId, event_type: &EventType, routing_version: u64) -> Append {
+    let Event { id, body, .. } = plan.event(FIRST_NUMBER + number);
+    Append {
+        workspace: lane.workspace.clone(),
+        id,
+        event_type: event_type.clone(),
+        contact: Some(ContactHash::of(&number.to_string())),
+        traceparent: None,
+        body,
+        routing_version,
+        lanes: vec![lane.clone()],
+        part: Part::WHOLE,
+    }
 }

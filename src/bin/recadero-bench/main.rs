@@ -4,14 +4,15 @@
 //! what operators run, and can tell the costs of the service from those of the load. Each run uses its own exchange,
 //! queue and Redis keys, and deletes them at the end, also after Ctrl-C.
 //!
-//! - `plan`, `content`: the events and the endpoints that receive them
+//! - `plan`, `platform`, `content`: the events and the endpoints that receive them
 //! - `load`, `receiver`, `tally`: publish events, receive them, and verify them
 //! - `run`: a single run, either of the `service` or of the `forwarder` that it is compared with
 //! - `authority`: the certificates of the receivers
 //! - `source`: a foreign exchange and its mapping
 //! - `added_process`: a service process that starts during the run
 //! - `console_users`: users of the console during the run
-//! - `backlog`: a backlog in other lanes during the run
+//! - `backlog`, `full_logs`: a backlog in other lanes, and history, during the run
+//! - `distance`: a delay of Redis
 //! - `usage`, `report`, `comparison`: CPU time, memory and results
 //!
 //! Rejected: running the service in this process, as `recadero dev` does. It would share the runtime with the load, and
@@ -23,10 +24,13 @@ mod backlog;
 mod comparison;
 mod console_users;
 mod content;
+mod distance;
 mod endpoint_config;
 mod forwarder;
+mod full_logs;
 mod load;
 mod plan;
+mod platform;
 mod receiver;
 mod report;
 mod reserved_address;
@@ -63,6 +67,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 const EXAMPLES: &str = "\
 Examples:
   recadero bench               Measure the throughput
+  recadero bench --platform    Measure 20,000 workspaces of all sizes, with Redis in another zone
   recadero bench --rate 1000   Measure the latency at 1,000 events per second
   recadero bench --limit       Compare with a minimal program that guarantees nothing
   recadero bench --mapping     Compare with the same events from a source
@@ -137,7 +142,7 @@ pub struct Load {
     active: Option<u64>,
     /// Number of events
     #[arg(long, default_value_t = Self::default().events, value_parser = clap::value_parser!(u64).range(1..=100_000_000))]
-    #[arg(default_value_if("sparse", "true", "2000"))]
+    #[arg(default_value_if("sparse", "true", "2000"), default_value_if("platform", "true", "40000"))]
     events: u64,
     /// Size of an event
     #[arg(long, default_value_t = Self::default().payload, value_name = "BYTES")]
@@ -156,7 +161,7 @@ pub struct Load {
     fan_out: u64,
     /// Workspaces that the endpoints are distributed over
     #[arg(long, default_value_t = Self::default().workspaces, value_parser = clap::value_parser!(u64).range(1..=1_000_000))]
-    #[arg(default_value_if("sparse", "true", "100"))]
+    #[arg(default_value_if("sparse", "true", "100"), default_value_if("platform", "true", "20000"))]
     workspaces: u64,
     /// Events per second, to measure the latency; 0 measures the throughput with a queue that was filled before
     #[arg(long, default_value_t = Self::default().rate)]
@@ -177,7 +182,7 @@ pub struct Load {
     #[arg(long, default_value_t = Self::default().hanging)]
     hanging: f64,
     /// Share of endpoints that always answer 500, such as 0.2; their events are not counted
-    #[arg(long, default_value_t = Self::default().failing)]
+    #[arg(long, default_value_t = Self::default().failing, default_value_if("platform", "true", "0.02"))]
     failing: f64,
     /// Share of endpoints with a condition on the content of events, such as 0.1; all events fulfil it
     #[arg(long, default_value_t = Self::default().conditions)]
@@ -186,7 +191,8 @@ pub struct Load {
     #[arg(long, default_value_t = Self::default().readers, requires = "rate", conflicts_with = "processes", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     readers: u32,
     /// Deliver over HTTPS
-    #[arg(long, default_value_if("sparse", "true", "true"), conflicts_with = "limit")]
+    #[arg(long, default_value_if("sparse", "true", "true"), default_value_if("platform", "true", "true"))]
+    #[arg(conflicts_with = "limit")]
     tls: bool,
     /// Time from the arrival of a request to its response, such as 100ms; the latency ends with the arrival
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = values::duration)]
@@ -201,6 +207,19 @@ pub struct Load {
     /// endpoint in 20 s
     #[arg(long, conflicts_with_all = ["limit", "joins_after"])]
     sparse: bool,
+    /// Give each workspace one to three endpoints that get all of its events, and a share of the events by Zipf's law. The
+    /// largest twentieth has full logs. The defaults become --workspaces 20000 --events 40000 --failing 0.02 --tls
+    /// --redis-delay 2ms
+    #[arg(long, conflicts_with_all = ["endpoints", "active", "fan_out", "lanes", "sparse", "limit", "readers"])]
+    platform: bool,
+    /// Time that is added to each round trip of the service to Redis, such as 2ms; needs a single server
+    #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = values::duration)]
+    #[arg(default_value_if("platform", "true", "2ms"))]
+    #[serde(rename = "redis_delay_ms", serialize_with = "values::as_millis")]
+    redis_delay: Duration,
+    /// Queues that the workspaces are distributed over
+    #[arg(long, default_value_t = Self::default().queues, conflicts_with = "limit", value_parser = clap::value_parser!(u16).range(1..=64))]
+    queues: u16,
 }
 
 impl Default for Load {
@@ -228,6 +247,9 @@ impl Default for Load {
             receiver_delay: Duration::ZERO,
             batch: None,
             sparse: false,
+            platform: false,
+            redis_delay: Duration::ZERO,
+            queues: 1,
         }
     }
 }
@@ -244,6 +266,7 @@ impl fmt::Display for Load {
         let Self { endpoints, active, events, payload, lanes, fan_out, workspaces, rate, .. } = self;
         let Self { waiting, processes, joins_after, hanging, failing, conditions, readers, .. } = self;
         let endpoints = active.map_or(endpoints.to_string(), |active| format!("{active} active of {endpoints}"));
+        let fan_out = if self.platform { "1 to 3".to_owned() } else { fan_out.to_string() };
         write!(
             f,
             "{events} events of {payload} bytes, each to {fan_out} of {endpoints} endpoints with {lanes} lanes in "
@@ -254,6 +277,15 @@ impl fmt::Display for Load {
         }
         if self.sparse {
             write!(f, "a host for each endpoint; ")?;
+        }
+        if self.platform {
+            write!(f, "sizes by Zipf's law; ")?;
+        }
+        if !self.redis_delay.is_zero() {
+            write!(f, "Redis {} away; ", humantime::format_duration(self.redis_delay))?;
+        }
+        if self.queues > 1 {
+            write!(f, "{} queues; ", self.queues)?;
         }
         if !self.receiver_delay.is_zero() {
             write!(f, "responses after {}; ", humantime::format_duration(self.receiver_delay))?;
@@ -302,7 +334,10 @@ fn run(options: Options) -> anyhow::Result<()> {
     tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(bench(options))
 }
 
-async fn bench(options: Options) -> anyhow::Result<()> {
+async fn bench(mut options: Options) -> anyhow::Result<()> {
+    if options.load.platform {
+        options.load.endpoints = platform::endpoints(options.load.workspaces);
+    }
     let stop = recadero::command::stop_on_signals()?;
     let plan = Plan::new(&options.load)?;
     ensure!(

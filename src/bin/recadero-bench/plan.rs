@@ -2,14 +2,16 @@
 //!
 //! Endpoints are divided into *groups*. All endpoints of a group receive the same events, and the groups get events in
 //! turn. The group, the contact and the order of an event therefore follow from its number, and neither the publisher
-//! nor the receivers need a list of events.
+//! nor the receivers need a list of events. On a [`platform`], each workspace is one group, and large ones get more events.
 
+use std::ops::Range;
 use std::sync::LazyLock;
 
 use anyhow::{Context, ensure};
 use bytes::Bytes;
 
 use super::content::{self, Content};
+use super::platform;
 use recadero::decide::batch::BatchLimits;
 use recadero::decide::conditions::{Conditions, Pattern};
 use recadero::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
@@ -60,6 +62,7 @@ pub struct Plan {
     payload: usize,
     content: Content,
     batch: Option<BatchLimits>,
+    is_platform: bool,
 }
 
 /// How an endpoint responds.
@@ -87,6 +90,11 @@ impl Plan {
     pub fn new(options: &super::Load) -> anyhow::Result<Self> {
         let super::Load { endpoints, active, workspaces, fan_out, lanes, payload, .. } = *options;
         let super::Load { hanging, failing, conditions, content, batch, .. } = *options;
+        // Each workspace has room for the most endpoints, and some have fewer.
+        let (endpoints, fan_out) = match options.platform {
+            true => (workspaces * platform::ENDPOINTS_MAX, platform::ENDPOINTS_MAX),
+            false => (endpoints, fan_out),
+        };
         ensure!(
             batch.is_none() || options.store_format >= FORMAT_BATCHES,
             "--batch needs --store-format {FORMAT_BATCHES} or later"
@@ -121,6 +129,7 @@ impl Plan {
             payload,
             content,
             batch,
+            is_platform: options.platform,
         };
         ensure!(
             plan.groups() / workspaces <= GROUPS_MAX,
@@ -146,9 +155,18 @@ impl Plan {
         self.endpoints / self.fan_out
     }
 
-    /// The number of groups that receive events. Event `n` goes to group `n % active_groups`.
+    /// The number of groups that receive events.
     pub fn active_groups(&self) -> u64 {
         self.active / self.fan_out
+    }
+
+    /// The group that receives an event.
+    fn group_of(&self, event: u64) -> u64 {
+        if self.is_platform { platform::workspace_of(event, self.workspaces) } else { event % self.active_groups() }
+    }
+
+    fn members_of(&self, group: u64) -> Range<u64> {
+        if self.is_platform { platform::endpoints_of(group) } else { group * self.fan_out..(group + 1) * self.fan_out }
     }
 
     /// The event types, one for each group of a workspace. All workspaces use the same ones.
@@ -171,7 +189,7 @@ impl Plan {
     /// The endpoints of a workspace.
     pub fn endpoints_of(self, workspace: u64) -> impl Iterator<Item = u64> {
         let groups = (workspace..self.groups()).step_by(usize::try_from(self.workspaces).unwrap_or(usize::MAX));
-        groups.flat_map(move |group| group * self.fan_out..(group + 1) * self.fan_out)
+        groups.flat_map(move |group| self.members_of(group))
     }
 
     /// The conditions of an endpoint. Endpoints that have one are distributed evenly among the others.
@@ -201,7 +219,7 @@ impl Plan {
 
     /// Creates an event. Numbers start at 0.
     pub fn event(&self, number: u64) -> Event {
-        let group = number % self.active_groups();
+        let group = self.group_of(number);
         let event_type = event_type(group / self.workspaces);
         let contact = (number / self.active_groups()) % self.contacts();
         let workspace = self.workspace(group % self.workspaces);
@@ -226,10 +244,13 @@ impl Plan {
 
     /// The number of deliveries of these events to endpoints that answer.
     pub fn deliveries(&self, events: u64) -> anyhow::Result<u64> {
+        let healthy =
+            |group| self.members_of(group).filter(|it| self.behaviour(*it) == Behaviour::Answers).count() as u64;
+        if self.is_platform {
+            return Ok((0..events).map(|event| healthy(self.group_of(event))).sum());
+        }
         let of_group = |group: u64| {
-            let endpoints = group * self.fan_out..(group + 1) * self.fan_out;
-            let healthy = endpoints.filter(|endpoint| self.behaviour(*endpoint) == Behaviour::Answers);
-            healthy.count() as u64 * (events / self.active_groups() + u64::from(group < events % self.active_groups()))
+            healthy(group) * (events / self.active_groups() + u64::from(group < events % self.active_groups()))
         };
         let total = (0..self.active_groups()).try_fold(0_u64, |sum, group| sum.checked_add(of_group(group)));
         total.filter(|total| *total <= DELIVERIES_MAX).with_context(|| format!("more than {DELIVERIES_MAX} deliveries"))
@@ -237,10 +258,9 @@ impl Plan {
 
     /// The position of a delivery. `None` if the endpoint must not receive the event.
     pub fn position(&self, endpoint: u64, number: u64) -> Option<Position> {
-        let (round, group) = (number / self.active_groups(), number % self.active_groups());
-        (endpoint < self.active && endpoint / self.fan_out == group).then(|| Position {
-            sequence: endpoint * self.contacts() + round % self.contacts(),
-            delivery: round * self.active + endpoint,
+        self.members_of(self.group_of(number)).contains(&endpoint).then(|| Position {
+            sequence: endpoint * self.contacts() + number / self.active_groups() % self.contacts(),
+            delivery: number.saturating_mul(self.fan_out).saturating_add(endpoint % self.fan_out),
         })
     }
 
@@ -251,7 +271,7 @@ impl Plan {
 
     /// The upper bound of [`Position::delivery`] for these events.
     pub fn delivery_bound(&self, events: u64) -> u64 {
-        events.div_ceil(self.active_groups()) * self.active
+        events * self.fan_out
     }
 
     /// The number of contacts per endpoint. With a single lane all events must be in order, so there is one contact.

@@ -11,6 +11,7 @@ use super::Load;
 use super::added_process::Sampler;
 use super::authority::Authority;
 use super::console_users::{Console, Readers};
+use super::distance;
 use super::load::Publisher;
 use super::plan::Plan;
 use super::receiver::Receivers;
@@ -52,6 +53,7 @@ impl Run {
     pub async fn run(&self, subject: Subject, stop: &CancellationToken) -> anyhow::Result<Report> {
         let name = format!("recadero.bench.{:08x}", rand::random::<u32>());
         let mut options = service::options(self.options.clone(), &name, &self.plan);
+        options = options.with([("amqp-queues", &*self.load.queues.to_string())]);
         let console = (self.load.readers > 0).then(Console::new).transpose()?;
         if let Some(console) = &console {
             options = service::with_console(options, console);
@@ -67,11 +69,16 @@ impl Run {
         let ops = [ReservedAddress::new()?, ReservedAddress::new()?];
         let settings = options.check()?;
         ensure!(self.load.receiver_delay < settings.policy.timeout, "--receiver-delay must be shorter than --timeout");
-        let [redis_url] = settings.store.urls.as_slice() else {
-            bail!(ConfigError::new("redis-url", "must name a single server; a Cluster is not supported"));
-        };
+        let redis_url = settings.store.urls.first().context("--redis-url is empty")?;
         let (redis_url, amqp_url) = (redis_url.clone(), settings.amqp.url.clone());
-        Redis::connect(redis_url.reveal()).await?.set_format(&name, self.load.store_format).await?;
+        let mut redis = Redis::connect(redis_url.reveal()).await?;
+        if !self.load.redis_delay.is_zero() {
+            if redis.is_cluster {
+                bail!(ConfigError::new("redis-url", "names a Cluster, which cannot be delayed; pass --redis-delay 0s"));
+            }
+            options = options.with([("redis-url", &*distance::put_away(redis_url.reveal(), self.load.redis_delay)?)]);
+        }
+        redis.set_format(&name, self.load.store_format).await?;
         let environment = Environment::open(settings).await?;
         let mut measurement = Measurement {
             run: self,
@@ -180,9 +187,9 @@ impl Measurement<'_> {
             "{} does not send batches; measure it without --batch",
             self.run.program.display()
         );
-        let Load { active, endpoints, waiting, fan_out, .. } = self.run.load;
+        let Load { active, endpoints, waiting, fan_out, platform, .. } = self.run.load;
         let active = active.unwrap_or(endpoints);
-        if self.subject == Subject::Service && waiting == 0 && fan_out == 1 && active <= HISTORIES_MAX {
+        if self.subject == Subject::Service && waiting == 0 && fan_out == 1 && active <= HISTORIES_MAX && !platform {
             memory.bytes_per_history = Some(redis.lists_bytes(&self.name).await? as f64 / active as f64);
         }
         Ok(Report::new(self.run.load, self.subject, &tally.counts(), &from, &to, memory).with_joined(joined))
@@ -217,6 +224,10 @@ impl Measurement<'_> {
         environment.add_backlog(self.run.plan, events, receivers, &self.clock).await?;
         let ids = redis.ids(&self.name).await?;
         let with_backlog = redis.used_memory().await?;
+        if self.run.load.platform {
+            environment.fill_logs(self.run.plan, redis).await?;
+            redis.await_rewrite().await?;
+        }
         let per_item = |bytes: u64, count: u64| (count > 0).then(|| bytes as f64 / count as f64);
         let backlog = with_backlog.saturating_sub(with_endpoints).saturating_sub(ids.bytes);
         Ok(Memory {
@@ -271,7 +282,7 @@ impl Measurement<'_> {
             service_cpu: processes.and_then(|processes| processes.sum(Process::cpu)),
             resident: processes.and_then(|processes| processes.sum(Process::resident)),
             resident_max: processes.and_then(|processes| processes.sum(Process::resident_max)),
-            redis_cpu: redis.process.and_then(Process::cpu),
+            redis_cpu: redis.cpu(),
             rabbitmq_cpu: self.rabbitmq.and_then(Process::cpu),
             bench_cpu: Process(std::process::id()).cpu(),
             scripts: redis.scripts().await?,

@@ -11,9 +11,10 @@ use tokio::process::{Child, Command};
 use super::backlog;
 use super::console_users::Console;
 use super::endpoint_config::configuration;
+use super::full_logs;
 use super::plan::Plan;
 use super::receiver::Receivers;
-use super::usage::Process;
+use super::usage::{Process, Redis};
 use recadero::cli::serve::store_options;
 use recadero::clock::Clock;
 use recadero::config::{Amqp, ServeOptions, Settings};
@@ -36,7 +37,6 @@ pub fn options(options: ServeOptions, name: &str, plan: &Plan) -> ServeOptions {
     let options = options.with([
         ("roles", "router,deliverer,notifier"),
         ("amqp-exchange", name),
-        ("amqp-queues", "1"),
         ("sources-file", ""),
         ("declare", "true"),
         ("redis-prefix", name),
@@ -122,6 +122,11 @@ impl Environment {
         clock: &Clock,
     ) -> anyhow::Result<()> {
         backlog::add_backlog(&self.store, plan, events, receivers, clock.unix_ms()).await
+    }
+
+    /// Fills the logs of a platform's busiest endpoints.
+    pub async fn fill_logs(&self, plan: Plan, redis: &mut Redis) -> anyhow::Result<()> {
+        full_logs::fill(&self.store, &self.settings, plan, redis).await
     }
 
     /// The name of the queue.

@@ -5,13 +5,18 @@ use std::time::Duration;
 
 use anyhow::Context;
 use redis::aio::MultiplexedConnection;
+use redis::{Cmd, FromRedisValue};
 use serde::Serialize;
+use url::Url;
 
 /// The unit of CPU times in `/proc`. It is a hundredth of a second on all architectures.
 const TICK: Duration = Duration::from_millis(10);
 
 /// The number of keys per call of `SCAN`.
 const SCAN_COUNT: usize = 1_000;
+
+/// How often Redis is asked whether it still rewrites its append-only file.
+const REWRITE_CHECK_EVERY: Duration = Duration::from_millis(200);
 
 /// A process on this machine.
 #[derive(Clone, Copy, Debug)]
@@ -64,11 +69,11 @@ pub struct Sets {
     pub bytes: u64,
 }
 
-/// A connection to Redis for statistics.
+/// Connections to Redis for statistics, which add up those of all nodes.
 pub struct Redis {
-    connection: MultiplexedConnection,
-    /// The process of Redis, if it runs on this machine.
-    pub process: Option<Process>,
+    /// The server, or the primaries of a Cluster. Each has its process, if it runs on this machine.
+    nodes: Vec<(MultiplexedConnection, Option<Process>)>,
+    pub is_cluster: bool,
 }
 
 /// Statistics about scripts since Redis was started.
@@ -81,18 +86,48 @@ pub struct Scripts {
 
 impl Redis {
     pub async fn connect(url: &str) -> anyhow::Result<Self> {
-        let connection =
-            redis::Client::open(url)?.get_multiplexed_async_connection().await.context("cannot connect to Redis")?;
-        let mut redis = Self { connection, process: None };
-        let server = redis.info("server").await?;
-        let field = |name: &str| server.lines().find_map(|line| line.strip_prefix(name));
-        let pid = field("process_id:").and_then(|pid| pid.trim().parse().ok());
-        // If Redis runs on another machine, this id can belong to a different process here.
-        redis.process = pid.map(Process).filter(|process| {
-            let name = fs::read_to_string(format!("/proc/{}/comm", process.0)).unwrap_or_default();
-            name.starts_with("redis") || name.starts_with("valkey")
-        });
+        let mut redis = Self { nodes: vec![connect_node(url).await?], is_cluster: false };
+        redis.is_cluster = redis.info("cluster").await?.contains("cluster_enabled:1");
+        if redis.is_cluster {
+            let nodes: String = redis.query(redis::cmd("CLUSTER").arg("NODES")).await?;
+            redis.nodes.clear();
+            for line in nodes.lines().filter(|line| line.contains("master")) {
+                let address = line.split([' ', '@']).nth(1).and_then(|address| address.rsplit_once(':'));
+                let (host, port) = address.context("cannot read CLUSTER NODES")?;
+                let mut url = Url::parse(url)?;
+                // A node that is alone does not know its address.
+                if !host.is_empty() {
+                    url.set_host(Some(host))?;
+                }
+                url.set_port(Some(port.parse()?)).ok().context("--redis-url has no host")?;
+                redis.nodes.push(connect_node(url.as_str()).await?);
+            }
+        }
         Ok(redis)
+    }
+
+    /// The CPU time. `None` unless all nodes run on this machine.
+    pub fn cpu(&self) -> Option<Duration> {
+        self.nodes.iter().map(|(_, process)| process.and_then(Process::cpu)).sum()
+    }
+
+    /// Replaces keys by copies of one, if that exists.
+    pub async fn copy(&mut self, key: &str, copies: impl Iterator<Item = &str>) -> anyhow::Result<()> {
+        let Some(dump) = self.query::<Option<Vec<u8>>>(redis::cmd("DUMP").arg(key)).await? else { return Ok(()) };
+        for copy in copies {
+            self.query::<()>(redis::cmd("RESTORE").arg(copy).arg(0).arg(&dump).arg("REPLACE")).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits until no append-only file is being rewritten.
+    pub async fn await_rewrite(&mut self) -> anyhow::Result<()> {
+        loop {
+            tokio::time::sleep(REWRITE_CHECK_EVERY).await;
+            if !self.info("persistence").await?.contains("aof_rewrite_in_progress:1") {
+                return Ok(());
+            }
+        }
     }
 
     /// Reads the statistics about scripts.
@@ -113,8 +148,8 @@ impl Redis {
     /// Reads the memory in use, in bytes.
     pub async fn used_memory(&mut self) -> anyhow::Result<u64> {
         let memory = self.info("memory").await?;
-        let used = memory.lines().find_map(|line| line.strip_prefix("used_memory:")?.trim().parse().ok());
-        used.context("Redis did not report its memory usage")
+        let used = memory.lines().filter_map(|line| line.strip_prefix("used_memory:")?.trim().parse::<u64>().ok());
+        used.reduce(|sum, used| sum + used).context("Redis did not report its memory usage")
     }
 
     /// Sums up the remembered ids whose keys contain a text. They are in hashes, and before format 5 also in sets.
@@ -131,33 +166,69 @@ impl Redis {
 
     /// Makes the store with this prefix start in a format.
     pub async fn set_format(&mut self, prefix: &str, format: u64) -> anyhow::Result<()> {
-        let mut command = redis::cmd("HSET");
-        Ok(command.arg(format!("{prefix}:meta")).arg("schema").arg(format).exec_async(&mut self.connection).await?)
+        self.query(redis::cmd("HSET").arg(format!("{prefix}:meta")).arg("schema").arg(format)).await
     }
 
     /// Sums up the keys of a type. `count` is the command that returns the number of members.
     async fn sum_keys(&mut self, text: &str, kind: &str, count: &str) -> anyhow::Result<Sets> {
-        let (mut cursor, mut sets) = (0_u64, Sets::default());
-        loop {
-            let mut scan = redis::cmd("SCAN");
-            scan.arg(cursor).arg("MATCH").arg(format!("*{text}*")).arg("COUNT").arg(SCAN_COUNT).arg("TYPE").arg(kind);
-            let (next, keys): (u64, Vec<String>) = scan.query_async(&mut self.connection).await?;
-            for key in keys {
-                let mut usage = redis::cmd("MEMORY");
-                usage.arg("USAGE").arg(&key).arg("SAMPLES").arg(0);
-                sets.bytes += usage.query_async::<Option<u64>>(&mut self.connection).await?.unwrap_or(0);
-                sets.members += redis::cmd(count).arg(&key).query_async::<u64>(&mut self.connection).await?;
-            }
-            cursor = next;
-            if cursor == 0 {
-                return Ok(sets);
+        let mut sets = Sets::default();
+        for (connection, _) in &mut self.nodes {
+            let mut cursor = 0_u64;
+            loop {
+                let mut scan = redis::cmd("SCAN");
+                scan.arg(cursor).arg("MATCH").arg(format!("*{text}*")).arg("COUNT").arg(SCAN_COUNT);
+                let (next, keys): (u64, Vec<String>) = scan.arg("TYPE").arg(kind).query_async(connection).await?;
+                for key in keys {
+                    let mut usage = redis::cmd("MEMORY");
+                    usage.arg("USAGE").arg(&key).arg("SAMPLES").arg(0);
+                    sets.bytes += usage.query_async::<Option<u64>>(connection).await?.unwrap_or(0);
+                    sets.members += redis::cmd(count).arg(&key).query_async::<u64>(connection).await?;
+                }
+                cursor = next;
+                if cursor == 0 {
+                    break;
+                }
             }
         }
+        Ok(sets)
     }
 
-    async fn info(&mut self, section: &str) -> anyhow::Result<String> {
-        redis::cmd("INFO").arg(section).query_async(&mut self.connection).await.context("cannot read INFO from Redis")
+    /// Sends a command to the first node that does not redirect it.
+    async fn query<T: FromRedisValue>(&mut self, command: &Cmd) -> anyhow::Result<T> {
+        for (connection, _) in &mut self.nodes {
+            match command.query_async(connection).await {
+                Err(error) if error.redirect_node().is_some() => {}
+                reply => return Ok(reply?),
+            }
+        }
+        anyhow::bail!("no primary of the Cluster accepts a key")
     }
+
+    /// A section of `INFO`, from one node after the other.
+    async fn info(&mut self, section: &str) -> anyhow::Result<String> {
+        let mut text = String::new();
+        for (connection, _) in &mut self.nodes {
+            text += &info(connection, section).await?;
+        }
+        Ok(text)
+    }
+}
+
+async fn info(connection: &mut MultiplexedConnection, section: &str) -> anyhow::Result<String> {
+    redis::cmd("INFO").arg(section).query_async(connection).await.context("cannot read INFO from Redis")
+}
+
+async fn connect_node(url: &str) -> anyhow::Result<(MultiplexedConnection, Option<Process>)> {
+    let mut connection =
+        redis::Client::open(url)?.get_multiplexed_async_connection().await.context("cannot connect to Redis")?;
+    let server = info(&mut connection, "server").await?;
+    let pid = server.lines().find_map(|line| line.strip_prefix("process_id:")?.trim().parse().ok());
+    // If Redis runs on another machine, this id can belong to a different process here.
+    let process = pid.map(Process).filter(|process| {
+        let name = fs::read_to_string(format!("/proc/{}/comm", process.0)).unwrap_or_default();
+        name.starts_with("redis") || name.starts_with("valkey")
+    });
+    Ok((connection, process))
 }
 
 #[cfg(test)]

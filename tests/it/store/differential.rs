@@ -21,7 +21,7 @@ use std::time::Duration;
 use recadero::decide::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
-use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator};
+use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator, VISITS_SEEDS};
 use super::backends::{Open, open_memory, open_redis};
 
 /// The number of operations in a run, unless `RECADERO_DIFF_OPS` is set.
@@ -278,6 +278,15 @@ async fn the_stores_agree_on_journals() {
     let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
     let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
     assert!(JOURNAL_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_what_is_due() {
+    for seed in VISITS_SEEDS.take(3) {
+        let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
+        compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

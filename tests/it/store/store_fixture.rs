@@ -377,9 +377,26 @@ const MAINTENANCE_STEPS_MAX: usize = 10_000;
 
 /// Runs a full round of maintenance, and returns the sum of its steps.
 pub async fn maintenance_round(store: &dyn Store, partition: Partition) -> MaintenanceStep {
+    MaintenanceStep {
+        visited: 0,
+        paced_endpoints: 0,
+        ..sum_of_steps(async |from| store.maintain(partition, from).await).await
+    }
+}
+
+/// The same for what is due.
+pub async fn due_round(store: &dyn Store, partition: Partition) -> MaintenanceStep {
+    sum_of_steps(async |from| store.maintain_due(partition, from).await).await
+}
+
+async fn sum_of_steps(
+    maintain: impl AsyncFn(Option<u64>) -> recadero::store::Result<MaintenanceStep>,
+) -> MaintenanceStep {
     let mut round = MaintenanceStep::default();
     for _ in 0..MAINTENANCE_STEPS_MAX {
-        let step = store.maintain(partition, round.next).await.expect("maintenance step");
+        let step = maintain(round.next).await.expect("maintenance step");
+        round.visited += step.visited;
+        round.paced_endpoints += step.paced_endpoints;
         step.dropped.into_iter().for_each(|dropped| dropped.add_to(&mut round.dropped));
         round.ready.extend(step.ready);
         round.expiring_certificates.extend(step.expiring_certificates);

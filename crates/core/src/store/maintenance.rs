@@ -43,6 +43,15 @@ pub trait MaintenanceStore: Send + Sync {
     /// An endpoint or workspace that is damaged is [passed over](super::damage).
     async fn maintain(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep>;
 
+    /// Performs one bounded step of the same work, but only where something is due. An idle endpoint costs nothing. Steps
+    /// follow each other as above, and their gauges add up to those of the partition. Their memory is incomplete.
+    ///
+    /// It may leave this to [`maintain`](Self::maintain): repairs, what an older release has written, rows beyond the length
+    /// of a log, and lanes that wait for newer payloads. A row may stay a hundredth longer than its maximum age.
+    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
+        self.maintain(partition, from).await
+    }
+
     /// Deletes about `bytes` bytes of an endpoint's event bodies to relieve memory pressure, in one bounded step.
     ///
     /// - The oldest events of the dropped list go first, then the oldest waiting events. Current events are never
@@ -98,6 +107,8 @@ pub trait MaintenanceStore: Send + Sync {
 pub struct MaintenanceStep {
     /// The argument for the next step, or `None` at the end of a round.
     pub next: Option<u64>,
+    /// The number of endpoints that were visited. A workspace without any counts as one.
+    pub visited: u64,
     /// The events that were dropped.
     pub dropped: Vec<DroppedEvents>,
     /// Lanes that became ready.

@@ -180,6 +180,12 @@ impl Config {
         }
     }
 
+    /// About how much memory this takes. Its JSON stands for all that its fields point to.
+    #[doc(hidden)]
+    pub fn memory_bytes(&self) -> usize {
+        size_of::<Self>() + 2 * serde_json::to_vec(self).map_or(0, |json| json.len())
+    }
+
     /// The success rule that is in force: the endpoint's own if the operator allows one, or else the operator's.
     pub fn success_under(&self, policy: &Policy) -> SuccessRule {
         self.success.filter(|_| policy.endpoint_success).unwrap_or(policy.success)

@@ -6,19 +6,18 @@
 //! store sent it. A claim does not know that version, so it always reads the configuration.
 
 use std::collections::BTreeMap;
-use std::num::NonZeroUsize;
 use std::sync::Arc;
 
-use lru::LruCache;
 use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::store::append::Append;
 use recadero_core::store::records::Config;
 
-/// The maximum number of endpoints: as many as can be prepared.
-const ENDPOINTS_MAX: NonZeroUsize = NonZeroUsize::new(40_000).expect("it is not 0");
+/// The maximum memory of the configurations. It has room for some 100,000 usual ones.
+const BYTES_MAX: usize = 128 << 20;
 
 /// The configuration of each endpoint, with the routing version for which it holds.
-pub struct KnownConfigs(LruCache<EndpointId, (u64, Arc<Config>)>);
+pub struct KnownConfigs(SizedCache<EndpointId, (u64, Arc<Config>)>);
 
 /// The routing versions with which the events of an append were routed. Cheap to clone.
 #[derive(Clone, Default)]
@@ -26,7 +25,7 @@ pub struct RoutingVersions(Arc<BTreeMap<WorkspaceId, Option<u64>>>);
 
 impl Default for KnownConfigs {
     fn default() -> Self {
-        Self(LruCache::sparse(ENDPOINTS_MAX))
+        Self(SizedCache::new(BYTES_MAX))
     }
 }
 
@@ -38,7 +37,7 @@ impl KnownConfigs {
 
     /// Records a configuration that the store has sent. `routing_version` was current before the request for it.
     pub fn insert(&mut self, endpoint: &EndpointId, routing_version: u64, config: &Arc<Config>) {
-        self.0.put(endpoint.clone(), (routing_version, config.clone()));
+        self.0.put(endpoint.clone(), (routing_version, config.clone()), config.memory_bytes());
     }
 }
 

@@ -34,6 +34,7 @@ impl MaintenanceStore for MemoryStore {
         for (_, workspace) in workspaces.iter_mut().filter(|(id, _)| Partition::of(id, partitions) == partition) {
             workspace.seen_ids.merge_later_buckets(now_ms, window_ms);
             workspace.seen_ids.expire(operation.now_ms, window_ms);
+            step.visited += workspace.endpoints.len().max(1) as u64;
             step.ids_bytes += workspace.seen_ids.count() * ID_BYTES;
             let retention = workspace.record.as_ref().map(|record| record.retention).unwrap_or_default();
             for endpoint in workspace.endpoints.values_mut() {

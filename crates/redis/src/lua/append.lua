@@ -11,7 +11,7 @@
 --         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
 --         of an ignored event, from 0, endpoint at which its stored parts end}.
 --
---@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 journal
+--@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 journal visits
 --@keys partition ids_0 ids_1 ids_2 ids_3 ids_4
 --@keys workspace key
 --@keys endpoint key
@@ -43,9 +43,10 @@ local routings, stored_parts, lane_numbers = {}, {}, {}
 
 for i = 1, #workspaces do
   local workspace = workspaces[i]
-  local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events')
+  local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events', 'retention')
   workspace.routing_version = tonumber(fields[1] or FIRST_ROUTING_VERSION)
   workspace.is_entitled, workspace.has_partial_events = includes_webhooks(fields[2]), fields[3] or nil
+  workspace.deletes_payloads = read_retention(fields[4]).deletes_payloads == 1
 end
 
 -- Ignores an event, and all later ones of its workspace, which must not overtake it. Returns the outcome.
@@ -100,16 +101,13 @@ end
 
 -- The element of the journal for an event that has just been pushed to these lanes, each of another endpoint.
 local function event_element(workspace, targets, is_first_part, metadata, body)
-  if workspace.keeps_payloads == nil then
-    workspace.keeps_payloads = read_retention(call('HGET', workspace.key, 'retention')).deletes_payloads ~= 1
-  end
   local id, recipients = workspace_id(workspace), {}
   for i = 1, #targets do
     local endpoint = targets[i].endpoint
     recipients[i] = string.sub(endpoint_path(endpoint), #id + 2) .. ':' .. decimal(endpoint.last_seq) .. ' '
   end
   return now_text .. (is_first_part and ' e ' or ' p ') .. id .. ' ' .. metadata .. '\n' .. table.concat(recipients) .. '\n'
-    .. (is_first_part and workspace.keeps_payloads and body or '')
+    .. (is_first_part and not workspace.deletes_payloads and body or '')
 end
 
 -- `seen` has the content of each known id.
@@ -209,7 +207,10 @@ for i = 1, #endpoints do
   if endpoint.is_target and exceeds_limits(endpoint) then
     set_bounds(endpoint, read_all_lanes(endpoint))
     save_endpoint(endpoint)
-    if exceeds_limits(endpoint) then beyond_limits[#beyond_limits + 1] = endpoint_path(endpoint) end
+    if exceeds_limits(endpoint) then
+      beyond_limits[#beyond_limits + 1] = endpoint_path(endpoint)
+      call('HSET', endpoint.key, 'needs_trim', '1')
+    end
   end
 end
 return {

@@ -5,7 +5,7 @@
 -- Returns the names of lanes that became ready.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect releasing
+--@keys partition key due_healthy due_suspect releasing visits
 --@keys workspace key
 --@keys endpoint key
 --@include release rate

@@ -6,7 +6,7 @@
 --         configuration if the caller has it.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies
+--@keys partition key due_healthy due_suspect bodies visits
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue

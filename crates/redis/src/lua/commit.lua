@@ -4,12 +4,12 @@
 -- ARGV[4]  per lane the record `commit_request`
 -- ARGV[5…] per lane the row for the attempts log: the record `row` from `seq` on, and a line with its details; then
 --          per batch the record `batch` and, if it was delivered, the rows of its followers
--- Returns {results, lanes whose endpoint has old rows to move, from 1, now in Unix ms}. A result is the record
---         `commit_result`. If the worker has a lease for the next event, the record `lease` follows. The result is empty if
---         `commit_failures` has to record the outcome.
+-- Returns {results, lanes whose endpoint has old rows to move, from 1, now in Unix ms, `next_events` and
+--         `next_bodies` of lua/include/next_events.lua}. A result is the record `commit_result`. If the worker has a lease for
+--         the next event, the record `lease` follows. The result is empty if `commit_failures` has to record the outcome.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses journal
+--@keys partition key due_healthy due_suspect bodies body_uses journal visits
 --@keys workspace key
 --@keys endpoint key log
 --@keys lane queue kept

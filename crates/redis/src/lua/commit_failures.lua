@@ -6,7 +6,7 @@
 -- Returns the same as `commit`, but no result is empty.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits
 --@keys workspace key failures configs audit
 --@keys endpoint key log failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

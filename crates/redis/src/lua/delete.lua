@@ -8,7 +8,7 @@
 -- Returns {result, events dropped}. The result is `done`, `missing` or `changed` (the routing has changed: read it again).
 --
 --@flags allow-oom
---@keys partition key disabled backlogs oldest releasing replaying purging workspaces erasures
+--@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
@@ -37,7 +37,8 @@ local function delete_endpoint(endpoint)
   call('HSET', partition.purging, path, make_deleted_endpoint(endpoint.shares_bodies, generations))
   call('SREM', partition.releasing, path)
   call('SREM', partition.replaying, path)
-  for _, ranking in ipairs({partition.disabled, partition.backlogs, partition.oldest}) do call('ZREM', ranking, path) end
+  call('ZREM', partition.disabled, path)
+  forget_visits(partition, path)
   call('HDEL', workspace.configs, endpoint_id(endpoint))
   set_external_id(endpoint, '')
   call('DEL', endpoint.key)

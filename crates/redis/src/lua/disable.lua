@@ -3,7 +3,7 @@
 -- Returns `done`, `reason` (it was disabled for another one), `same` (it was disabled on request) or `missing`.
 --
 --@flags allow-oom
---@keys partition key outbox notices disabled
+--@keys partition key outbox notices disabled visits
 --@keys workspace key failures
 --@keys endpoint key failures
 --@include endpoint_state

@@ -9,7 +9,7 @@
 --         and call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled journal visits
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

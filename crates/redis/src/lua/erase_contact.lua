@@ -9,7 +9,7 @@
 --         rows}. The result is `done`, `more` (call again) or `changed` (read the lane generations and call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses
+--@keys partition key due_healthy due_suspect bodies body_uses visits
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept

@@ -7,7 +7,7 @@
 -- Returns the same as `trim`.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits
 --@keys workspace key
 --@keys endpoint key log dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

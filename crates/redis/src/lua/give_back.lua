@@ -4,7 +4,7 @@
 -- Returns 0.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect
+--@keys partition key due_healthy due_suspect visits
 --@keys workspace key
 --@keys endpoint key
 --@keys lane

@@ -8,7 +8,7 @@
 --         `not_disabled` or `changed` (read the lane generations and call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled visits
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

@@ -1,5 +1,5 @@
 -- Maintains endpoints: limits on age and retention, held lanes that may send again, and lane generations that have ended.
--- One bounded step.
+-- One bounded step. It also plans the next visit of each endpoint; see lua/include/visits.lua.
 --
 -- ARGV[4]   the maximum number of items to delete
 -- ARGV[5]   the latest time that the clock can show without having jumped, in Unix ms; empty if that is unknown
@@ -14,33 +14,34 @@
 --         endpoint is damaged. An endpoint whose lane generations have changed is left to the next pass.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest journal
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
 --@keys workspace key failures
 --@keys endpoint key failures log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
---@records retention ended_generation certificate
---@constants ROW_ENDED_MS DROP_DROPPED_MS
+--@records ended_generation certificate
+--@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
 local rest = tonumber(ARGV[4])
 -- What follows from steps of the clock.
 local clock = {retry_ms = tonumber(ARGV[6]), enabled_ms = tonumber(ARGV[7]), disabled_ms = tonumber(ARGV[8])}
 clock.lease_ms = tonumber(ARGV[9])
-clock.is_suspended = now < (tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0)
+clock.suspended_until_ms = tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0
+clock.is_suspended = now < clock.suspended_until_ms
 clock.may_expire = not clock.is_suspended and now <= (tonumber(ARGV[5]) or now)
+
+-- A log that has just lost rows keeps the next ones for this part of its maximum age, so that not each row takes a visit.
+local ROWS_OVERDUE_PART = 0.01
+
+-- The endpoint needs a visit at this time, or earlier.
+local function plan(endpoint, at_ms) endpoint.visit_ms = math.min(endpoint.visit_ms or at_ms, at_ms) end
 
 local function delete_expired_dropped(endpoint)
   local until_ms = now - policy.dropped_retention_ms
   local expired = call('ZRANGEBYSCORE', endpoint.dropped_by_time, '-inf', until_ms, 'LIMIT', 0, rest)
   for i = 1, #expired do lose_dropped(endpoint, expired[i]) end
   rest = rest - #expired
-end
-
--- Reads the retention of a workspace: the maximum age of its logs, and whether payloads of delivered events are deleted.
-local function load_retention(workspace)
-  if workspace.log_age_ms then return end
-  local retention = read_retention(call('HGET', workspace.key, 'retention'))
-  workspace.log_age_ms = math.min(tonumber(retention.log_age_ms) or policy.log_age_ms, policy.log_age_ms)
-  workspace.deletes_payloads = retention.deletes_payloads == 1
+  local first_ms = call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]
+  if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end
 end
 
 -- Deletes the payloads of a lane's delivered and skipped events.
@@ -55,11 +56,15 @@ end
 
 -- Deletes the elements at the beginning of a list that have expired. `time_of` returns their time. An element that has not
 -- expired keeps those behind it. Returns how many were deleted.
-local function delete_expired(list, time_of, log_age_ms)
-  local count = 0
+local function delete_expired(endpoint, list, time_of)
+  local count, log_age_ms = 0, endpoint.workspace.log_age_ms
   while count < rest do
     local element = call('LINDEX', list, count)
-    if not element or time_of(element) + log_age_ms > now then break end
+    if not element then break end
+    if time_of(element) + log_age_ms > now then
+      plan(endpoint, math.max(time_of(element) + log_age_ms, count > 0 and now + log_age_ms * ROWS_OVERDUE_PART or 0))
+      break
+    end
     count = count + 1
   end
   if count > 0 then call('LTRIM', list, count, -1) end
@@ -74,14 +79,16 @@ local function delete_expired_rows(endpoint)
   move_old_rows(endpoint)
   if not clock.may_expire then return end
   local log_age_ms = endpoint.workspace.log_age_ms
-  local count = delete_expired(endpoint.log, recent_row_ms, log_age_ms)
+  local count = delete_expired(endpoint, endpoint.log, recent_row_ms)
   if count > 0 then call('HINCRBY', endpoint.key, 'log_removed', count) end
-  delete_expired(endpoint.log_failures, row_ended_ms, log_age_ms)
-  delete_expired(endpoint.log_summaries, row_ended_ms, log_age_ms)
-  delete_expired(endpoint.drops, drop_ms, log_age_ms)
+  delete_expired(endpoint, endpoint.log_failures, row_ended_ms)
+  delete_expired(endpoint, endpoint.log_summaries, row_ended_ms)
+  delete_expired(endpoint, endpoint.drops, drop_ms)
   local last_attempt = call('HGET', endpoint.key, 'last_attempt')
   if last_attempt and row_ended_ms(last_attempt) + log_age_ms <= now then
     call('HDEL', endpoint.key, 'last_attempt')
+  elseif last_attempt then
+    plan(endpoint, row_ended_ms(last_attempt) + log_age_ms)
   end
 end
 
@@ -139,6 +146,7 @@ local function delete_ended_lanes(endpoint)
       end
     else
       left[#left + 1] = text .. ','
+      if generation.ended_ms + policy.lease_ms > now then plan(endpoint, generation.ended_ms + policy.lease_ms) end
     end
   end
   call('HSET', endpoint.key, 'ended_generations', table.concat(left))
@@ -153,13 +161,35 @@ local function is_paced(endpoint, events)
 end
 
 -- Ranks the endpoint among those of the partition whose lanes have events.
-local function rank(endpoint, events)
+local function rank(endpoint, events, oldest_ms, paced)
   local partition, path = endpoint.workspace.partition, endpoint_path(endpoint)
   if events > 0 then
     call('ZADD', partition.backlogs, events, path)
-    call('ZADD', partition.oldest, oldest_event_ms(endpoint), path)
+    call('ZADD', partition.oldest, oldest_ms, path)
   elseif call('ZREM', partition.backlogs, path) == 1 then
     call('ZREM', partition.oldest, path)
+  end
+  if events > 0 and may_send(endpoint) then
+    call('ZADD', partition.oldest_enabled, oldest_ms, path)
+    call(paced == 1 and 'SADD' or 'SREM', partition.paced, path)
+  elseif call('ZREM', partition.oldest_enabled, path) == 1 then
+    call('SREM', partition.paced, path)
+  end
+end
+
+local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
+
+-- Plans the visits for the waiting and the dropped events. Healthy lanes change without a request, so they are watched.
+local function plan_for_events(endpoint)
+  local list = dropped_list(endpoint)
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
+    local first = lane.waiting_events > 0 and clock.may_expire and first_droppable(lane, was_never_tried)
+    if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
+  end
+  if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
+    plan(endpoint, math.max(list.unwarned_since_ms + policy.expiry_warning_after_ms,
+      list.expiry_warned_ms + DROP_WARNING_INTERVAL_MS))
   end
 end
 
@@ -170,7 +200,10 @@ local function warn_of_expiry(endpoint)
   if not certificate or certificate == fields[2] then return 0 end
   if not clock.may_expire then return 0 end
   local expiry = read_certificate(certificate)
-  if expiry.warn_at_ms > now then return 0 end
+  if expiry.warn_at_ms > now then
+    plan(endpoint, expiry.warn_at_ms)
+    return 0
+  end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
   local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. expiry.fingerprint
   record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
@@ -178,7 +211,10 @@ local function warn_of_expiry(endpoint)
 end
 
 local function maintain(endpoint, version)
+  if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
   if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
+  -- The plan that follows replaces all requests.
+  endpoint.is_visit_requested = true
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
   if endpoint.is_restricted == 1 then health_of(endpoint) end
   if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
@@ -192,7 +228,6 @@ local function maintain(endpoint, version)
     check_key_types(endpoint)
     return true
   end
-  local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
   if sum_backlog(endpoint.lanes) > 0 then
     endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, was_never_tried)
     rest = rest - endpoint.expired_events
@@ -217,12 +252,26 @@ local function maintain(endpoint, version)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
-  rank(endpoint, events)
   local evictable = (is_inactive(endpoint) or is_behind(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
   local paced = is_paced(endpoint, events) and 1 or 0
+  local oldest_ms = oldest_event_ms(endpoint)
+  rank(endpoint, events, oldest_ms, paced)
   local sends, is_warned = may_send(endpoint) and 1 or 0, warn_of_expiry(endpoint)
   local entitled = is_entitled(endpoint.workspace) and 1 or 0
-  return {oldest_event_ms(endpoint), sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
+  plan_for_events(endpoint)
+  if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
+  if rest == 0 or paced == 1 or endpoint.has_new_oldest then plan(endpoint, now) end
+  return {oldest_ms, sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
+end
+
+-- No visit is due in the pass that plans it.
+local function save_visit(endpoint)
+  local visits, path = endpoint.workspace.partition.visits, endpoint_path(endpoint)
+  if endpoint.visit_ms then
+    redis.pcall('ZADD', visits, decimal(math.max(endpoint.visit_ms, now + 1)), path)
+  elseif endpoint.is_visit_requested then
+    redis.pcall('ZREM', visits, path)
+  end
 end
 
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
@@ -233,8 +282,10 @@ for i, endpoint in ipairs(endpoints) do
     intact[#intact + 1] = endpoint
   else
     save_endpoint(endpoint)
+    plan(endpoint, now)
     state = wrong_key_type(endpoint) or type(state) == 'table' and state.err or tostring(state)
   end
+  save_visit(endpoint)
   results[i] = {endpoint.expired_events or 0, state}
 end
 endpoints = intact

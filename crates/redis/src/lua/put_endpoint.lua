@@ -21,7 +21,7 @@
 --         next version, or the call is repeated), `missing`, `limit`, `taken` (another endpoint has the external id) or
 --         `draining` (there are too many lane generations).
 --
---@keys partition key due_healthy due_suspect purging workspaces disabled
+--@keys partition key due_healthy due_suspect purging workspaces disabled visits
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
@@ -102,10 +102,11 @@ if certificate == '' then
   call('HDEL', endpoint.key, 'certificate')
 else
   call('HSET', endpoint.key, 'certificate', certificate)
+  request_visit(endpoint)
 end
 call('HSET', workspace.configs, endpoint_id(endpoint), config)
 set_external_id(endpoint, external_id)
 store_routing(workspace.key, routing_version, routing)
-call('ZADD', workspace.partition.workspaces, 0, workspace_id(workspace))
+list_workspace(workspace.partition, workspace_id(workspace))
 save_and_release()
 return 'done'

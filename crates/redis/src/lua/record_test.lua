@@ -4,7 +4,7 @@
 -- ARGV[5]  how many of the newest rows are searched for it
 -- Returns the number of the row, or 0 if the endpoint does not exist.
 --
---@keys partition key journal
+--@keys partition key journal visits
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
 --@include frame old_rows

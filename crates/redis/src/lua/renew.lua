@@ -5,7 +5,7 @@
 -- Returns 1 if it was moved, or else 0.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect
+--@keys partition key due_healthy due_suspect visits
 --@keys workspace key
 --@keys endpoint key
 --@keys lane

@@ -6,7 +6,7 @@
 -- Returns {result, `1` or `0` per event, names of lanes that became ready}. The result is `done` or `changed` (read the
 --         lane generations and call again).
 --
---@keys partition key due_healthy due_suspect body_uses
+--@keys partition key due_healthy due_suspect body_uses visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept

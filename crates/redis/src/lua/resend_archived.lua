@@ -8,7 +8,7 @@
 -- Returns {result, names of lanes that became ready}. The result is `done`, `refused` or `changed` (read the lane
 --         generations and call again).
 --
---@keys partition key due_healthy due_suspect bodies body_uses replaying
+--@keys partition key due_healthy due_suspect bodies body_uses replaying visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept

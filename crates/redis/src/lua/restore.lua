@@ -10,7 +10,7 @@
 --         call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses
+--@keys partition key due_healthy due_suspect bodies body_uses visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
@@ -126,6 +126,7 @@ if not only_counts then
     list.restored_ms = now
     save_dropped_list(endpoint)
     count_waiting(endpoint, restored)
+    request_visit(endpoint)
     endpoint.events_bound, endpoint.changed = endpoint.events_bound + restored, true
   end
   if continue_below then end_recovery(endpoint) end

@@ -5,7 +5,7 @@
 -- Returns 1, or 0 if the event is not the head of the lane, is being attempted, or has no such wait.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal
+--@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept

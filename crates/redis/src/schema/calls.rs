@@ -93,6 +93,8 @@ record! {
         body_bytes: u32,
         /// 1 if the worker wants a lease for the next event.
         wants_next: u8,
+        /// How many events are read with that lease, from its head on.
+        events_to_read: u8,
         config_version: u64,
         /// The position of the record `batch` among the arguments, from 1; 0 if the request was no batch.
         batch_at: u32,
@@ -139,6 +141,8 @@ record! {
         body_bytes: u32,
         /// 1 if the worker wants a lease for the next event.
         wants_next: u8,
+        /// How many events are read with that lease, from its head on.
+        events_to_read: u8,
         /// The positions of the partition's and the workspace's hash among the keys, from 1.
         partition_at: u16,
         workspace_at: u16,

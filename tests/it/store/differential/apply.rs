@@ -28,7 +28,7 @@ use recadero::store::seek::Seek;
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};
 use crate::store::backends::{ALL_PARTITIONS, EmptyStore};
-use crate::store::store_fixture::{erase_contact, maintenance_round};
+use crate::store::store_fixture::{due_round, erase_contact, maintenance_round};
 
 /// A limit that returns all rows. The order of equal rows is not defined, so shorter pages could differ.
 const ALL: usize = 500;
@@ -51,6 +51,8 @@ pub enum Op {
     /// Sets the clock ahead or back by this many milliseconds.
     StepClock(i64),
     Maintain(Partition),
+    /// Only what is due, in a partition with these workspaces. Rows may be as old as this afterwards.
+    MaintainDue(Partition, Vec<WorkspaceId>, Duration),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
     WarnBehind(EvictionCandidate),
@@ -181,6 +183,9 @@ impl Subject {
                 text(result)
             }
             Op::GiveBack(lane, token) => text(store.give_back(lane, *token).await),
+            Op::MaintainDue(partition, workspaces, row_age) => {
+                self.maintain_due(*partition, workspaces, *row_age).await
+            }
             Op::Maintain(partition) => {
                 let mut round: MaintenanceStep = maintenance_round(store, *partition).await;
                 round.ready.sort();
@@ -325,6 +330,35 @@ impl Subject {
             }
         };
         (result, observed)
+    }
+
+    /// The memory store visits all endpoints, so this shows what Redis has failed to plan.
+    async fn maintain_due(&self, partition: Partition, workspaces: &[WorkspaceId], row_age: Duration) -> String {
+        let store = self.store();
+        self.fixture.clock.advance(Duration::from_millis(1));
+        let MaintenanceStep {
+            dropped, mut expiring_certificates, oldest_ms, oldest_enabled_ms, paced_endpoints, ..
+        } = due_round(store, partition).await;
+        expiring_certificates.sort();
+        let stats = text(store.partition_stats(&[partition]).await);
+        let mut found =
+            format!("{dropped:?} {expiring_certificates:?} {oldest_ms} {oldest_enabled_ms} {paced_endpoints} {stats}");
+        let is_overdue = |at_ms: u64| Duration::from_millis(self.now_ms() - at_ms) > row_age;
+        for workspace in workspaces {
+            for endpoint in store.endpoints(workspace).await.expect("endpoints") {
+                let id = &endpoint.id;
+                let attempts = store.attempts(workspace, id, None, ALL).await.expect("attempts");
+                let overdue = attempts.iter().filter(|attempt| is_overdue(attempt.at_ms)).count();
+                let payloads = text(store.kept_payloads(workspace, id, 4).await);
+                found += &format!(
+                    "\n{id} {overdue} {payloads} {}",
+                    text(store.dropped(workspace, id, Seek::First, ALL).await)
+                );
+            }
+        }
+        let mut notices: Vec<_> = store.lease_notices(partition, NOTICES).await.expect("notices");
+        notices.sort_by_key(|it| (it.notice.id.clone(), it.channel));
+        found + &text(notices)
     }
 
     /// All contents of the store, in parts.

@@ -50,6 +50,9 @@ pub const FIRST_CLOCK_SEED: u64 = 200;
 /// In the seeds from this one on, leases are renewed for other timeouts.
 pub const FIRST_TIMEOUT_SEED: u64 = 300;
 
+/// In these seeds, maintenance first goes only where something is due.
+pub const VISITS_SEEDS: std::ops::Range<u64> = 70..100;
+
 /// The steps of the clock, in seconds.
 const CLOCK_STEPS: [i64; 8] = [-345_600, -7_200, -3_600, -600, -90, -2, 90, 345_600];
 
@@ -79,6 +82,8 @@ pub struct Generator {
     /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
     hands_over: bool,
     renews: bool,
+    /// Whether maintenance first goes only where something is due.
+    visits_due: bool,
     /// Only some seeds have batches, because they make single events rare.
     batches: Option<Batches>,
 }
@@ -106,6 +111,7 @@ impl Generator {
             changing_lanes: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
+            visits_due: VISITS_SEEDS.contains(&seed),
             renews: seed >= FIRST_TIMEOUT_SEED,
             hands_over: seed % 10 == 2,
             batches: (seed >= batches::FIRST_SEED).then(Batches::default),
@@ -262,6 +268,12 @@ impl Generator {
             360..540 => self.claim(),
             540..790 => self.commit(now_ms),
             790..800 => self.give_back(partition),
+            800..815 if self.visits_due => {
+                // That leaves the length of logs to this.
+                self.planned.push(Op::Maintain(partition));
+                let workspaces = self.workspaces.iter().filter(|it| Partition::of(it, PARTITIONS) == partition);
+                Op::MaintainDue(partition, workspaces.cloned().collect(), self.policy.limits.log_age.mul_f64(1.01))
+            }
             800..815 => Op::Maintain(partition),
             815..825 => Op::Notices(partition),
             825..835 => self.settle(partition),

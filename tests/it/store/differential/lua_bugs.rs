@@ -105,11 +105,9 @@ const BUGS: &[Bug] = &[
     (61, "request.attempt and lane.pool == HEALTHY", "request.attempt"),
     (61, "lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
     (61, "count_attempt(lane, request.duration_bucket, false, false)", ""),
-    (
-        61,
-        "call('HINCRBY', partition, WAITING_EVENTS_FIELD, decimal(-count))",
-        "call('HINCRBY', partition, WAITING_EVENTS_FIELD, 0)",
-    ),
+    (61, "decimal(-partition.deliveries)", "0"),
+    (61, "delete_oldest(lane.endpoint, queue, kept_events - policy.log_payloads)", "call('LTRIM', queue, 2, -1)"),
+    (61, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
     (104, "if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
     (61, "'-inf', now - policy.quota_window_ms)", "'-inf', now - 2 * policy.quota_window_ms)"),
@@ -134,7 +132,7 @@ const BUGS: &[Bug] = &[
     (61, "call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
     // client certificates
     (61, "if not certificate or certificate == fields[2] then", "if not certificate then"),
-    (61, "if expiry.warn_at_ms > now then return 0 end", ""),
+    (61, "if expiry.warn_at_ms > now then", "if false then"),
     // health and pace
     (61, "if lane.failures_at_lease ~= lane.endpoint.counted_failures then return false end", ""),
     (61, "    if is_after_prober(lane) then", "    if false then"),
@@ -268,7 +266,7 @@ const TIMEOUT_BUGS: &[Bug] = &[
 
 /// Bugs that only an archive shows.
 const JOURNAL_BUGS: &[Bug] = &[
-    (400, "is_first_part and workspace.keeps_payloads and body", "is_first_part and body"),
+    (400, "is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
     (400, "records[3] or 0", "0"),
     (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
     (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
@@ -282,6 +280,22 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, " or not has_room() then", " then"),
     (400, "if is_replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
     (400, "if policy.keeps_original_seq == 1 and", "if false and"),
+];
+
+/// Bugs that only maintenance without a sweep shows.
+const VISIT_BUGS: &[Bug] = &[
+    (70, "if is_stuck(lane) or endpoint.workspace.deletes_payloads then", "if is_stuck(lane) then"),
+    (
+        70,
+        "if is_stuck(lane) or endpoint.workspace.deletes_payloads then",
+        "if endpoint.workspace.deletes_payloads then",
+    ),
+    (70, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
+    (70, "ipairs(call('ZRANDMEMBER', due_healthy, SAMPLED_LANES))", "ipairs({})"),
+    (70, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
+    (70, "if first_ms then plan(", "if false then plan("),
+    (70, "plan(endpoint, expiry.warn_at_ms)", ""),
+    (70, "if previous_plan ~= plan or retention ~= fields[6] then", "if false then"),
 ];
 
 /// The number of times that the scripts contain a text.
@@ -310,7 +324,7 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in BUGS.iter().chain(BATCH_BUGS).chain(CLOCK_BUGS).chain(TIMEOUT_BUGS).chain(JOURNAL_BUGS) {
+    for (_, correct, _) in [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, JOURNAL_BUGS, VISIT_BUGS].concat() {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -345,6 +359,12 @@ fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_an_archive() {
     assert_found(JOURNAL_BUGS, &Vec::from_iter(journal::FIRST_SEED..journal::FIRST_SEED + SEEDS_MAX));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_in_what_is_due() {
+    assert_found(VISIT_BUGS, &Vec::from_iter(super::VISITS_SEEDS));
 }
 
 fn assert_found(bugs: &[Bug], seeds: &[u64]) {

@@ -28,6 +28,12 @@ impl ReadAhead {
         self.events.len()
     }
 
+    /// Whether all events have been used.
+    #[doc(hidden)]
+    pub fn is_used_up(&self) -> bool {
+        self.start >= self.events.len()
+    }
+
     /// Returns the event with this number, and the events behind it.
     pub fn get(&self, seq: u64) -> Option<(Arc<QueuedEvent>, Self)> {
         let position = self.start + self.events[self.start..].iter().position(|(number, _)| *number == seq)?;

@@ -233,3 +233,27 @@ async fn the_parts_of_an_event_do_not_each_wait_for_a_slow_disk() {
     route(&fixture).await;
     assert!(started_at.elapsed() < Duration::from_secs(5), "fifteen parts took {:?}", started_at.elapsed());
 }
+
+#[tokio::test(start_paused = true)]
+async fn with_a_raised_prefetch_an_event_behind_a_long_burst_does_not_wait_for_it() {
+    let fixture = RouterFixture::new().await;
+    fixture.connect_another("flood", "ep_0").await;
+    for number in 0..5_000 {
+        fixture.publish("flood", &format!("flood-{number}")).await;
+    }
+    fixture.publish("acme", "acme-0").await;
+    let appended = Arc::new(Mutex::new(Vec::new()));
+    let order = Arc::clone(&appended);
+    fixture.faults.check(move |items| {
+        order.lock().unwrap().extend(items.iter().map(|item| item.id.to_string()));
+        None
+    });
+    let stop = CancellationToken::new();
+    tokio::join!(fixture.router(8_192).run(stop.clone()), async {
+        fixture.until("the queue is empty", || fixture.broker.depth() == (0, 0)).await;
+        stop.cancel();
+    });
+    let position = appended.lock().unwrap().iter().position(|id| id == "acme-0").unwrap();
+    assert!(position < 600, "{position} events were appended before the one of another workspace");
+    assert_eq!(fixture.delivered_to("flood", "ep_0").await, numbered("flood", 5_000));
+}

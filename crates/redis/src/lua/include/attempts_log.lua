@@ -3,7 +3,7 @@
 -- The first line of a row is its summary, the record `row`. Rows are numbered without gaps. The field `log_removed` of the
 -- endpoint's hash is how many were removed from the front. Rows beyond the limit are moved to other lists, in groups; see
 -- `old_rows`.
---@include time policy journal
+--@include time policy journal visits
 --@constants SKIPPED_ROW TEST_ROW FAILED_ROW ROW_CONTACT ROW_AROUND_CONTACT ROW_BATCH_EVENTS ABSENT
 
 -- The list may have this many rows more than the limit.
@@ -49,6 +49,10 @@ local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
   local ended, retry_at = ended_ms == now and now_text or decimal(ended_ms), retry_at_ms == 0 and '0' or decimal(retry_at_ms)
   local timed_row = ended .. ' ' .. retry_at .. ' ' .. row
   local rows = call('RPUSH', endpoint.log, timed_row)
+  if rows == 1 then
+    load_retention(endpoint.workspace)
+    request_visit(endpoint, ended_ms + endpoint.workspace.log_age_ms)
+  end
   if policy.archives == 1 then journal_row(endpoint, rows, timed_row) end
   return rows > policy.log_attempts + LOG_SLACK
 end

@@ -11,7 +11,7 @@
 -- is_unwanted   the head does not wait for that, because it will be skipped
 --
 -- The memory store has the same classes and functions.
---@include lease attempts_log release batch_size followers outage
+--@include lease attempts_log release batch_size followers outage next_events
 --@constants KEPT_EXCUSED
 --@records commit_request commit_result step outcome batch
 
@@ -155,7 +155,7 @@ end
 
 -- `classes` has the function of each class that the script has the keys for. Other outcomes get an empty result.
 local function commit_all(classes)
-  local results, long_logs, at = {}, {}, 1
+  local results, long_logs, events_to_read, at = {}, {}, {}, 1
   for i = 1, #lanes do
     local request
     request, at = read_commit_request(ARGV[4], at)
@@ -164,10 +164,15 @@ local function commit_all(classes)
     if policy.may_hold == 0 then request.holds = 0 end
     local result, has_old_rows = commit(lanes[i], request, classes)
     results[i] = result
+    -- A longer result has a lease.
+    events_to_read[i] = #result > #LOST and request.events_to_read or 0
     -- The next outcome may be that of another lane of the same endpoint.
     if i < #lanes then choose_prober(lanes[i].endpoint) end
     if has_old_rows then long_logs[#long_logs + 1] = i end
   end
   save_and_release()
-  return {results, long_logs, now_text}
+  for i = 1, #lanes do
+    if events_to_read[i] > 0 then read_next_events(i, lanes[i], events_to_read[i]) end
+  end
+  return {results, long_logs, now_text, next_events, next_bodies}
 end

@@ -83,6 +83,7 @@ local function remove_event(lane, is_head)
   lane.waiting_events, lane.waiting_bytes = lane.waiting_events - 1, math.max(0, lane.waiting_bytes - event.bytes)
   lane.changed = true
   if is_head then clear_head(lane) end
+  request_visit(endpoint)
   return event, dropped
 end
 

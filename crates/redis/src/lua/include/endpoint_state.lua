@@ -22,6 +22,7 @@ local function start_epoch(endpoint, is_enabled)
   count_endpoint(endpoint.workspace, endpoint.is_enabled, -1)
   count_endpoint(endpoint.workspace, is_enabled, 1)
   endpoint.is_enabled, endpoint.enable_epoch, endpoint.changed = is_enabled, endpoint.enable_epoch + 1, true
+  request_visit(endpoint)
 end
 
 -- Determines when a disabled endpoint is probed, if at all.

@@ -5,7 +5,7 @@
 --
 -- Lanes of newer generations are held until the older ones are empty. Busy lanes are counted only if there are several
 -- generations. The field `ended_generations` has those that are empty, until their lanes are deleted.
---@include frame
+--@include frame visits
 --@constants GENERATION_LIST_PATTERN GENERATION_LIST_FORMAT GENERATION_PATTERN GENERATION_FORMAT ENDED_GENERATION_FORMAT
 
 -- Returns the list of generations, each with `number`, `lanes`, `first_seq` and `busy`.
@@ -51,6 +51,7 @@ local function end_empty_generations(endpoint)
     local text = string.format(ENDED_GENERATION_FORMAT, ended.number, ended.lanes, now)
     call('HSET', endpoint.key, 'ended_generations', before .. text .. ',')
     list.version, endpoint.has_new_oldest = list.version + 1, true
+    request_visit(endpoint)
   end
 end
 

@@ -7,6 +7,9 @@ local function due_set(lane)
   return lane.pool == SUSPECT and partition.due_suspect or partition.due_healthy
 end
 
+-- Whether a lane with events is missing from the healthy ones that are due. Maintenance has to be told of its changes.
+local function is_stuck(lane) return lane.state == HELD or lane.pool == SUSPECT end
+
 -- Puts a lane into a state. `due_ms` is its place in the set of due lanes; without it, the lane leaves the set.
 local function set_state(lane, state, due_ms)
   if due_ms then
@@ -14,6 +17,7 @@ local function set_state(lane, state, due_ms)
   elseif lane.due_ms > 0 and lane.state ~= HELD then
     call('ZREM', due_set(lane), lane_name(lane))
   end
+  if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end
   local was_idle = lane.state == IDLE
   lane.state, lane.due_ms, lane.changed = state, due_ms or state == HELD and now or 0, true
   if was_idle ~= (state == IDLE) and lane.endpoint.generations > 1 then count_busy_lane(lane, was_idle and 1 or -1) end
@@ -24,6 +28,7 @@ local function set_pool(lane, pool)
   if lane.pool == pool then return false end
   if lane.due_ms > 0 and lane.state ~= HELD then call('ZREM', due_set(lane), lane_name(lane)) end
   lane.pool, lane.due_ms, lane.changed = pool, 0, true
+  request_visit(lane.endpoint)
   return true
 end
 

@@ -8,10 +8,9 @@
 -- and an empty body in the list.
 --
 -- An event that was erased is still in the list, with 0 bytes and without a contact.
---@include lane_state
+--@include lane_state shared_bodies
 --@records attempt metadata
---@constants METADATA_SEQ METADATA_BODY_ID
-local NO_SHARED_BODY = ''
+--@constants METADATA_SEQ
 
 -- Whether only a tombstone is left of an event.
 local function is_erased(event) return event.bytes == 0 end
@@ -30,32 +29,8 @@ local function push_event(lane, bytes, rest, body)
   endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
   lane.waiting_events, lane.waiting_bytes, lane.changed = lane.waiting_events + 1, lane.waiting_bytes + bytes, true
   count_waiting(endpoint, 1)
+  if is_stuck(lane) or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
   return call('RPUSH', lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
-end
-
--- Returns the shared body of the event with this metadata, or an empty text if it has its own.
-local function shared_body_of(partition, metadata)
-  local body_id = string.match(metadata, METADATA_BODY_ID)
-  return body_id ~= NO_SHARED_BODY and call('HGET', partition.bodies, body_id) or ''
-end
-
--- Releases a shared body. When its last event has gone, the body is deleted.
-local function release_body(partition, body_id)
-  if body_id ~= NO_SHARED_BODY and call('HINCRBY', partition.body_uses, body_id, '-1') <= 0 then
-    call('HDEL', partition.body_uses, body_id)
-    call('HDEL', partition.bodies, body_id)
-  end
-end
-
--- Deletes the oldest events of a list, which may share their bodies with other lanes.
-local function delete_oldest(endpoint, list, count)
-  if endpoint.shares_bodies == 1 then
-    local elements = call('LRANGE', list, 0, 2 * count - 1)
-    for i = 1, #elements, 2 do
-      release_body(endpoint.workspace.partition, string.match(elements[i], METADATA_BODY_ID))
-    end
-  end
-  call('LTRIM', list, 2 * count, -1)
 end
 
 -- Counts the events of a lane again after something other than Recadero has changed its list. What is left of the head

@@ -18,6 +18,7 @@ local function push_again(targets, metadata, body)
   end
   push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
   record_copy(lane, event.id, lane.endpoint.last_seq)
+  request_visit(lane.endpoint)
   if lane.state == IDLE then
     if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end

@@ -1,0 +1,119 @@
+//! A walk through the partitions that continues from round to round, and what its passes have found.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use recadero_core::decide::ids::Partition;
+use recadero_core::store::maintenance::MaintenanceStep;
+
+pub struct Walk {
+    /// Where the next step continues.
+    pub position: (Partition, Option<u64>),
+    /// The last pass through each partition that has ended, and the pass in progress.
+    passes: BTreeMap<Partition, (Pass, Pass)>,
+}
+
+/// What a pass through a partition has found for the gauges.
+#[derive(Clone, Copy, Default)]
+pub struct Pass {
+    pub oldest: OldestEvents,
+    pub paced_endpoints: u64,
+    pub is_incomplete: bool,
+}
+
+/// When the oldest waiting events arrived, in monotonic time.
+#[derive(Clone, Copy, Default)]
+pub struct OldestEvents {
+    pub of_all: Option<Duration>,
+    /// Among the events of enabled endpoints.
+    pub of_enabled: Option<Duration>,
+}
+
+impl OldestEvents {
+    /// The older one of each.
+    pub fn merge(self, other: Self) -> Self {
+        let min = |one: Option<Duration>, other| [one, other].into_iter().flatten().min();
+        Self { of_all: min(self.of_all, other.of_all), of_enabled: min(self.of_enabled, other.of_enabled) }
+    }
+}
+
+impl Walk {
+    pub fn starting_at(partition: Partition) -> Self {
+        Self { position: (partition, None), passes: BTreeMap::new() }
+    }
+
+    /// Forgets the partitions that other deliverers have taken over.
+    pub fn keep_only(&mut self, mine: &[Partition]) {
+        self.passes.retain(|partition, _| mine.contains(partition));
+    }
+
+    /// The partition of the last step with its cursor, or the next one of these, or the first one again.
+    pub fn next_in(&self, partitions: &[Partition]) -> Option<(Partition, Option<u64>)> {
+        let (last, cursor) = self.position;
+        let next = *partitions.iter().find(|partition| **partition >= last).or(partitions.first())?;
+        Some((next, if next == last { cursor } else { None }))
+    }
+
+    /// Takes in a step that has ended at the monotonic time `now`.
+    pub fn record(&mut self, partition: Partition, step: &MaintenanceStep, now: Duration) {
+        let arrived_at = |age_ms: u64| (age_ms > 0).then(|| now.saturating_sub(Duration::from_millis(age_ms)));
+        let oldest =
+            OldestEvents { of_all: arrived_at(step.oldest_ms), of_enabled: arrived_at(step.oldest_enabled_ms) };
+        let (ended, in_progress) = self.passes.entry(partition).or_default();
+        in_progress.oldest = in_progress.oldest.merge(oldest);
+        in_progress.paced_endpoints += step.paced_endpoints;
+        in_progress.is_incomplete |= step.is_incomplete;
+        if step.next.is_none() {
+            *ended = std::mem::take(in_progress);
+        }
+    }
+
+    /// Ends a pass whose step has failed. The gauges keep what the previous one has found.
+    pub fn abandon_pass(&mut self, partition: Partition) {
+        let (ended, in_progress) = self.passes.entry(partition).or_default();
+        ended.is_incomplete = true;
+        *in_progress = Pass::default();
+    }
+
+    /// Replaces the last pass through a partition by that of another walk.
+    pub fn adopt_last_pass(&mut self, partition: Partition, other: &Self) {
+        if let Some((ended, _)) = other.passes.get(&partition) {
+            self.passes.entry(partition).or_default().0 = *ended;
+        }
+    }
+
+    pub fn last_passes(&self) -> impl Iterator<Item = &Pass> {
+        self.passes.values().map(|(ended, _)| ended)
+    }
+}
+
+/// What a walk may spend in a round.
+pub struct Budget {
+    visited: u64,
+    visited_max: u64,
+    time_left: Option<Duration>,
+    /// The time for steps that find nothing to visit.
+    idle_time_left: Option<Duration>,
+}
+
+impl Budget {
+    pub fn new(visited_max: u64, time: Duration, idle_time: Duration) -> Self {
+        Self { visited: 0, visited_max, time_left: Some(time), idle_time_left: Some(idle_time) }
+    }
+
+    pub fn spend(&mut self, visited: u64, time: Duration) {
+        self.visited += visited;
+        self.time_left = self.time_left.and_then(|left| left.checked_sub(time));
+        if visited == 0 {
+            self.idle_time_left = self.idle_time_left.and_then(|left| left.checked_sub(time));
+        }
+    }
+
+    pub fn is_spent(&self) -> bool {
+        self.visited >= self.visited_max || self.time_left.is_none() || self.idle_time_left.is_none()
+    }
+
+    pub fn visited(&self) -> u64 {
+        self.visited
+    }
+}

@@ -1,0 +1,198 @@
+//! Visits endpoints of one partition with the script `maintain`, in calls of limited size.
+
+use std::time::Duration;
+
+use recadero_core::clock::millis;
+use recadero_core::decide::clock_steps::WaitLimits;
+use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::decide::memory_pressure::EvictionCandidate;
+use recadero_core::decide::memory_pressure::report::EndpointMemory;
+use recadero_core::decide::notice::DropReason;
+use recadero_core::store::damage::{Omissions, StorePart};
+use recadero_core::store::dropped_events::DroppedEvents;
+use recadero_core::store::lease::LEASE_MARGIN;
+use recadero_core::store::maintenance::MaintenanceStep;
+use recadero_core::store::{Result, StoreError};
+use redis::Value;
+
+use super::EVENTS_PER_STEP;
+use crate::generations::Generations;
+use crate::memory::read_footprint;
+use crate::reply::{array, array_of, number, string};
+use crate::{RedisStore, scripts};
+
+/// The maximum number of steps in one visit to endpoints. The next pass continues.
+pub(super) const MAINTAIN_STEPS_MAX: usize = 16;
+/// A call ends with the endpoint that brings it to this many lanes.
+const LANES_PER_CALL: usize = 16;
+/// With more endpoints, a pause follows each call. Fewer take only a few milliseconds.
+const PAUSES_ABOVE_ENDPOINTS: usize = 128;
+/// The maximum sum of these pauses in a step. Evictions and replays wait for them.
+const PAUSES_MAX: Duration = Duration::from_millis(300);
+
+type Path = (WorkspaceId, EndpointId);
+type Visit<'a> = (&'a Path, Generations);
+
+fn part_of((workspace, endpoint): &Path) -> StorePart {
+    StorePart::Endpoint(workspace.clone(), endpoint.clone())
+}
+
+impl RedisStore {
+    pub(super) async fn visit(
+        &self,
+        mut endpoints: Vec<Path>,
+        step: &mut MaintenanceStep,
+        omissions: &Omissions,
+    ) -> Result<()> {
+        // This is the order of the script, and it determines that of the notices.
+        endpoints.sort_unstable();
+        let mut pauses_left = if endpoints.len() > PAUSES_ABOVE_ENDPOINTS { PAUSES_MAX } else { Duration::ZERO };
+        let (mut group, mut lanes) = (Vec::new(), 0);
+        for (endpoint, generations) in self.readable_generations(&endpoints, omissions).await? {
+            lanes += generations.lane_count().max(1);
+            group.push((endpoint, generations));
+            if lanes >= LANES_PER_CALL {
+                let started_at = self.clock.monotonic();
+                self.maintain_group(&std::mem::take(&mut group), step, omissions).await?;
+                // A delivery needs several calls. Without a pause, each of them would wait for one of these.
+                let pause = pauses_left.min(2 * self.clock.monotonic().saturating_sub(started_at));
+                if !pause.is_zero() {
+                    pauses_left -= pause;
+                    tokio::time::sleep(pause).await;
+                }
+                lanes = 0;
+            }
+        }
+        self.maintain_group(&group, step, omissions).await
+    }
+
+    /// The lane generations of the endpoints whose hash can be read.
+    async fn readable_generations<'a>(&self, endpoints: &'a [Path], omissions: &Omissions) -> Result<Vec<Visit<'a>>> {
+        if endpoints.is_empty() {
+            return Ok(Vec::new());
+        }
+        let paths: Vec<_> = endpoints.iter().map(|(workspace, endpoint)| (workspace, endpoint)).collect();
+        match self.generations_at(&paths).await {
+            Err(StoreError::Refused(_)) => {}
+            result => return Ok(endpoints.iter().zip(result?).collect()),
+        }
+        let mut readable = Vec::new();
+        for path in endpoints {
+            match self.generations(&path.0, &path.1).await {
+                Err(error @ StoreError::Refused(_)) => self.pass_over(path, &error, omissions).await,
+                generations => readable.push((path, generations?)),
+            }
+        }
+        Ok(readable)
+    }
+
+    /// Maintains endpoints in one call. If the script cannot even load them, each gets a call of its own.
+    async fn maintain_group(
+        &self,
+        endpoints: &[Visit<'_>],
+        step: &mut MaintenanceStep,
+        omissions: &Omissions,
+    ) -> Result<()> {
+        match self.maintain_endpoints(endpoints, step, omissions).await {
+            Err(StoreError::Refused(_)) => {}
+            result => return result,
+        }
+        for one in endpoints.chunks(1) {
+            match self.maintain_endpoints(one, step, omissions).await {
+                Err(error @ StoreError::Refused(_)) => self.pass_over(one[0].0, &error, omissions).await,
+                result => result?,
+            }
+        }
+        Ok(())
+    }
+
+    /// Reports a damaged endpoint, and requests its visit. So each pass reports it until it is repaired.
+    async fn pass_over(&self, path: &Path, error: &StoreError, omissions: &Omissions) {
+        omissions.add(&part_of(path), error);
+        let (workspace, endpoint) = path;
+        let mut command = redis::cmd("ZADD");
+        command.arg(self.keys.of_partition(self.partition(workspace), "visits"));
+        command.arg("NX").arg(0).arg(format!("{workspace}/{endpoint}"));
+        // Without the request, the next sweep finds it again.
+        let _ = self.connections.send(&command).await;
+    }
+
+    async fn maintain_endpoints(
+        &self,
+        endpoints: &[Visit<'_>],
+        step: &mut MaintenanceStep,
+        omissions: &Omissions,
+    ) -> Result<()> {
+        let Some(((first, _), _)) = endpoints.first() else { return Ok(()) };
+        let mut frame = self.frame();
+        for ((workspace, endpoint), generations) in endpoints {
+            generations.add_all_lanes(&mut frame, workspace, endpoint);
+        }
+        let mut call = self.call(&scripts::MAINTAIN, &frame.sorted());
+        let trusted_until_ms = self.clock_watch().trusted_until_ms(self.partition(first), self.monotonic());
+        call.arg(EVENTS_PER_STEP.to_string()).arg(trusted_until_ms.map(|ms| ms.to_string()).unwrap_or_default());
+        let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
+        call.arg(retry_ms.to_string()).arg(enabled_ms.to_string()).arg(disabled_ms.to_string());
+        call.arg(millis(self.policy.longest_timeout() + LEASE_MARGIN).to_string());
+        for (_, generations) in endpoints {
+            call.arg(generations.version.clone());
+        }
+        let mut last = MaintenanceStep::default();
+        for _ in 0..MAINTAIN_STEPS_MAX {
+            let [rest, now_ms, ready, results, is_shortened] = array_of(self.connections.run(&call).await?)?;
+            step.has_shortened_waits |= number(is_shortened)? == 1;
+            step.ready.extend(self.lanes(ready)?);
+            let now_ms = number(now_ms)?;
+            last = MaintenanceStep::default();
+            for (((workspace, endpoint), _), result) in endpoints.iter().zip(array(results)?) {
+                let [dropped, state] = array_of(result)?;
+                let count = number(dropped)?;
+                if count > 0 {
+                    let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
+                    let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
+                    dropped.add_to(&mut step.dropped);
+                }
+                if !matches!(state, Value::Array(_)) {
+                    let part = StorePart::Endpoint(workspace.clone(), endpoint.clone());
+                    omissions.add(&part, &StoreError::Refused(string(state)?));
+                    continue;
+                }
+                let [oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
+                    array_of(state)?;
+                let may_send = number(may_send)? == 1;
+                if number(is_entitled)? == 1 {
+                    step.served_workspaces.insert(workspace.clone());
+                }
+                let footprint = read_footprint(footprint)?;
+                if footprint.total() > 0 {
+                    let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
+                    last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
+                }
+                if number(is_warned)? == 1 {
+                    step.expiring_certificates.push((workspace.clone(), endpoint.clone()));
+                }
+                let oldest_at_ms = number(oldest_at_ms)?;
+                let age_ms = if oldest_at_ms > 0 { now_ms.saturating_sub(oldest_at_ms) } else { 0 };
+                last.oldest_ms = last.oldest_ms.max(age_ms);
+                if may_send {
+                    last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
+                }
+                last.paced_endpoints += number(is_paced)?;
+                let bytes = number(evictable_bytes)?;
+                if bytes > 0 {
+                    let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
+                    last.eviction_candidates.push(EvictionCandidate { bytes, workspace, endpoint });
+                }
+            }
+            if number(rest)? > 0 {
+                break;
+            }
+        }
+        step.oldest_ms = step.oldest_ms.max(last.oldest_ms);
+        step.oldest_enabled_ms = step.oldest_enabled_ms.max(last.oldest_enabled_ms);
+        step.paced_endpoints += last.paced_endpoints;
+        step.eviction_candidates.extend(last.eviction_candidates);
+        step.memory.extend(last.memory);
+        Ok(())
+    }
+}

@@ -1,0 +1,122 @@
+//! The next events of leased lanes.
+//!
+//! A commit that leases its lane again also returns the events from the new head on, unless the worker still has some. So a
+//! busy lane needs one round trip per event, and reads several events at a time.
+
+use std::sync::Arc;
+
+use bytes::Bytes;
+use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::store::Result;
+use recadero_core::store::lease::{Commit, ReadAhead};
+use recadero_core::store::queued_event::QueuedEvent;
+use redis::Value;
+
+use crate::RedisStore;
+use crate::event::StoredEvent;
+use crate::reply::{array, array_of, bytes, corrupt, small_number};
+
+/// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn.
+/// Turns are short while many lanes wait, and unused events are discarded when a turn ends.
+const EVENTS_MIN: usize = 4;
+const EVENTS_MAX: usize = 16;
+const BYTES_MAX: usize = 32 * 1024;
+
+/// How many events a commit reads if it leases its lane again.
+pub(super) fn events_to_read(commit: &Commit) -> u8 {
+    if commit.row.batch.is_some() {
+        // The followers of a batch are read when they are leased.
+        1
+    } else if commit.read_ahead.is_used_up() {
+        events_after(commit.read_ahead.events_read(), commit.body_bytes)
+    } else {
+        0
+    }
+}
+
+/// The size of the next events is estimated from that of the previous one.
+fn events_after(read_before: usize, body_bytes: usize) -> u8 {
+    let likely_needed = (2 * read_before).clamp(EVENTS_MIN, EVENTS_MAX);
+    let affordable = (BYTES_MAX / body_bytes.max(1)).max(1);
+    u8::try_from(likely_needed.min(affordable)).expect("it is at most EVENTS_MAX")
+}
+
+/// A body that lanes share. It is decrypted and decompressed only once.
+enum SharedBody {
+    Stored(Bytes),
+    Published(Bytes),
+}
+
+impl RedisStore {
+    /// Reads what `lua/include/next_events.lua` returns, for each commit. The events of a lane end before the first one that
+    /// cannot be read.
+    pub(super) fn read_next_events(
+        &self,
+        commits: &[&Commit],
+        events: Value,
+        bodies: Value,
+    ) -> Result<Vec<Option<ReadAhead>>> {
+        let stored = |body| Ok(SharedBody::Stored(bytes(body)?.into()));
+        let mut bodies = array(bodies)?.into_iter().map(stored).collect::<Result<Vec<_>>>()?;
+        let mut lanes = vec![None; commits.len()];
+        for lane in array(events)? {
+            let [position, elements] = array_of(lane)?;
+            let index = index_of(position, commits.len())?;
+            let mut elements = array(elements)?.into_iter();
+            let mut events = Vec::new();
+            while let (Some(metadata), Some(body)) = (elements.next(), elements.next())
+                && let Ok((seq, event)) = self.read_event(&commits[index].lane.workspace, metadata, body, &mut bodies)
+            {
+                events.push((seq, Arc::new(event)));
+            }
+            lanes[index] = Some(ReadAhead::new(events));
+        }
+        Ok(lanes)
+    }
+
+    fn read_event(
+        &self,
+        workspace: &WorkspaceId,
+        metadata: Value,
+        body: Value,
+        bodies: &mut [SharedBody],
+    ) -> Result<(u64, QueuedEvent)> {
+        if !matches!(body, Value::Int(_)) {
+            let stored = StoredEvent::decode(&bytes(metadata)?, bytes(body)?)?;
+            return Ok((stored.seq, self.published_event(workspace, stored)?));
+        }
+        let mut stored = StoredEvent::decode(&bytes(metadata)?, Vec::new())?;
+        let seq = stored.seq;
+        let shared = &mut bodies[index_of(body, bodies.len())?];
+        match shared {
+            SharedBody::Published(body) => Ok((seq, QueuedEvent { body: body.clone(), ..stored.event })),
+            SharedBody::Stored(body) => {
+                stored.event.body = body.clone();
+                let event = self.published_event(workspace, stored)?;
+                *shared = SharedBody::Published(event.body.clone());
+                Ok((seq, event))
+            }
+        }
+    }
+}
+
+/// Lua counts from 1.
+fn index_of(position: Value, length: usize) -> Result<usize> {
+    let index = (small_number(position)? as usize).checked_sub(1);
+    index.filter(|index| *index < length).ok_or_else(|| corrupt("the next events of a lane"))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_read_of_a_turn_takes_twice_as_many_events() {
+        assert_eq!([0, 4, 8, 16].map(|read_before| events_after(read_before, 100)), [4, 8, 16, 16]);
+    }
+
+    #[test]
+    fn a_read_is_limited_by_the_size_of_events() {
+        assert_eq!([10_000, 1 << 20].map(|body_bytes| events_after(16, body_bytes)), [3, 1]);
+    }
+}
