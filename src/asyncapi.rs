@@ -13,7 +13,7 @@
 use recadero_core::decide::audit::AuditAction;
 use recadero_core::decide::event::RejectReason;
 use recadero_core::decide::event_types::{Description, EventTypes, relocate_references};
-use recadero_core::decide::ids::{EVENT_ID_PATTERN, WORKSPACE_PATTERN};
+use recadero_core::decide::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
 use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
 use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
@@ -30,6 +30,9 @@ const BINDING: &str = "0.3.0";
 /// W3C Trace Context, version 00.
 const TRACEPARENT_PATTERN: &str = "^00-[0-9a-f]{32}-[0-9a-f]{16}-[0-9a-f]{2}$";
 
+/// The event type of an installation that describes none.
+const EXAMPLE_TYPE: &str = "order.paid";
+
 const DESCRIPTION: &str = "Recadero delivers events to webhooks, in order. Upstream services publish events to \
 RabbitMQ, and Recadero publishes outcomes and rejected messages there.
 
@@ -42,7 +45,10 @@ Exchanges and queues have their default names here.";
 /// The document of an installation with these event types. Those without a description are left out.
 pub fn document(types: &EventTypes) -> Value {
     let (mut messages, mut schemas) = (Map::new(), Map::new());
-    for description in types.descriptions() {
+    // Without any description, one example shows the form that all events have.
+    let example = [Description::bare(EventType::trusted(EXAMPLE_TYPE))];
+    let described = if types.descriptions().is_empty() { &example } else { types.descriptions() };
+    for description in described {
         messages.insert(description.event_type.to_string(), event_message(description));
         schemas.insert(description.event_type.to_string(), event_schema(description));
     }
@@ -54,6 +60,11 @@ pub fn document(types: &EventTypes) -> Value {
     schemas.insert("RejectedHeaders".to_owned(), rejected_headers());
     schemas.insert("Outcome".to_owned(), serde_json::to_value(Outcome::schema()).expect("a schema is JSON"));
     schemas.insert("AuditEntry".to_owned(), serde_json::to_value(AuditMessage::schema()).expect("a schema is JSON"));
+    let mut channels = channels(described);
+    if types.descriptions().is_empty() {
+        channels["events"]["parameters"]["event_type"] =
+            json!({"description": "The event type.", "examples": [EXAMPLE_TYPE]});
+    }
     json!({
         "asyncapi": "3.0.0",
         "info": {
@@ -70,19 +81,19 @@ pub fn document(types: &EventTypes) -> Value {
             "protocolVersion": "0.9.1",
             "description": "RabbitMQ (`RECADERO_AMQP_URL`)",
         }},
-        "channels": channels(types),
+        "channels": channels,
         "operations": operations(),
         "components": {"messages": messages, "schemas": schemas},
     })
 }
 
-fn channels(types: &EventTypes) -> Value {
+fn channels(described: &[Description]) -> Value {
     let topic = |name: &str| {
         let exchange = exchange(name, "topic");
         json!({"amqp": {"is": "routingKey", "exchange": exchange, "bindingVersion": BINDING}})
     };
     let queue = json!({"name": REJECTED, "durable": true, "exclusive": false, "autoDelete": false, "vhost": "/"});
-    let event_types: Vec<_> = types.descriptions().iter().map(|it| it.event_type.as_str()).collect();
+    let event_types: Vec<_> = described.iter().map(|it| it.event_type.as_str()).collect();
     let kinds = NoticeKind::ALL.map(NoticeKind::as_str);
     let audited = AuditAction::ALL.iter().copied().map(routing_key);
     let outcomes = kinds.iter().filter(|kind| **kind != NoticeKind::Audit.as_str());

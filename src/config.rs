@@ -13,6 +13,7 @@ mod event_types_file;
 mod options;
 mod otel;
 mod parse;
+mod preset;
 mod raw_options;
 mod renewals;
 mod servers;
@@ -25,16 +26,17 @@ use std::time::Duration;
 
 pub(crate) use archive::{StoredDataOptions, open_archive};
 pub use event_rules::{EventRuleOptions, EventRules};
+use event_types_file::EventTypesFile;
 use humantime::format_duration;
 use ipnet::IpNet;
 pub(crate) use parse::parse_duration;
 pub use raw_options::{ConfigError, RawOptions};
 use recadero_amqp::AmqpUrl;
 use recadero_amqp::topology::Topology;
-use recadero_api::ConsoleOptions;
+use recadero_api::{ConsoleOptions, Vocabulary};
 use recadero_archive::Location;
-use recadero_core::decide::event_types::{Description, EventTypes};
-use recadero_core::decide::policy::{Limits, Plans, Policy, Quota};
+use recadero_core::decide::event_types::{Description, EventTypes, UnknownEventTypes};
+use recadero_core::decide::policy::{Limits, MenuPath, Plans, Policy, Quota};
 use recadero_core::decide::sources::Sources;
 use recadero_core::roles::Roles;
 use recadero_core::sensitive::Sensitive;
@@ -171,6 +173,13 @@ impl ServeOptions {
         let roles = Roles::select(|role| options.process.roles.iter().any(|name| name == role.as_str()));
         let client_name = client_name(&roles.name());
         let amqp = servers::amqp(options.rabbitmq, &client_name)?;
+        let is_general = options.console.console_wording == Vocabulary::General;
+        let menu_path = match options.console.console_menu_path {
+            Some(path) => MenuPath::Named(path),
+            None if is_general => MenuPath::Unknown,
+            None => MenuPath::Integrations,
+        };
+        let shows_plans = !is_general || !plans(&options.rules).are_all_entitled();
         let settings = Settings {
             roles,
             sources: sources_file::read(options.intake.sources.sources_file.as_deref(), &amqp.topology)?,
@@ -187,7 +196,11 @@ impl ServeOptions {
             event_bytes_max: options.rules.max_event_bytes as usize,
             inflight_max: options.limits.max_inflight,
             slow_max: options.limits.max_slow,
-            policy: Policy { archive: options.archive.policy(), ..policy(options.rules, options.limits)? },
+            policy: Policy {
+                archive: options.archive.policy(),
+                menu_path: menu_path.clone(),
+                ..policy(options.rules, options.limits)?
+            },
             archive: options.archive.archive_url,
             egress: Egress {
                 guard: Guard {
@@ -214,6 +227,10 @@ impl ServeOptions {
                 spanish: options.console.console_spanish,
                 back_url: options.console.console_back_url,
                 sign_in_url: options.console.console_sign_in_url,
+                vocabulary: options.console.console_wording,
+                shows_plans,
+                menu_path,
+                egress_addresses: options.deliveries.egress_addresses,
             },
             shutdown_grace: options.process.shutdown_grace,
             log: Log { filter: options.process.log, format: options.process.log_format },
@@ -309,20 +326,38 @@ pub type CatalogueOptions = RawOptions<options::Catalogue>;
 impl CatalogueOptions {
     /// Validates the options.
     pub fn check(&self) -> Result<EventTypes, ConfigError> {
-        Ok(self.parse()?.event_types_file.unwrap_or_default().with_extra([]))
+        let types = catalogue(&self.parse()?).with_extra([]);
+        // An installation without any type only starts if it accepts unknown ones, or has types without a description.
+        Ok(if types.descriptions().is_empty() { types.with_unknown(UnknownEventTypes::Accept) } else { types })
     }
 }
 
+fn catalogue(options: &options::Catalogue) -> EventTypesFile {
+    let mut file = options.event_types_file.clone().unwrap_or_default();
+    file.built_in.get_or_insert(options.built_in_event_types);
+    file
+}
+
+fn plans(rules: &options::Rules) -> Plans {
+    Plans { entitled: rules.entitled_plans.clone(), default: rules.default_plan.clone() }
+}
+
 fn event_types(rules: &options::Rules) -> Result<EventTypes, ConfigError> {
-    let file = rules.catalogue.event_types_file.clone().unwrap_or_default();
-    let entitled = Plans { entitled: rules.entitled_plans.clone(), default: rules.default_plan.clone() };
+    let file = catalogue(&rules.catalogue);
+    let entitled = plans(rules);
     for Description { event_type, plans, .. } in &file.descriptions {
         if let Some(plan) = plans.iter().find(|plan| !entitled.includes_webhooks(Some(plan))) {
             let problem = format!("{event_type}: the plan {plan} does not include webhooks (RECADERO_ENTITLED_PLANS)");
             return Err(ConfigError::new("event-types-file", problem));
         }
     }
-    Ok(file.with_extra(rules.extra_event_types.clone()).with_unknown(rules.unknown_event_types))
+    let types = file.with_extra(rules.extra_event_types.clone()).with_unknown(rules.unknown_event_types);
+    if types.iter().next().is_none() && !types.accepts_unknown() {
+        let problem = "no event would be accepted, because the standard types are off and there are no others; name \
+                       yours in --event-types-file or --extra-event-types, or set this to accept";
+        return Err(ConfigError::new("unknown-event-types", problem));
+    }
+    Ok(types.with_unknown_in_all(rules.all_includes_unknown))
 }
 
 fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, ConfigError> {
@@ -330,7 +365,11 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         let problem = format!("the list has {} delays; the maximum is {RETRY_DELAYS_MAX}", rules.retry_delays.len());
         return Err(ConfigError::new("retry-delays", problem));
     }
+    if rules.recovery.len() > 1 && rules.recovery.contains(&None) {
+        return Err(ConfigError::new("recovery", "has both waits and off; remove one or the other"));
+    }
     Ok(Policy {
+        plans: plans(&rules),
         timeout: rules.timeout,
         timeout_max: rules.timeout_max,
         retry_delays: rules.retry_delays,
@@ -340,16 +379,17 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         gone: rules.gone,
         on_exhausted: rules.on_exhausted,
         quota: Quota { limit: rules.quota_limit, window: rules.quota_window, scope: rules.quota_scope },
-        recovery: rules.recovery,
+        recovery: rules.recovery.into_iter().flatten().collect(),
+        recover_by_default: rules.recover_by_default,
         gentle_enable: rules.gentle_enable,
         verify_urls: rules.verify_urls,
         signature: rules.signature,
-        plans: Plans { entitled: rules.entitled_plans, default: rules.default_plan },
         memory_max: limits.redis_max_memory,
         evict_behind: limits.evict_behind,
         id_conflicts: rules.id_conflicts,
         user_agent: rules.user_agent,
         archive: None,
+        menu_path: MenuPath::default(),
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

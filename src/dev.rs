@@ -62,6 +62,12 @@ const EVENT_BYTES_MAX: usize = 256 << 10;
 /// The number of partitions of the in-memory store.
 const PARTITIONS: u16 = 16;
 
+const EXAMPLES: &str = "\
+Examples:
+  recadero dev                              Run the demo; its console is at http://127.0.0.1:8080/console
+  recadero dev --fast                       See retries, drops and a disabled endpoint within a minute
+  recadero dev --http-addr 127.0.0.1:8090   Use another port";
+
 /// Run a demo of the whole service, without other servers
 ///
 /// Keeps everything in memory. Sample events go to five receivers, which work until you make one fail or hang. The
@@ -69,6 +75,7 @@ const PARTITIONS: u16 = 16;
 ///
 /// The demo listens on loopback only, and its data is lost when it ends.
 #[derive(clap::Args, Clone, Debug)]
+#[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Loopback address of the API and the console
     #[arg(long, default_value = "127.0.0.1:8080", value_parser = crate::input::flags::address)]

@@ -99,6 +99,9 @@ roles:
 # Options of `recadero serve`, named like its flags. Empty values are treated as unset, and lists can be written as YAML
 # lists. See docs/reference/configuration.md.
 config:
+  # `general` changes the defaults for a platform with its own event types and no plans. Values that you set win.
+  # @schema {enum: ["", general]}
+  preset: ""
   # URL of RabbitMQ, or comma-separated URLs of its nodes, without user and password. With them, use `secrets`.
   amqp-url: ""
   # Additional root certificates for RabbitMQ. Path in the container: mount it with extraVolumes.
@@ -155,25 +158,31 @@ config:
   # Longest wait that a receiver can ask for with Retry-After.
   retry-after-max: 15m
   # Response statuses that count as delivered, unless an endpoint says otherwise: 200, 2xx, or a list such as "200,204".
-  # @schema {type: [string, integer], pattern: "^(?<one_of_200_and_2xx_or_a_list>200|2xx|[2-5][0-9]{2}(, ?[2-5][0-9]{2})+)$", minimum: 200, maximum: 200}
-  success: "200"
+  # Empty: 200, or 2xx with the preset.
+  # @schema {type: [string, integer], pattern: "^(?<one_of_200_and_2xx_or_a_list>200|2xx|[2-5][0-9]{2}(, ?[2-5][0-9]{2})+)?$", minimum: 200, maximum: 200}
+  success: ""
   # Let each endpoint choose the statuses that count as delivered.
   endpoint-success: true
   # What the status 410 (Gone) does: disable the endpoint at once, or fail the attempt like other statuses.
   gone: disable
   # What follows an event's last attempt, unless its endpoint says otherwise: drop the event, or hold it and disable the endpoint.
-  on-exhausted: drop
+  # Empty: drop, or hold with the preset.
+  on-exhausted: ""
   # Failed attempts allowed within the quota window. The next one disables the endpoint.
   # @schema {minimum: 0}
   quota-limit: 30
   # Length of the quota window.
   # @schema {$ref: "#/definitions/duration"}
   quota-window: 30m
-  # Count failed attempts per workspace or per endpoint.
-  # @schema {enum: [workspace, endpoint]}
-  quota-scope: workspace
-  # Waits before disabled endpoints are tried again, such as 5m,15m,60m,6h. Empty: only people enable endpoints.
+  # Count failed attempts per workspace or per endpoint. Empty: workspace, or endpoint with the preset.
+  # @schema {enum: ["", workspace, endpoint]}
+  quota-scope: ""
+  # Waits before disabled endpoints are tried again, such as 5m,15m,60m,6h, or "off" in quotes. Empty: off, or
+  # 1m,5m,15m with the preset.
   recovery: ""
+  # Turn `recover` on for new endpoints. Empty: false, or true with the preset.
+  # @schema {enum: ["", "true", "false", true, false]}
+  recover-by-default: ""
   # Send waiting events slowly at first after an endpoint was enabled.
   gentle-enable: true
   # Require the receiver at a new URL to answer a challenge before it gets events.
@@ -183,17 +192,23 @@ config:
   signature: ""
   # Header User-Agent of requests to endpoints. Empty means Recadero's name and version.
   user-agent: ""
-  # Plans that include webhooks, or "*" for a platform without plans.
+  # Plans that include webhooks, or "*" for a platform without plans. Empty: advanced,enterprise, or "*" with the preset.
   # @schema {$ref: "#/definitions/names"}
-  entitled-plans: advanced,enterprise
+  entitled-plans: ""
   # Plan of a workspace that was never set up.
   default-plan: none
   # Event types to accept in addition to the built-in ones.
   # @schema {$ref: "#/definitions/names"}
   extra-event-types: ""
-  # What becomes of events of other types: reject, accept or ignore.
+  # What becomes of events of other types: reject, accept or ignore. Empty: reject, or accept with the preset.
   # @schema {enum: ["", reject, accept, ignore]}
-  unknown-event-types: reject
+  unknown-event-types: ""
+  # Send accepted events of other types to endpoints that subscribe to "*". Empty: false, or true with the preset.
+  # @schema {enum: ["", "true", "false", true, false]}
+  all-includes-unknown: ""
+  # Offer the nine built-in event types. Empty: true, or false with the preset.
+  # @schema {enum: ["", "true", "false", true, false]}
+  built-in-event-types: ""
   # File that describes event types. Path in the container: mount it with extraVolumes, or use `eventTypes`.
   event-types-file: ""
   # CIDRs of proxies whose X-Forwarded-For and X-Forwarded-Proto are trusted: your ingress controller's pods, such as
@@ -215,6 +230,11 @@ config:
   # Spanish of the console: es-ES (the button "Añadir webhook") or es-419 ("Agregar webhook").
   # @schema {enum: [es-ES, es-419]}
   console-spanish: es-ES
+  # Words of the console and of e-mails: messaging or general. Empty: messaging, or general with the preset.
+  # @schema {enum: ["", messaging, general]}
+  console-wording: ""
+  # Where users find webhooks in the platform, such as "Developers → Webhooks". E-mails and the sign-in page name it.
+  console-menu-path: ""
   # URL of the platform's page that the console links back to.
   console-back-url: ""
   # URL of the platform's page that signs its users in to the console. Links in e-mails lead there.
@@ -295,6 +315,9 @@ config:
   name-servers: ""
   # URL of an HTTP CONNECT proxy for deliveries, without user and password.
   egress-proxy: ""
+  # IP addresses or CIDRs that receivers see deliveries come from. The console only shows them.
+  # @schema {$ref: "#/definitions/names"}
+  egress-addresses: ""
   # Additional root certificates for deliveries. Path in the container: mount it with extraVolumes.
   ca-file: ""
   # URL of the SMTP server without user and password, smtp:// or smtps://. With them, use `secrets`.

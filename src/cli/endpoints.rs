@@ -94,10 +94,11 @@ struct Export {
 #[derive(clap::Args, Clone)]
 struct Api {
     /// URL of the API
-    #[arg(long, env = "RECADERO_API_URL", default_value = "http://127.0.0.1:8080", value_parser = flags::url)]
+    #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
+    #[arg(default_value = "http://127.0.0.1:8080", value_parser = flags::url)]
     api_url: Url,
     /// Admin token
-    #[arg(long, env = "RECADERO_API_TOKEN", hide_env_values = true)]
+    #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true)]
     api_token: String,
 }
 
@@ -208,8 +209,8 @@ fn details(created: &Value) -> String {
 fn json_line(step: &PlannedStep, created: Option<&Value>, dry_run: bool) -> Value {
     let of_new = |name: &str| created.map(|created| created[name].clone());
     let mut line = match step {
-        PlannedStep::Set { workspace, changes, .. } => {
-            json!({"action": "set_workspace", "workspace": workspace, "changes": changes})
+        PlannedStep::Set { workspace, changes, is_new, .. } => {
+            json!({"action": "set_workspace", "workspace": workspace, "changes": changes, "created": is_new})
         }
         PlannedStep::Delete { workspace, id, url } => {
             json!({"action": "delete_endpoint", "workspace": workspace, "endpoint": id, "url": url})

@@ -34,14 +34,15 @@ Examples:
   recadero publish --workspace acme                            Publish each sample event once
   recadero publish --type message.sent --count 500 --rate 50   Publish 50 events per second for 10 seconds
   recadero publish --file events.ndjson                        Publish your own events
-  recadero publish --api http://127.0.0.1:8080 --token TOKEN   Publish over HTTP, for example to `recadero dev`
+  recadero publish --api-url http://127.0.0.1:8080 --api-token TOKEN
+                                                               Publish over HTTP, for example to `recadero dev`
   recadero publish --check --file events.ndjson                Find values that receivers may write differently
   recadero publish --check --file messages.json --sources-file sources.yaml
                                                                Show what messages of sources would become";
 
 /// Publish sample events or your own events
 ///
-/// Publishes to RabbitMQ, or over HTTP with --api. Waits until each event is confirmed, and prints progress and the rate
+/// Publishes to RabbitMQ, or over HTTP with --api-url. Waits until each event is confirmed, and prints progress and the rate
 /// on stderr.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = EXAMPLES)]
@@ -72,10 +73,13 @@ pub struct Options {
     #[arg(long, help_heading = EVENTS)]
     check: bool,
     /// URL of the API, to publish over HTTP instead of to RabbitMQ
-    #[arg(long, value_name = "URL", requires = "token", value_parser = flags::url, help_heading = HTTP)]
+    // It has no variable: one that is set for `recadero endpoints` must not change where events go.
+    #[arg(long = "api-url", visible_alias = "api", value_name = "URL")]
+    #[arg(requires = "token", value_parser = flags::url, help_heading = HTTP)]
     api: Option<Url>,
     /// Token for the API: an admin token, or one of the workspace that is not read-only
-    #[arg(long, value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true, help_heading = HTTP)]
+    #[arg(long = "api-token", visible_alias = "token", value_name = "TOKEN")]
+    #[arg(env = "RECADERO_API_TOKEN", hide_env_values = true, help_heading = HTTP)]
     token: Option<String>,
     #[command(flatten)]
     amqp: AmqpOptions,

@@ -3,6 +3,7 @@
 mod api_threads;
 pub(super) mod startup;
 
+use std::io::IsTerminal;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -63,14 +64,41 @@ const TRACES_GRACE: Duration = Duration::from_secs(2);
 ///
 /// SIGTERM or Ctrl-C stops the service after the attempts in progress are finished; a second signal ends it at once.
 #[derive(clap::Args, Clone)]
+#[command(mut_args = hide_unless_first, after_help = MORE, after_long_help = "")]
 pub struct Options {
     #[command(flatten)]
     serve: ServeOptions,
 }
 
+/// The options of a first start. `-h` shows only these.
+const FIRST_OPTIONS: [&str; 12] = [
+    "amqp-url",
+    "redis-url",
+    "http-addr",
+    "admin-tokens",
+    "token-keys",
+    "public-url",
+    "preset",
+    "event-types-file",
+    "allow-http",
+    "allow-nets",
+    "smtp-url",
+    "mail-from",
+];
+
+const MORE: &str = "These are the options of a first start. `recadero serve --help` has all of them.";
+
+fn hide_unless_first(option: clap::Arg) -> clap::Arg {
+    let is_first = option.get_long().is_some_and(|flag| FIRST_OPTIONS.contains(&flag));
+    option.hide_short_help(!is_first)
+}
+
 /// Runs the service until a signal stops it.
 pub fn run(options: Options) -> anyhow::Result<()> {
     let mut settings = options.serve.check()?;
+    if !options.serve.is_set("log-format") && std::io::stderr().is_terminal() {
+        settings.log.format = log::LogFormat::Text;
+    }
     log::init(&settings.log)?;
     options.serve.renew(&mut settings);
     let descriptor_limit = startup::apply_descriptor_limit(&mut settings);

@@ -20,6 +20,9 @@ use crate::input;
 /// The minimum length of an admin token or token key (contract, section 1).
 pub const SECRET_CHARS_MIN: usize = 32;
 
+/// The maximum length of the way through the menus of a platform.
+const MENU_PATH_CHARS_MAX: usize = 200;
+
 /// The maximum size of a file with certificates or a key. All public root certificates take a quarter of it.
 const PEM_BYTES_MAX: u64 = 1 << 20;
 
@@ -90,6 +93,21 @@ pub fn port_or_all(text: &str) -> Result<Option<u16>, String> {
         _ if text.eq_ignore_ascii_case("all") => Ok(None),
         _ => Err(invalid(text, "all, or a port from 1 to 65535")),
     }
+}
+
+/// Parses an IP address or a network in CIDR notation, and spells it in the usual way.
+pub fn address_or_network(text: &str) -> Result<String, String> {
+    let address = text.parse::<std::net::IpAddr>().map(|address| address.to_string());
+    let network = || text.parse::<IpNet>().map(|network| network.to_string());
+    address.or_else(|_| network()).map_err(|_| invalid(text, "an address such as 203.0.113.7, or 203.0.113.0/28"))
+}
+
+/// Checks the way through the menus of a platform.
+pub fn menu_path(text: &str) -> Result<String, String> {
+    let is_valid = text.chars().count() <= MENU_PATH_CHARS_MAX && !text.contains(char::is_control);
+    is_valid
+        .then(|| text.to_owned())
+        .ok_or_else(|| format!("must be one line of up to {MENU_PATH_CHARS_MAX} characters"))
 }
 
 /// Parses the address of a name server, with or without a port.

@@ -7,7 +7,14 @@ use super::options::Rules;
 use super::raw_options::{ConfigError, RawOptions, arguments};
 
 /// The rules that such a command has flags for. It reads the others only from the environment.
-const FLAGS: [&str; 4] = ["extra-event-types", "event-types-file", "unknown-event-types", "max-event-bytes"];
+const FLAGS: [&str; 6] = [
+    "preset",
+    "built-in-event-types",
+    "extra-event-types",
+    "event-types-file",
+    "unknown-event-types",
+    "max-event-bytes",
+];
 
 /// What a valid event is.
 #[derive(Clone, Debug)]

@@ -37,15 +37,16 @@ const SAMPLE_ID: &str = "sample";
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
 pub struct EventTypesFile {
     pub descriptions: Vec<Description>,
-    pub replaces_built_in: bool,
+    /// Whether the built-in types exist besides, if the file says so.
+    pub built_in: Option<bool>,
 }
 
 impl EventTypesFile {
     /// The catalogue of an installation with this file, and with these further types.
     pub fn with_extra(self, extra: impl IntoIterator<Item = EventType>) -> EventTypes {
-        match self.replaces_built_in {
-            true => EventTypes::without_built_in(extra, self.descriptions),
-            false => EventTypes::with_descriptions(extra, self.descriptions),
+        match self.built_in {
+            Some(false) => EventTypes::without_built_in(extra, self.descriptions),
+            _ => EventTypes::with_descriptions(extra, self.descriptions),
         }
     }
 }
@@ -53,7 +54,7 @@ impl EventTypesFile {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Catalogue {
-    /// Whether the built-in types exist even if the file does not list them. By default they do.
+    /// Whether the built-in types exist even if the file does not list them. Without it, an option decides.
     built_in: Option<bool>,
     event_types: Vec<Entry>,
 }
@@ -118,8 +119,7 @@ fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
     if count > ENTRIES_MAX {
         return Err(format!("the file has {count} event types; the maximum is {ENTRIES_MAX}"));
     }
-    let replaces_built_in = catalogue.built_in == Some(false);
-    if replaces_built_in && count == 0 {
+    if catalogue.built_in == Some(false) && count == 0 {
         return Err("event_types is empty and built_in is false; list at least one event type".to_owned());
     }
     let mut names = BTreeSet::new();
@@ -131,7 +131,7 @@ fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
         describe(event_type.clone(), entry).map_err(|problem| format!("{event_type}: {problem}"))
     };
     let descriptions = catalogue.event_types.into_iter().map(check_entry).collect::<Result<_, _>>()?;
-    Ok(EventTypesFile { descriptions, replaces_built_in })
+    Ok(EventTypesFile { descriptions, built_in: catalogue.built_in })
 }
 
 /// Validates an entry. What it leaves out stays as it is for a built-in type.

@@ -11,7 +11,7 @@ use std::time::Duration;
 use clap::{ArgAction, Args};
 use ipnet::IpNet;
 use recadero_amqp::AmqpUrl;
-use recadero_api::{AccentColor, Spanish, Theme};
+use recadero_api::{AccentColor, Spanish, Theme, Vocabulary};
 use recadero_core::decide::attempt::SuccessRule;
 use recadero_core::decide::custom_signature::CustomSignature;
 use recadero_core::decide::event_types::UnknownEventTypes;
@@ -26,8 +26,8 @@ use url::Url;
 
 use super::archive::ArchiveOptions;
 use super::event_types_file::EventTypesFile;
-use super::parse::{choice, count, duration, size};
-use super::{check, event_types_file, signature};
+use super::parse::{choice, count, duration, duration_or_off, size};
+use super::{check, event_types_file, preset, signature};
 
 const MS: Duration = Duration::from_millis(1);
 const HOUR: Duration = Duration::from_secs(60 * 60);
@@ -81,7 +81,7 @@ pub struct Process {
     /// Log level (off, error, warn, info, debug, trace), or levels of modules such as info,recadero=debug
     #[arg(long, env = "RECADERO_LOG", value_name = "FILTER", default_value = "info", value_parser = check::log_filter)]
     pub log: String,
-    /// Log format
+    /// Log format; if it is unset and stderr is a terminal, text
     #[arg(long, env = "RECADERO_LOG_FORMAT", value_name = "FORMAT")]
     #[arg(default_value = "json", value_parser = choice(&[("json", LogFormat::Json), ("text", LogFormat::Text)]))]
     pub log_format: LogFormat,
@@ -269,6 +269,13 @@ pub struct Console {
     #[arg(long, env = "RECADERO_CONSOLE_SPANISH", value_name = "LOCALE", default_value = "es-ES")]
     #[arg(value_parser = choice(&[("es-ES", Spanish::Spain), ("es-419", Spanish::LatinAmerica)]))]
     pub console_spanish: Spanish,
+    /// Words of the console and of e-mails: messaging (contacts, conversations and plans) or general
+    #[arg(long, env = "RECADERO_CONSOLE_WORDING", value_name = "WORDING", default_value = "messaging")]
+    #[arg(value_parser = choice(&[("messaging", Vocabulary::Messaging), ("general", Vocabulary::General)]))]
+    pub console_wording: Vocabulary,
+    /// Where users find webhooks in the platform, for e-mails and the sign-in page, such as "Developers → Webhooks"
+    #[arg(long, env = "RECADERO_CONSOLE_MENU_PATH", value_name = "TEXT", value_parser = check::menu_path)]
+    pub console_menu_path: Option<String>,
     /// Page of the platform that the console links back to
     #[arg(long, env = "RECADERO_CONSOLE_BACK_URL", value_name = "URL", value_parser = check::web_url)]
     pub console_back_url: Option<Url>,
@@ -326,10 +333,14 @@ pub struct Rules {
     #[arg(value_parser = choice(&[("workspace", QuotaScope::Workspace), ("endpoint", QuotaScope::Endpoint)]))]
     pub quota_scope: QuotaScope,
     /// Waits before an endpoint that the quota has disabled is tried again, such as 5m,15m,60m,6h; the last one repeats
-    /// for 72 hours. Only endpoints with `recover` are tried. Without it, people enable endpoints
+    /// for 72 hours. Only endpoints with `recover` are tried. Without it, or with off, people enable endpoints
     #[arg(long, env = "RECADERO_RECOVERY", value_name = "LIST")]
-    #[arg(value_delimiter = ',', value_parser = duration(MS..=3 * DAY))]
-    pub recovery: Vec<Duration>,
+    #[arg(value_delimiter = ',', value_parser = duration_or_off(MS..=3 * DAY))]
+    pub recovery: Vec<Option<Duration>>,
+    /// Turn `recover` on for a new endpoint, unless its creator says otherwise
+    #[arg(long, env = "RECADERO_RECOVER_BY_DEFAULT", value_name = "BOOL")]
+    #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub recover_by_default: bool,
     /// Send the waiting events slowly at first after an endpoint was enabled
     #[arg(long, env = "RECADERO_GENTLE_ENABLE", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
@@ -362,6 +373,10 @@ pub struct Rules {
         ("reject", UnknownEventTypes::Reject), ("accept", UnknownEventTypes::Accept), ("ignore", UnknownEventTypes::Ignore),
     ]))]
     pub unknown_event_types: UnknownEventTypes,
+    /// Send accepted events of other types to endpoints that subscribe to *
+    #[arg(long, env = "RECADERO_ALL_INCLUDES_UNKNOWN", value_name = "BOOL")]
+    #[arg(default_value = "false", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub all_includes_unknown: bool,
     #[command(flatten)]
     pub catalogue: Catalogue,
     /// Maximum size of an event; larger events are rejected
@@ -381,6 +396,14 @@ pub struct Rules {
 /// The event catalogue, which the commands that print documents need, too.
 #[derive(Args, Clone)]
 pub struct Catalogue {
+    /// Other defaults for several options. general: any 2xx delivers, there are no plans, any event type is accepted,
+    /// failed events are held, and endpoints recover by themselves
+    #[arg(long, env = "RECADERO_PRESET", value_name = "PRESET", value_parser = [preset::GENERAL])]
+    pub preset: Option<String>,
+    /// Offer the nine standard event types, unless the file of event types says otherwise
+    #[arg(long, env = "RECADERO_BUILT_IN_EVENT_TYPES", value_name = "BOOL")]
+    #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
+    pub built_in_event_types: bool,
     /// File that describes event types, in YAML or JSON: names, samples, schemas, plans. It adds types and can change or
     /// replace the standard ones
     #[arg(long, env = "RECADERO_EVENT_TYPES_FILE", value_name = "FILE", value_parser = event_types_file::read)]
@@ -478,6 +501,10 @@ pub struct Deliveries {
     #[arg(long, env = "RECADERO_EGRESS_PROXY", hide_env_values = true, value_name = "URL")]
     #[arg(value_parser = EgressProxy::parse)]
     pub egress_proxy: Option<EgressProxy>,
+    /// IP addresses or CIDRs that receivers see deliveries come from; the console only shows them
+    #[arg(long, env = "RECADERO_EGRESS_ADDRESSES", value_name = "LIST")]
+    #[arg(value_delimiter = ',', value_parser = check::address_or_network)]
+    pub egress_addresses: Vec<String>,
 }
 
 /// E-mail notices.

@@ -23,16 +23,23 @@ pub fn count<T: Quantity>(range: RangeInclusive<T>) -> impl TypedValueParser<Val
 
 /// Parses a duration such as `250ms`, `5s` or `1h 30m`.
 pub fn duration(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value = Duration> {
-    move |text: &str| {
-        let [start, end] = [*range.start(), *range.end()].map(humantime::format_duration);
-        let advice = match parse_duration(text) {
-            Some(_) if text.contains('M') => "; M means months, and m minutes".to_owned(),
-            None if text.parse::<f64>().is_ok_and(f64::is_finite) => format!("; add a unit, as in {text}s"),
-            _ => String::new(),
-        };
-        let duration = parse_duration(text).filter(|duration| range.contains(duration));
-        duration.ok_or_else(|| invalid(text, format!("a duration from {start} to {end}{advice}")))
-    }
+    move |text: &str| duration_in(&range, text)
+}
+
+fn duration_in(range: &RangeInclusive<Duration>, text: &str) -> Result<Duration, String> {
+    let [start, end] = [*range.start(), *range.end()].map(humantime::format_duration);
+    let advice = match parse_duration(text) {
+        Some(_) if text.contains('M') => "; M means months, and m minutes".to_owned(),
+        None if text.parse::<f64>().is_ok_and(f64::is_finite) => format!("; add a unit, as in {text}s"),
+        _ => String::new(),
+    };
+    let duration = parse_duration(text).filter(|duration| range.contains(duration));
+    duration.ok_or_else(|| invalid(text, format!("a duration from {start} to {end}{advice}")))
+}
+
+/// Parses a duration in a range, or `off`.
+pub fn duration_or_off(range: RangeInclusive<Duration>) -> impl TypedValueParser<Value = Option<Duration>> {
+    move |text: &str| (!text.eq_ignore_ascii_case("off")).then(|| duration_in(&range, text)).transpose()
 }
 
 /// Parses any duration. Only the unit `M`, months, depends on its letter case.

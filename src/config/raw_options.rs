@@ -19,7 +19,7 @@ use clap::{Arg, ArgAction, ArgMatches, Args, Command, FromArgMatches};
 
 use super::options::Serve;
 use super::parse::invalid;
-use super::spelling;
+use super::{preset, spelling};
 use crate::input;
 
 /// The maximum size of a file that contains a value.
@@ -142,11 +142,15 @@ impl<T: Args> RawOptions<T> {
 
     /// Parses the values into their types.
     pub(super) fn parse(&self) -> Result<T, ConfigError> {
-        let mut flags = Vec::new();
-        for argument in derived::<T>() {
-            let text = self.text(&argument).and_then(|text| spelling::normal(&argument, &text));
-            let text = text.map_err(|problem| ConfigError::new(flag(&argument), problem))?;
-            flags.extend(text.map(|text| format!("--{}={text}", flag(&argument))));
+        let (arguments, mut flags) = (derived::<T>(), Vec::new());
+        let normal = |argument: &Arg| {
+            let text = self.text(argument).and_then(|text| spelling::normal(argument, &text));
+            text.map_err(|problem| ConfigError::new(flag(argument), problem))
+        };
+        let preset = arguments.iter().find(|argument| flag(argument) == "preset").map(normal).transpose()?.flatten();
+        for argument in &arguments {
+            let text = normal(argument)?.or_else(|| preset::default_of(preset.as_deref(), flag(argument)));
+            flags.extend(text.map(|text| format!("--{}={text}", flag(argument))));
         }
         let command = T::augment_args(Command::new("options").no_binary_name(true));
         let matches = command.mut_args(|argument| argument.env(Resettable::Reset)).try_get_matches_from(flags)?;

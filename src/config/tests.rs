@@ -7,6 +7,7 @@ use clap::{Args, FromArgMatches};
 use self::values::VALUES;
 use super::*;
 
+mod preset;
 mod spelling;
 mod values;
 

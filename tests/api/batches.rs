@@ -178,7 +178,7 @@ async fn a_split_is_not_shown_as_a_failed_attempt(kind: StoreKind) {
     send_batch(&service, &endpoint, 413).await;
     let page = browser.get(&event).await.text;
     assert_shows(&page, &["Batch split, no attempt used", "Continues in a smaller batch", "batch of 2 events"]);
-    for untrue in ["1 of 4", "On hold", "/e1/retry", "curl --globoff"] {
+    for untrue in ["1 of 4", "class=\"cause\">Waiting<", "/e1/retry", "curl --globoff"] {
         assert!(!page.contains(untrue), "{untrue}: {page}");
     }
     assert_shows(&browser.get(&path).await.text, &["story card retrying", "Continues in a smaller batch"]);

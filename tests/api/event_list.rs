@@ -178,7 +178,7 @@ async fn an_event_that_is_held_after_its_last_attempt_is_not_called_dropped_and_
     service.attempt(&endpoint, FAILED, AfterFailure::Hold).await;
     assert_eq!(service.get(&endpoint).await.body["disabled"]["reason"], "exhausted");
     let (path, mut browser) = (endpoint.replace("/v1", "/console"), Browser::of(&service, "acme", false).await);
-    assert_eq!(in_rows(&browser.get(&format!("{path}/attempts")).await.text, "class=\"cause\">", "<"), ["On hold"]);
+    assert_eq!(in_rows(&browser.get(&format!("{path}/attempts")).await.text, "class=\"cause\">", "<"), ["Waiting"]);
     let (event, skip) = (format!("{path}/events/held"), format!("{path}/events/held/skip"));
     let page = browser.get(&event).await;
     assert!(

@@ -42,6 +42,7 @@ mod erasure;
 mod event_list;
 mod event_types;
 mod foreign_names;
+mod general_wording;
 mod handover;
 mod http_server;
 mod imports;

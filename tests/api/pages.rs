@@ -408,7 +408,7 @@ async fn attempts_are_grouped_by_event(kind: StoreKind) {
     let all: Vec<_> = ids(&page).into_iter().chain(ids(&older)).collect();
     let expected: Vec<_> = (0..30).rev().map(|number| format!("e{number:02}")).collect();
     assert_eq!(all, expected);
-    assert!(older.contains("<summary>1 earlier</summary>") && !page.contains("<summary>1 earlier"), "{older}");
+    assert!(older.contains("<summary>1 earlier attempt</summary>") && !page.contains("<summary>1 earlier"), "{older}");
 
     let failed = browser.get(&format!("{log}?outcome=failed")).await.text;
     assert_eq!(ids(&failed), ["e03"]);

@@ -126,6 +126,7 @@ pub struct InProcessService {
     pub broker: LocalBroker,
     pub receivers: Arc<ScriptedReceivers>,
     pub policy: Policy,
+    event_types: Arc<EventTypes>,
     stops: Vec<CancellationToken>,
     pub clock: Clock,
 }
@@ -133,6 +134,14 @@ pub struct InProcessService {
 impl InProcessService {
     /// Starts a service with one process. `script` returns the response to each request.
     pub fn new(policy: Policy, script: impl Fn(&ReceivedRequest) -> Reply + Send + Sync + 'static) -> Self {
+        Self::with_types(policy, EventTypes::new([]), script)
+    }
+
+    pub fn with_types(
+        policy: Policy,
+        event_types: EventTypes,
+        script: impl Fn(&ReceivedRequest) -> Reply + Send + Sync + 'static,
+    ) -> Self {
         let receivers = Arc::new(ScriptedReceivers {
             started: Instant::now(),
             timeout: policy.timeout,
@@ -142,7 +151,8 @@ impl InProcessService {
         let clock = VirtualTime::clock();
         let store = MemoryStore::new(policy.clone(), PARTITIONS, clock.clone());
         let broker = LocalBroker::new("recadero.events");
-        let mut service = Self { store, broker, receivers, policy, stops: Vec::new(), clock };
+        let mut service =
+            Self { store, broker, receivers, policy, event_types: event_types.into(), stops: Vec::new(), clock };
         service.start_process("one");
         service
     }
@@ -167,7 +177,7 @@ impl InProcessService {
             name: name.to_owned(),
             partitions: PARTITIONS,
             policy: Arc::new(self.policy.clone()),
-            event_types: Arc::new(EventTypes::new([])),
+            event_types: self.event_types.clone(),
             prefetch: 512,
             whole_lanes_max: WHOLE_LANES_MAX,
             event_bytes_max: 262_144,

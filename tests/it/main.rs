@@ -49,6 +49,7 @@ mod observability;
 mod options;
 mod other_programs;
 mod outages;
+mod preset;
 mod public_port;
 mod quota;
 mod readiness;

@@ -65,11 +65,16 @@ class Options(unittest.TestCase):
         values = load(f"{CHART}/values.yaml")
         config, secrets = values["config"], values["secrets"]
         self.assertEqual(set(config) | set(secrets) | SET_BY_CHART, set(options()))
+        # A default in the chart would win over the preset.
+        table = contract("configuration").split("\n## Preset\n")[1].split("\n## ")[0]
+        variables = set(re.findall(r"^\| .* \| `(RECADERO_\w+)` \|", table, re.M))
+        set_by_preset = {name for name, (variable, _) in options().items() if variable in variables}
+        self.assertEqual(len(set_by_preset), 10)
         # A URL can be in `secrets` or `config`, so it has no default in either.
         for name in set(config) - set(secrets):
             value = config[name]
             shown = str(value).lower() if isinstance(value, bool) else str(value)
-            self.assertEqual(shown, options()[name][1], name)
+            self.assertEqual(shown, "" if name in set_by_preset else options()[name][1], name)
 
     def test_the_schema_has_every_option(self):
         schema, values = load(f"{CHART}/values.schema.json"), load(f"{CHART}/values.yaml")

@@ -5,8 +5,7 @@
 //! - Each limit has a total and a share for each client. Clients without a token or session have limits of their own,
 //!   and are distinguished by address.
 //!
-//! Rejected: a permit from the first byte of a request on, as in an earlier version. A few hundred slow forms took all
-//! of them.
+//! Rejected: a permit from the first byte of a request on. A few hundred slow forms would take all of them.
 
 use std::sync::Arc;
 use std::time::Duration;

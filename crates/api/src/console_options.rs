@@ -2,7 +2,8 @@
 
 use std::str::FromStr;
 
-pub use recadero_texts::Spanish;
+use recadero_core::decide::policy::MenuPath;
+pub use recadero_texts::{Spanish, Vocabulary};
 use url::Url;
 
 /// The lowest contrast of text with its background (WCAG 2.2, level AA).
@@ -30,6 +31,14 @@ pub struct ConsoleOptions {
     pub back_url: Option<Url>,
     /// The page of the platform that signs its users in to the console.
     pub sign_in_url: Option<Url>,
+    /// Its words for what differs between platforms.
+    pub vocabulary: Vocabulary,
+    /// Whether it names the plans of workspaces.
+    pub shows_plans: bool,
+    /// Where it sends people who are not signed in.
+    pub menu_path: MenuPath,
+    /// The addresses and networks that deliveries come from.
+    pub egress_addresses: Vec<String>,
 }
 
 impl Default for ConsoleOptions {
@@ -43,6 +52,10 @@ impl Default for ConsoleOptions {
             spanish: Spanish::Spain,
             back_url: None,
             sign_in_url: None,
+            vocabulary: Vocabulary::default(),
+            shows_plans: true,
+            menu_path: MenuPath::default(),
+            egress_addresses: Vec::new(),
         }
     }
 }

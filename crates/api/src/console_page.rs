@@ -13,7 +13,7 @@ use crate::path::is_endpoint_id;
 const WORKSPACES: &str = "/console/workspaces/";
 
 /// The pages below that of a workspace.
-const WORKSPACE_PAGES: [&str; 4] = ["notices", "audit", "erase", "endpoints/new"];
+const WORKSPACE_PAGES: [&str; 5] = ["event-types", "notices", "audit", "erase", "endpoints/new"];
 
 /// The pages below that of an endpoint. Opening one changes nothing.
 const ENDPOINT_PAGES: [&str; 8] = ["enable", "attempts", "queue", "dropped", "settings", "edit", "signatures", "test"];

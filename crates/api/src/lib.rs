@@ -109,7 +109,7 @@ pub mod tokens;
 
 pub use auth::{AdminTokens, Caller};
 pub use auth_rate_limiter::INVALID_TOKENS_MAX;
-pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme};
+pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme, Vocabulary};
 pub use grant::Grant;
 pub use problem::{Code, Errors, Problem, ProblemReason};
 pub use service::Service;

@@ -65,12 +65,18 @@ pub fn document_of(installation: &Installation<'_>) -> OpenApi {
     components.schemas.insert(schemas::EVENT_TYPE.to_owned(), schemas::event_type(installation.event_types).into());
     components.schemas.insert(schemas::WILDCARD.to_owned(), schemas::wildcard(installation.event_types).into());
     let described = installation.event_types.descriptions();
-    let with_sample = schemas::event_type_with_sample(described.iter().map(|of| of.event_type.as_str()));
+    let with_sample = match described {
+        [] => schemas::event_type(installation.event_types),
+        _ => schemas::event_type_with_sample(described.iter().map(|of| of.event_type.as_str())),
+    };
     components.schemas.insert(schemas::SAMPLE_TYPE.to_owned(), with_sample.into());
     components.schemas.extend(webhooks::event_schemas(described));
     components.schemas.insert(schemas::ENDPOINT_URL.to_owned(), url.into());
     components.schemas.insert(schemas::PATTERN.to_owned(), schemas::pattern_definition().into());
     components.schemas.insert(schemas::PATTERN_TEST.to_owned(), schemas::test_definition().into());
+    if let Some(RefOr::T(Schema::Object(replay))) = components.schemas.get_mut("NewReplay") {
+        replay.extensions = Some(schemas::archive_needs_since());
+    }
     components.add_security_scheme(SCHEME, SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)));
     document.security = Some(vec![SecurityRequirement::new(SCHEME, [] as [String; 0])]);
     let optional = optional_bodies(&document);

@@ -88,7 +88,7 @@ impl Service {
         event_type: &str,
         edited: Option<EditedSample<'_>>,
     ) -> Result<(QueuedEvent, Attempt), Problem> {
-        let description = self.event_types.description(event_type).ok_or_else(|| {
+        let description = self.event_types.for_test(event_type).ok_or_else(|| {
             let sentence = format!("there is no sample of {event_type:?}; GET /v1/event-types lists all samples");
             Problem::with_field(Code::InvalidEventType, "event_type", sentence)
                 .with_reason(ProblemReason::NoSampleEvent { event_type: event_type.to_owned() })
@@ -102,7 +102,7 @@ impl Service {
         let _permit = self.test_permit(workspace)?;
         let lane = LaneId { workspace: workspace.clone(), endpoint: id.clone(), generation: 0, index: 0 };
         let (endpoints, now) = (self.unprepared_endpoints(), self.clock.unix());
-        let event = sample_event(description, edited, self.now_ms());
+        let event = sample_event(&description, edited, self.now_ms());
         let begin_by = self.clock.monotonic() + BEGIN_WITHIN;
         let success = endpoint.config.success_under(&self.policy);
         let row = probe_with(endpoints, success, lane, endpoint, event.clone(), now, begin_by).await;

@@ -351,6 +351,16 @@ pub fn span() -> Schema {
         .into()
 }
 
+/// The rule that a replay of the archive needs `filter.since`. The types of utoipa lack its keyword.
+pub fn archive_needs_since() -> utoipa::openapi::extensions::Extensions {
+    let filter = serde_json::json!({"required": ["since"], "properties": {"since": {"type": "string"}}});
+    let either = serde_json::json!({"archive": {"anyOf": [
+        {"properties": {"archive": {"const": false}}},
+        {"required": ["filter"], "properties": {"filter": filter}},
+    ]}});
+    [("dependentSchemas", either)].into_iter().collect()
+}
+
 /// Base64 with padding. The unused bits of the last character are 0.
 const BASE64_PATTERN: &str = "^([A-Za-z0-9+/]{4})*([A-Za-z0-9+/][AQgw]==|[A-Za-z0-9+/]{2}[AEIMQUYcgkosw048]=)?$";
 

@@ -22,7 +22,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use crate::auth::{Admin, Staff};
-use crate::body::{Body, integer_or_null};
+use crate::body::{Body, integer_or_null, not_null};
 use crate::page::{Page, PageParams, Params};
 use crate::path::WorkspacePath;
 use crate::prefer::Prefer;
@@ -37,9 +37,11 @@ const RECORDS_AT_ONCE: usize = 16;
 #[schema(as = NewWorkspace)]
 #[serde(deny_unknown_fields)]
 pub struct Settings {
-    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter.
-    #[schema(pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
-    plan: String,
+    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter. It can
+    /// be left out if all plans include webhooks.
+    #[schema(value_type = String, required = true, pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
+    #[serde(default, deserialize_with = "not_null")]
+    plan: Option<String>,
     /// The name of the workspace, for display.
     #[schema(schema_with = schemas::workspace_name, required = false)]
     name: Option<String>,
@@ -62,9 +64,11 @@ pub struct Settings {
 
 impl Settings {
     pub fn check(self, plans: &Plans) -> Result<Workspace, Problem> {
+        let plan = self.plan.or_else(|| plans.are_all_entitled().then(|| plans.default.clone()));
+        let plan = plan.ok_or_else(|| Problem::with_field(Code::InvalidBody, "plan", "is missing"))?;
         let mut errors = Errors::default();
         let record = Workspace {
-            plan: errors.check(fields::plan(plans, &self.plan)),
+            plan: errors.check(fields::plan(plans, &plan)),
             name: errors.check(fields::text("name", self.name.unwrap_or_default(), fields::NAME_CHARS_MAX)),
             notify: errors.check(fields::notify(self.notify.unwrap_or_default())),
             locale: errors.check(fields::locale(self.locale.unwrap_or_else(default_locale))),

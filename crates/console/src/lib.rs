@@ -52,6 +52,7 @@ pub fn routes(service: &Arc<Service>) -> Router<Arc<Service>> {
         .merge(platform::workspaces::routes())
         .merge(workspace::notices::routes())
         .merge(workspace::erasure::routes())
+        .merge(workspace::event_types::routes())
         .merge(platform::search::routes())
         .merge(workspace::workspace_rate::routes())
         .merge(setup::signing::routes())

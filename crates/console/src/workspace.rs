@@ -1,6 +1,7 @@
-//! The settings and the audit log of a workspace.
+//! The settings, the event types and the audit log of a workspace.
 
 pub(crate) mod audit;
 pub(crate) mod erasure;
+pub(crate) mod event_types;
 pub(crate) mod notices;
 pub(crate) mod workspace_rate;

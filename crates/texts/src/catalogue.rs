@@ -1,6 +1,7 @@
 //! All groups of texts, and the choice of a language.
 
 use recadero_core::attempts::remark::Remark;
+use recadero_core::decide::policy::MenuPath;
 use recadero_core::store::records::Endpoint;
 
 use crate::console::audit::Audit;
@@ -8,6 +9,7 @@ use crate::console::batches::Batches;
 use crate::console::enable::Enable;
 use crate::console::erasure::Erasure;
 use crate::console::event_list::EventList;
+use crate::console::event_types::EventTypes;
 use crate::console::frame::{Actions, ErrorPage, Outcome, Shell, SignIn, Terms};
 use crate::console::history::{Charts, Dropped, Event, Log, Queue, Quota, Replay};
 use crate::console::lists::Lists;
@@ -23,7 +25,7 @@ use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
 use crate::explanation::sentences::Explanations;
 use crate::locale::Wording;
-use crate::{Locale, Mail, Text};
+use crate::{Locale, Mail, Text, Vocabulary, general};
 
 texts! {
     /// All texts in one language.
@@ -68,6 +70,7 @@ texts! {
         quota: Quota,
         log: Log,
         event_list: EventList,
+        event_types: EventTypes,
         charts: Charts,
         event: Event,
         dropped: Dropped,
@@ -88,8 +91,15 @@ texts! {
 
 static ENGLISH: Texts = Texts::ENGLISH;
 static SPANISH: Texts = Texts::SPANISH;
-static LATIN_AMERICAN: Texts =
-    Texts { webhooks: Webhooks { add: "Agregar webhook", ..Webhooks::SPANISH }, ..Texts::SPANISH };
+static LATIN_AMERICAN: Texts = latin_american(Texts::SPANISH);
+static GENERAL_ENGLISH: Texts = general::english(Texts::ENGLISH);
+static GENERAL_SPANISH: Texts = general::spanish(Texts::SPANISH);
+static GENERAL_LATIN_AMERICAN: Texts = latin_american(general::spanish(Texts::SPANISH));
+
+const fn latin_american(mut texts: Texts) -> Texts {
+    texts.webhooks.add = "Agregar webhook";
+    texts
+}
 
 /// The Spanish of a region.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -109,11 +119,23 @@ impl Texts {
         }
     }
 
-    /// The texts in the Spanish of a region, or in English.
-    pub fn in_region(locale: Locale, spanish: Spanish) -> &'static Self {
-        match (locale, spanish) {
-            (Locale::Es, Spanish::LatinAmerica) => &LATIN_AMERICAN,
-            _ => Self::of(locale),
+    /// The texts of a console, in the Spanish of a region or in English.
+    pub fn of_console(locale: Locale, spanish: Spanish, vocabulary: Vocabulary) -> &'static Self {
+        match (vocabulary, locale, spanish) {
+            (Vocabulary::Messaging, Locale::Es, Spanish::LatinAmerica) => &LATIN_AMERICAN,
+            (Vocabulary::Messaging, ..) => Self::of(locale),
+            (Vocabulary::General, Locale::En, _) => &GENERAL_ENGLISH,
+            (Vocabulary::General, Locale::Es, Spanish::Spain) => &GENERAL_SPANISH,
+            (Vocabulary::General, Locale::Es, Spanish::LatinAmerica) => &GENERAL_LATIN_AMERICAN,
+        }
+    }
+
+    /// The way through the menus of the platform, if it is known.
+    pub fn menu_path<'a>(&self, path: &'a MenuPath) -> Option<&'a str> {
+        match path {
+            MenuPath::Integrations => Some(self.sign_in.platform_path),
+            MenuPath::Named(path) => Some(path),
+            _ => None,
         }
     }
 

@@ -5,6 +5,7 @@ pub mod batches;
 pub mod enable;
 pub mod erasure;
 pub mod event_list;
+pub mod event_types;
 pub mod frame;
 pub mod history;
 pub mod lists;

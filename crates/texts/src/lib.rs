@@ -38,6 +38,7 @@ mod declare;
 mod catalogue;
 mod console;
 mod explanation;
+mod general;
 mod locale;
 mod mail;
 mod problem_reason;
@@ -45,6 +46,7 @@ mod words;
 
 pub use self::catalogue::{Spanish, Texts};
 pub use self::explanation::Explanation;
+pub use self::general::Vocabulary;
 pub use self::locale::Locale;
 pub use self::mail::{Mail, Occasion};
 pub use self::problem_reason::ProblemReason;

@@ -202,12 +202,12 @@ texts! {
         open_button { en: "Open the webhook", es: "Abrir el webhook" }
         /// Where the platform has its webhooks.
         path {
-            en: "In {platform}, you find it under Settings → Integrations → Webhooks.",
-            es: "En {platform}, lo encuentras en Ajustes → Integraciones → Webhooks.",
+            en: "In {platform}, you find it under {menu_path}.",
+            es: "En {platform}, lo encuentras en {menu_path}.",
         }
         path_to_enable {
-            en: "In {platform}, go to Settings → Integrations → Webhooks, and select Enable in the Action column.",
-            es: "En {platform}, ve a Ajustes → Integraciones → Webhooks y selecciona Habilitar en la columna Acción.",
+            en: "In {platform}, go to {menu_path}, and select Enable in the Action column.",
+            es: "En {platform}, ve a {menu_path} y selecciona Habilitar en la columna Acción.",
         }
         signatures { en: "How to verify signatures", es: "Cómo verificar las firmas" }
         failed_attempts {

@@ -30,9 +30,22 @@
 {{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
 {{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "discard"
   "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" -}}
+{{- $ruleDefaults := dict "success" "200" "quota-scope" "workspace" "entitled-plans" "advanced,enterprise" -}}
+{{- $hasPreset := .Values.config.preset -}}
+{{- range .Values.extraEnv }}{{ if eq .name "RECADERO_PRESET" }}{{ $hasPreset = true }}{{ end }}{{ end -}}
+{{- $omitted := $laterDefaults -}}
+{{- if not $hasPreset -}}
+{{- range $option, $text := $ruleDefaults }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
+{{- else if hasKey .Values.config "console-wording" -}}
+{{- /* A default that somebody has written out wins over the preset. */ -}}
+{{- $omitted = omit $laterDefaults "on-exhausted" "unknown-event-types" -}}
+{{- else -}}
+{{- /* These are the reused values of a chart without presets, which has written the defaults out itself. */ -}}
+{{- $omitted = merge dict $laterDefaults $ruleDefaults -}}
+{{- end -}}
 {{- range $option, $value := .Values.config -}}
 {{- $text := include "recadero.value" $value -}}
-{{- if and $text (ne $text (get $laterDefaults $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
+{{- if and $text (ne $text (get $omitted $option)) }}{{ $_ := set $data (include "recadero.variable" $option) $text }}{{ end -}}
 {{- end -}}
 {{- if .Values.eventTypes }}{{ $_ := set $data "RECADERO_EVENT_TYPES_FILE" "/etc/recadero/event-types/event-types.json" }}{{ end -}}
 {{- if .Values.sources }}{{ $_ := set $data "RECADERO_SOURCES_FILE" "/etc/recadero/sources/sources.json" }}{{ end -}}

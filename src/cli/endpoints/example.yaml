@@ -1,6 +1,6 @@
 workspaces:                       # workspaces that are not listed do not change
   - id: acme                      # required
-    plan: advanced                # required
+    plan: advanced                # a new workspace needs one, unless all plans include webhooks
     name: Acme                    # for display
     notify: [ops@acme.example]    # who gets e-mails when an endpoint is disabled
     locale: en                    # the language of these e-mails: en (default) or es
@@ -20,7 +20,7 @@ workspaces:                       # workspaces that are not listed do not change
         ed25519: true                           # events are also signed with a private key; default: false
         rate: {events: 100, per_seconds: 60, burst: 10}
         batch: {max_events: 100, max_bytes: 98304}  # several events per request, in another body; {} means these limits
-        recover: true                           # may be enabled again automatically; default: false
+        recover: true                           # may be enabled again automatically; default: the operator's
         on_exhausted: hold                      # keep an event after its last attempt, and disable; or drop; default: the operator's
         success: [200, 302]                     # statuses that count as delivered; or 200, or 2xx; default: the operator's
         timeout_seconds: 3                      # the time limit of an attempt, up to the operator's maximum; default: the operator's

@@ -80,7 +80,9 @@ fn remove_line_end(text: &mut String) {
 pub struct Workspace {
     /// The platform's id of the workspace.
     pub id: String,
-    pub plan: String,
+    /// Without it, the current one stays. A new workspace needs one unless all plans include webhooks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub plan: Option<String>,
     /// The display name.
     #[serde(default, deserialize_with = "or_default")]
     pub name: String,
@@ -163,9 +165,12 @@ pub struct Endpoint {
     /// The limits of batches. Without it, each event has a request of its own.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub batch: Option<Batch>,
-    /// Whether the endpoint may be enabled automatically.
-    #[serde(default, deserialize_with = "or_default", skip_serializing_if = "std::ops::Not::not")]
-    pub recover: bool,
+    /// Whether the endpoint may be enabled automatically. Without it, the operator's default applies.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recover: Option<bool>,
+    /// That default, in a response of the API.
+    #[serde(default, skip_serializing)]
+    pub recover_by_default: bool,
     /// What follows an event's last attempt. Without it, the operator's default applies.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub on_exhausted: Option<OnExhausted>,
@@ -318,8 +323,9 @@ impl Endpoint {
         fields
     }
 
-    /// Moves the operator's default out of `on_exhausted`, where the API shows it.
+    /// Moves the operator's defaults out of the settings, where the API shows them.
     pub fn set_default_aside(&mut self) {
+        self.recover.take_if(|recover| !*recover && !self.recover_by_default);
         self.default_on_exhausted = self.on_exhausted.take_if(|_| self.on_exhausted_is_default);
     }
 

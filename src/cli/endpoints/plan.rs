@@ -23,6 +23,7 @@ pub enum PlannedStep {
         workspace: String,
         body: Value,
         changes: Vec<String>,
+        is_new: bool,
     },
     /// Delete an endpoint and its waiting events.
     Delete {
@@ -49,7 +50,9 @@ pub enum PlannedStep {
 impl fmt::Display for PlannedStep {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Set { workspace, changes, .. } => write!(f, "~ {workspace}: {}", changes.join("; ")),
+            Self::Set { workspace, changes, is_new, .. } => {
+                write!(f, "{} {workspace}: {}", if *is_new { '+' } else { '~' }, changes.join("; "))
+            }
             Self::Delete { workspace, id, url } => write!(f, "- {workspace}/{id} {url}"),
             Self::Change { workspace, id, changes, .. } => write!(f, "~ {workspace}/{id}: {}", changes.join("; ")),
             Self::Create { workspace, url, .. } => write!(f, "+ {workspace} {url}"),
@@ -148,8 +151,14 @@ fn set_workspace(desired: &Workspace, current: Option<&Workspace>) -> Option<Pla
             "log_days": log_days,
         })
     };
-    let changes = differences(&body(desired), current.map(body).as_ref());
-    (!changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body: body(desired), changes })
+    let (mut body, current) = (body(desired), current.map(body));
+    if let (None, Some(fields)) = (&desired.plan, body.as_object_mut()) {
+        fields.remove("plan");
+        fields.extend(current.iter().map(|current| ("plan".to_owned(), current["plan"].clone())));
+    }
+    let changes = differences(&body, current.as_ref());
+    let is_new = current.is_none();
+    (!changes.is_empty()).then(|| PlannedStep::Set { workspace: desired.id.clone(), body, changes, is_new })
 }
 
 fn change_endpoint(
@@ -245,6 +254,7 @@ fn compared_fields(endpoint: &Endpoint, other: &Endpoint, current: &Endpoint) ->
     fields["events"] = json!(endpoint.events.iter().collect::<BTreeSet<_>>());
     fields["conditions"] = json!(endpoint.conditions);
     fields["on_exhausted"] = json!(endpoint.own_on_exhausted(current));
+    fields["recover"] = json!(endpoint.recover.unwrap_or(current.recover_by_default));
     fields["external_id"] = json!(endpoint.external_id.as_ref().or(current.external_id.as_ref()));
     fields
 }
@@ -431,7 +441,7 @@ workspaces:
       - {id: ep_1, url: 'https://a.example/', events: ['*'], headers: [x-a, x-c]}
 ";
         assert!(steps(new_header).unwrap_err().contains("the new header x-c needs a value"));
-        for invalid in ["workspaces: [{id: a, plan: b, plans: c}]", "workspace: []", "workspaces: [{id: a}]"] {
+        for invalid in ["workspaces: [{id: a, plan: b, plans: c}]", "workspace: []", "workspaces: [{plan: b}]"] {
             assert!(Document::parse(invalid).unwrap().read::<File>().is_err(), "{invalid}");
         }
     }

@@ -78,6 +78,8 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("console-accent", &["#3b5bdb"], &["blue", "#12"]),
     ("console-theme", &["auto", "light", "dark"], &["pink"]),
     ("console-spanish", &["es-ES", "es-419"], &["es"]),
+    ("console-wording", &["messaging", "general"], &["shop"]),
+    ("console-menu-path", &["Developers → Webhooks", "a, b"], &["two\nlines"]),
     ("console-back-url", &["https://app.example.com/"], &["app"]),
     ("console-sign-in-url", &["https://app.example.com/sign-in"], &["app"]),
     (
@@ -99,7 +101,8 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("quota-limit", &["0", "30"], &["-1", "many"]),
     ("quota-window", &["250ms", "30m"], &["0s", "0ms", "8d"]),
     ("quota-scope", &["workspace", "endpoint"], &["global"]),
-    ("recovery", &["5m", "5m,15m,60m,6h"], &["5", "5m;15m", "0s", "73h"]),
+    ("recovery", &["5m", "5m,15m,60m,6h", "off"], &["5", "5m;15m", "0s", "73h", "5m,off"]),
+    ("recover-by-default", &["true", "false"], &["always"]),
     ("gentle-enable", &["true", "false"], &["slowly"]),
     ("verify-urls", &["true", "false"], &["always"]),
     (
@@ -112,6 +115,10 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("default-plan", &["none", "advanced"], &["a b", "a,b"]),
     ("extra-event-types", &["order.placed", "a,b"], &["*", "order placed"]),
     ("unknown-event-types", &["reject", "accept", "ignore"], &["drop"]),
+    ("all-includes-unknown", &["true", "false"], &["all"]),
+    ("preset", &["general", "General"], &["mission"]),
+    // Without the built-in types and without others, no event would be accepted.
+    ("built-in-event-types", &["true"], &["none"]),
     (
         "event-types-file",
         &["crates/core/events/contact.lifecycle.updated.yaml"],
@@ -140,6 +147,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("name-servers", &["10.0.0.2,127.0.0.1:5353", "::1,[::1]:5353"], &["dns.example", "10.0.0.2:0", "::1:99999"]),
     ("ca-file", &[], &["/nonexistent/ca.pem", "Cargo.toml"]),
     ("egress-proxy", &["http://u:p@proxy:3128"], &["https://proxy:3128", "proxy:3128"]),
+    ("egress-addresses", &["203.0.113.7", "203.0.113.0/28,2001:db8::1"], &["hooks.example.com", "203.0.113.0/33"]),
     ("smtp-url", &[], &["http://h", "mail.example.com:25", "smtp://h?tls=yes", "smtp://u@h", "smtps://h?tls=required"]),
     ("smtp-username", &[], &["recadero"]),
     ("smtp-password", &[], &["p@ss/w#rd%"]),

@@ -109,7 +109,7 @@ async fn a_dry_run_shows_the_changes_and_makes_none() {
         ),
         "+ acme https://r.example/new".to_owned(),
         "- acme/ep_… https://r.example/gone".to_owned(),
-        "~ fresh: keep_payloads: true; locale: \"en\"; name: \"\"; notify: []; plan: \"advanced\"".to_owned(),
+        "+ fresh: keep_payloads: true; locale: \"en\"; name: \"\"; notify: []; plan: \"advanced\"".to_owned(),
         "5 to apply (dry run)".to_owned(),
     ];
     let gone = before["workspaces"][0]["endpoints"][1]["id"].as_str().unwrap();
@@ -161,6 +161,7 @@ async fn apply_prints_a_line_of_json_for_each_change() {
             actions,
             ["set_workspace", "change_endpoint", "create_endpoint", "delete_endpoint", "set_workspace"]
         );
+        assert_eq!((&lines[0]["created"], &lines[4]["created"]), (&json!(false), &json!(true)));
         assert!(lines.iter().all(|line| line["dry_run"] == dry_run), "{lines:?}");
         assert_eq!((&lines[1]["workspace"], &lines[1]["endpoint"]), (&json!("acme"), &json!(kept.id)));
     }
@@ -168,6 +169,17 @@ async fn apply_prints_a_line_of_json_for_each_change() {
     let path = format!("/v1/workspaces/acme/endpoints/{}/reveal-secret", applied[2]["endpoint"].as_str().unwrap());
     assert_eq!(service.call("POST", &path, Value::Null).await["secret"], applied[2]["secret"]);
     assert_eq!(lines(&["--json"]).await, [] as [Value; 0]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn only_a_workspace_that_exists_can_leave_out_its_plan() {
+    let service = Service::start(&[]).await;
+    service.set_advanced_plan("acme").await;
+    let (status, output) = apply(&service, "workspaces:\n- {id: acme}\n- {id: fresh}", &[]).await;
+    assert!(status == 1 && output.contains("line 3") && output.contains("workspaces[1].plan: is missing"), "{output}");
+    assert_eq!(apply(&service, "workspaces: [{id: acme, name: Acme}]", &[]).await.0, 0);
+    assert_eq!(service.call("GET", "/v1/workspaces/acme", Value::Null).await["plan"], "advanced");
 }
 
 #[tokio::test]

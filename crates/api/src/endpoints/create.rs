@@ -72,7 +72,8 @@ impl Service {
     pub fn new_config(&self, create: Create) -> Result<Config, Problem> {
         let now_ms = self.now_ms();
         let import = create.import();
-        let mut config = Config { version: 0, ..Config::initial(String::new(), Vec::new(), now_ms) };
+        let recover = create.recover.0.unwrap_or(self.policy.recover_by_default);
+        let mut config = Config { version: 0, recover, ..Config::initial(String::new(), Vec::new(), now_ms) };
         Settings::apply(self, &mut config, &create.to_patch(), Target::New, now_ms)?;
         let must_verify = self.policy.verify_urls && import.fields().is_empty();
         Ok(Config {

@@ -52,16 +52,16 @@ macro_rules! requests {
             pub headers: BTreeMap<String, String>,
             $(
                 $(#[$attribute])*
-                #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "Setting::is_default")]
+                #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "IsDefault::is_default")]
                 #[schema(value_type = $type, nullable)]
-                pub $name: $type,
+                pub $name: <$type as Setting>::Given,
             )*
             #[serde(default, skip_serializing_if = "Option::is_none")]
             #[schema(schema_with = schemas::import::initial_status)]
             pub status: Option<InitialStatus>,
             /// Whether the endpoint is created even if the workspace's plan does not include webhooks or its event types. The plan
             /// still decides what is delivered. Requires an admin token. Defaults to false.
-            #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "Setting::is_default")]
+            #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "IsDefault::is_default")]
             #[schema(nullable)]
             pub ignore_plan: bool,
         }
@@ -109,7 +109,7 @@ macro_rules! requests {
                     description: Some(self.description.clone()),
                     lanes: Some(self.lanes),
                     headers: Some(Some(as_changes(&self.headers))),
-                    $($name: (!self.$name.is_default()).then(|| Clone::clone(&self.$name)),)*
+                    $($name: (!self.$name.is_default()).then(|| <$type>::of(&self.$name)),)*
                 }
             }
         }
@@ -123,7 +123,7 @@ macro_rules! requests {
                     conditions: without_removals(patch.conditions.flatten().unwrap_or_default()),
                     lanes: patch.lanes.unwrap_or_else(one),
                     headers: without_removals(patch.headers.flatten().unwrap_or_default()),
-                    $($name: patch.$name.unwrap_or_default(),)*
+                    $($name: patch.$name.map(Setting::given).unwrap_or_default(),)*
                     status: None,
                     ignore_plan: false,
                 }
@@ -156,7 +156,8 @@ requests! {
     #[schema(schema_with = schemas::batch)]
     batch: Option<BatchChange>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it. The operator
-    /// decides whether and when such endpoints are tried again. It is off for a new endpoint by default.
+    /// decides whether and when such endpoints are tried again. It is off for a new endpoint by default, unless the
+    /// operator has turned it on.
     recover: bool,
     #[schema(schema_with = schemas::on_exhausted)]
     on_exhausted: Option<OnExhausted>,
@@ -178,18 +179,63 @@ requests! {
     ed25519_key: Option<String>,
 }
 
-/// The type of a setting in a request.
-trait Setting {
+/// The type of a setting.
+pub trait Setting {
+    /// Its type in [`Create`], which knows whether it was given.
+    type Given: Default;
+
+    fn given(self) -> Self::Given;
+
+    fn of(given: &Self::Given) -> Self;
+}
+
+impl<T: Clone> Setting for Option<T> {
+    type Given = Self;
+
+    fn given(self) -> Self {
+        self
+    }
+
+    fn of(given: &Self) -> Self {
+        given.clone()
+    }
+}
+
+impl Setting for bool {
+    type Given = Switch;
+
+    fn given(self) -> Switch {
+        Switch(Some(self))
+    }
+
+    fn of(given: &Switch) -> Self {
+        given.0.unwrap_or_default()
+    }
+}
+
+/// A switch that may have been left out.
+#[derive(Default, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct Switch(pub Option<bool>);
+
+/// Whether a value is left out of a fingerprint.
+trait IsDefault {
     fn is_default(&self) -> bool;
 }
 
-impl<T> Setting for Option<T> {
+impl<T> IsDefault for Option<T> {
     fn is_default(&self) -> bool {
         self.is_none()
     }
 }
 
-impl Setting for bool {
+impl IsDefault for Switch {
+    fn is_default(&self) -> bool {
+        self.0 != Some(true)
+    }
+}
+
+impl IsDefault for bool {
     fn is_default(&self) -> bool {
         !self
     }

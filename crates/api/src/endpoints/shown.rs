@@ -62,6 +62,10 @@ pub struct EndpointView {
     batch: Option<BatchView>,
     /// Whether the endpoint may be enabled automatically after too many failed attempts have disabled it.
     recover: bool,
+    /// Whether `recover` is on for new endpoints by default. Absent if it is not.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    recover_by_default: bool,
     /// What follows when the last attempt of an event has failed: `drop` drops the event, and `hold` keeps it and disables
     /// the endpoint.
     #[schema(value_type = String)]
@@ -206,6 +210,7 @@ impl EndpointView {
             rate: rate.map(RateView::from),
             batch: batch.map(BatchView::from),
             recover,
+            recover_by_default: service.policy.recover_by_default,
             on_exhausted: endpoint.on_exhausted,
             on_exhausted_is_default: on_exhausted.is_none(),
             status,

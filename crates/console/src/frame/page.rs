@@ -16,7 +16,7 @@ use super::assets;
 use super::flash::{self, Flash};
 use super::request_context::RequestContext;
 use crate::access::form;
-use crate::texts::Texts;
+use crate::texts::{Text, Texts};
 
 /// What the templates know as `page`.
 #[derive(Clone)]
@@ -52,7 +52,8 @@ impl Breadcrumb {
 
 impl Page {
     pub fn of(context: RequestContext) -> Self {
-        Self { texts: Texts::in_region(context.locale, context.options.spanish), context, workspace: None }
+        let texts = Texts::of_console(context.locale, context.options.spanish, context.options.vocabulary);
+        Self { texts, context, workspace: None }
     }
 
     /// The page as one of a workspace.
@@ -158,6 +159,19 @@ impl Page {
         Footer { page: self }
     }
 
+    /// The navigation of the workspace. `current` is the path of this page below the workspace's.
+    pub fn workspace_tabs<'a>(&'a self, current: &'a str) -> WorkspaceTabs<'a> {
+        let texts = self.texts;
+        let mut tabs = vec![
+            ("", texts.terms.webhooks),
+            ("/event-types", texts.event_types.title),
+            ("/notices", texts.notices.title),
+            ("/audit", texts.audit.title),
+        ];
+        tabs.extend(self.may_write().then_some(("/erase", texts.erasure.title)));
+        WorkspaceTabs { page: self, tabs, current }
+    }
+
     pub fn show_breadcrumbs<'a>(&'a self, breadcrumbs: &'a [Breadcrumb]) -> Breadcrumbs<'a> {
         Breadcrumbs { page: self, breadcrumbs }
     }
@@ -171,7 +185,9 @@ impl Page {
             breadcrumbs.push(Breadcrumb { name, path: Some("/workspaces".to_owned()) });
         }
         if let Some(WorkspaceName { id, name, plan, .. }) = &self.workspace {
-            breadcrumbs.push(Breadcrumb::current((self.texts.shell.workspace)(name, plan)));
+            let shows_plan = self.context.options.shows_plans;
+            let name = if shows_plan { (self.texts.shell.workspace)(name, plan) } else { name.clone() };
+            breadcrumbs.push(Breadcrumb::current(name));
             let path = (!below.is_empty()).then(|| format!("/workspaces/{id}"));
             breadcrumbs.push(Breadcrumb { name: self.texts.terms.webhooks.to_owned(), path });
         }
@@ -225,6 +241,15 @@ pub struct Breadcrumbs<'a> {
     pub breadcrumbs: &'a [Breadcrumb],
 }
 
+/// The links to the pages of a workspace.
+#[derive(Template)]
+#[template(path = "console/workspace_tabs.html")]
+pub struct WorkspaceTabs<'a> {
+    page: &'a Page,
+    tabs: Vec<(&'a str, Text)>,
+    current: &'a str,
+}
+
 #[derive(Template)]
 #[template(path = "console/footer.html")]
 pub struct Footer<'a> {
@@ -235,6 +260,7 @@ pub struct Footer<'a> {
 impl HtmlSafe for Head<'_> {}
 impl HtmlSafe for Top<'_> {}
 impl HtmlSafe for Breadcrumbs<'_> {}
+impl HtmlSafe for WorkspaceTabs<'_> {}
 impl HtmlSafe for Footer<'_> {}
 
 /// Responds with a rendered template.

@@ -79,6 +79,7 @@ struct Form {
     after_last_attempt: AfterLastAttempt,
     /// Whether endpoints can be enabled automatically.
     can_recover: bool,
+    recovers_by_default: bool,
     errors: FormErrors,
 }
 
@@ -115,7 +116,10 @@ async fn show_empty(
     service.require_plan(&workspace).await?;
     let page = page.in_workspace(&service, &workspace).await?;
     let conditions = ConditionForm::of(&service.event_types, &Conditions::default());
-    let fields = Fields { lanes: "1".to_owned(), conditions, ..Fields::default() };
+    // Without known types, there are none to select.
+    let events = service.event_types.iter().next().map_or_else(|| vec![ALL_EVENTS.to_owned()], |_| Vec::new());
+    let recover = service.policy.recover_by_default;
+    let fields = Fields { lanes: "1".to_owned(), events, conditions, recover, ..Fields::default() };
     show_add_form(&service, page, &workspace, fields, new_idempotency_key(), None).await
 }
 
@@ -130,7 +134,7 @@ async fn add(
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
-    let create = Create::from(fields.to_patch(true, &mut errors));
+    let create = Create::from(fields.to_patch(can_recover(&service) || fields.recover, &mut errors));
     let created = match errors.finish() {
         Ok(()) => service.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
         Err(problem) => Err(with_errors_of(problem, service.new_config(create))),
@@ -286,6 +290,7 @@ async fn show_form(
         rate: RateFields::new(texts, texts.rate.title, texts.rate.hint, &fields.rate, problem.as_ref()),
         after_last_attempt: AfterLastAttempt::new(texts, service, fields.on_exhausted),
         can_recover: can_recover(service),
+        recovers_by_default: service.policy.recover_by_default,
         errors: problem.map(|problem| FormErrors::new(texts, &service.event_types, &problem)).unwrap_or_default(),
         action,
         cancel,

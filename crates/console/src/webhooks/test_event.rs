@@ -13,7 +13,7 @@ use recadero_api::path::EndpointPath;
 use recadero_api::sample::EditedSample;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::EventId;
+use recadero_core::decide::ids::{EventId, EventType};
 use recadero_core::decide::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
 use serde::de::IgnoredAny;
@@ -28,6 +28,9 @@ use crate::frame::page::{Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names::Choice;
 use crate::widgets::{body, event_names, result};
+
+/// The type of a test event where any type is accepted and none is known.
+const ANY_TYPE: &str = "webhook.test";
 
 #[derive(Template)]
 #[template(path = "console/test_event.html")]
@@ -55,7 +58,7 @@ struct Draft {
 impl Draft {
     /// The sample of a type. Empty if it has none.
     fn sample(service: &Service, event_type: &str, id: &str) -> Self {
-        let description = service.event_types.description(event_type);
+        let description = service.event_types.for_test(event_type);
         let sample = description.map(|description| description.sample_with_id(&EventId::trusted(id)));
         Self { event_type: event_type.to_owned(), id: id.to_owned(), body: indent(&sample.unwrap_or_default()) }
     }
@@ -144,11 +147,15 @@ async fn show_event(
     }))
 }
 
-/// The first event type with a sample that the endpoint is subscribed to, or any with a sample.
-fn sample_type<'a>(service: &'a Service, endpoint: &Endpoint) -> &'a str {
+/// The first event type with a sample that the endpoint is subscribed to, or any with a sample. If none has one, any type
+/// that is accepted.
+fn sample_type<'a>(service: &'a Service, endpoint: &'a Endpoint) -> &'a str {
     let types = service.event_types.descriptions();
     let subscribed = types.iter().find(|it| is_subscribed(&endpoint.config.events, &it.event_type));
-    subscribed.or(types.first()).map_or("", |it| it.event_type.as_str())
+    let described = subscribed.or(types.first()).map(|it| &it.event_type);
+    let mut named = endpoint.config.events.iter().chain(service.event_types.iter());
+    let is_accepted = |it: &&EventType| service.event_types.accept(it.as_str()).is_some();
+    described.or_else(|| named.find(is_accepted)).map_or(ANY_TYPE, EventType::as_str)
 }
 
 /// The body as the form shows it. One that is too long for that stays as it is.

@@ -232,4 +232,10 @@ impl AuditLog {
     fn action(&self, action: AuditAction) -> Text {
         (self.texts.audit.action)(action)
     }
+
+    /// The fields that an entry has changed.
+    fn fields(&self, fields: &[String]) -> String {
+        let shown = fields.iter().filter(|field| self.page.context.options.shows_plans || *field != "plan");
+        shown.map(String::as_str).collect::<Vec<_>>().join(", ")
+    }
 }

@@ -15,6 +15,7 @@ mod names;
 mod plans;
 mod schema;
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use serde_json::Value;
@@ -60,6 +61,19 @@ impl Translations {
 }
 
 impl Description {
+    /// A type about which only its name is known.
+    pub fn bare(event_type: EventType) -> Self {
+        Self {
+            names: Translations { en: event_type.to_string(), es: event_type.to_string() },
+            uses: Translations::default(),
+            sample: format!(r#"{{"event_type":"{event_type}","event_id":"sample"}}"#),
+            schema: None,
+            deprecated: false,
+            plans: Vec::new(),
+            event_type,
+        }
+    }
+
     /// Whether a plan that includes webhooks includes this type, too.
     pub fn is_in_plan(&self, plan: &str) -> bool {
         self.plans.is_empty() || self.plans.iter().any(|included| included.eq_ignore_ascii_case(plan))
@@ -100,7 +114,8 @@ pub enum UnknownEventTypes {
     /// It is moved to `recadero.rejected`.
     #[default]
     Reject,
-    /// It goes to the endpoints that name its type or have a wildcard for it. `*` does not include it.
+    /// It goes to the endpoints that name its type or have a wildcard for it. `*` includes it only with
+    /// [`EventTypes::with_unknown_in_all`].
     Accept,
     /// It is counted and discarded.
     Ignore,
@@ -121,6 +136,8 @@ pub struct EventTypes {
     /// The platform's types in their order, then the others by name.
     descriptions: Vec<Description>,
     unknown: UnknownEventTypes,
+    /// Whether `*` includes the unknown types that are accepted.
+    has_unknown_in_all: bool,
 }
 
 impl EventTypes {
@@ -161,13 +178,19 @@ impl EventTypes {
         let mut known: Vec<_> = descriptions.iter().map(|it| it.event_type.clone()).chain(extra).collect();
         known.sort_unstable();
         known.dedup();
-        Self { known: known.into(), descriptions, unknown: UnknownEventTypes::default() }
+        Self { known: known.into(), descriptions, unknown: UnknownEventTypes::default(), has_unknown_in_all: false }
     }
 
     /// Sets what becomes of events of other types.
     #[must_use]
     pub fn with_unknown(self, unknown: UnknownEventTypes) -> Self {
         Self { unknown, ..self }
+    }
+
+    /// Sets whether `*` includes the other types, if they are accepted.
+    #[must_use]
+    pub fn with_unknown_in_all(self, has_unknown_in_all: bool) -> Self {
+        Self { has_unknown_in_all, ..self }
     }
 
     /// What becomes of events of other types.
@@ -190,9 +213,9 @@ impl EventTypes {
         self.unknown == UnknownEventTypes::Ignore && !self.contains(name)
     }
 
-    /// The sorted types that `*` stands for. `None` if no event has another type.
+    /// The sorted types that `*` stands for. `None` if it stands for the type of every event.
     pub(crate) fn covered_by_all(&self) -> Option<Arc<[EventType]>> {
-        self.accepts_unknown().then(|| self.known.clone())
+        (self.accepts_unknown() && !self.has_unknown_in_all).then(|| self.known.clone())
     }
 
     /// Whether a type is known.
@@ -224,6 +247,14 @@ impl EventTypes {
     /// The description of a type. Types from `RECADERO_EXTRA_EVENT_TYPES` have none.
     pub fn description(&self, event_type: &str) -> Option<&Description> {
         self.descriptions.iter().find(|description| description.event_type.as_str() == event_type)
+    }
+
+    /// What a test event of a type is made of. A catalogue without any description has a bare event for each accepted type.
+    pub fn for_test(&self, event_type: &str) -> Option<Cow<'_, Description>> {
+        match self.descriptions.is_empty() {
+            true => self.accept(event_type).map(Description::bare).map(Cow::Owned),
+            false => self.description(event_type).map(Cow::Borrowed),
+        }
     }
 
     /// The types without a description, sorted by name.

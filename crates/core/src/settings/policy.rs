@@ -34,6 +34,8 @@ pub struct Policy {
     /// The waits before a disabled endpoint is probed. The last one repeats. Without any, no endpoint recovers
     /// automatically.
     pub recovery: Vec<Duration>,
+    /// Whether a new endpoint may recover automatically, unless its creator says otherwise.
+    pub recover_by_default: bool,
     /// Whether events are sent slowly at first after an endpoint was enabled.
     pub gentle_enable: bool,
     /// Whether a new URL must answer a challenge before it gets events.
@@ -54,6 +56,21 @@ pub struct Policy {
     pub user_agent: Option<http::HeaderValue>,
     /// The rules of the archive, if this process has one.
     pub archive: Option<ArchivePolicy>,
+    /// Where e-mails send people in the platform.
+    pub menu_path: MenuPath,
+}
+
+/// Where the users of a platform find its webhooks (`RECADERO_CONSOLE_MENU_PATH`).
+#[derive(Clone, PartialEq, Eq, Default, Debug)]
+#[non_exhaustive]
+pub enum MenuPath {
+    /// Under Settings → Integrations → Webhooks, in the reader's language.
+    #[default]
+    Integrations,
+    /// In the operator's words.
+    Named(String),
+    /// It is not mentioned.
+    Unknown,
 }
 
 /// How the archive is written and kept.
@@ -172,6 +189,11 @@ impl Plans {
         self.entitled.iter().any(|entitled| entitled.eq_ignore_ascii_case(plan) || entitled == ALL_PLANS)
     }
 
+    /// Whether every plan includes webhooks.
+    pub fn are_all_entitled(&self) -> bool {
+        self.entitled.iter().any(|entitled| entitled == ALL_PLANS)
+    }
+
     /// A plan as the operator spells it, which is how earlier releases recognise it.
     pub fn spelling(&self, plan: String) -> String {
         typed::choice(&plan, &self.entitled, |entitled| entitled).cloned().unwrap_or(plan)
@@ -228,6 +250,8 @@ impl Default for Policy {
             id_conflicts: IdConflicts::Discard,
             user_agent: None,
             archive: None,
+            recover_by_default: false,
+            menu_path: MenuPath::default(),
         }
     }
 }

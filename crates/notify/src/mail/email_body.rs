@@ -164,7 +164,9 @@ impl View {
             explanation,
             link: page.as_ref().map(|page| format!("{page}{below}")),
             button,
-            path: endpoint.map(|_| fill(if asks_to_enable { texts.path_to_enable } else { texts.path })),
+            path: endpoint
+                .and(Texts::of(locale).menu_path(&policy.menu_path))
+                .map(|_| fill(if asks_to_enable { texts.path_to_enable } else { texts.path })),
             signature_link: page.filter(|_| is_refused).map(|page| format!("{page}/signatures")),
             causes: facts.causes.iter().map(|(it, count)| Counted { count: *count, what: cause(*it) }).collect(),
             last: last.and_then(|last| {
@@ -184,6 +186,7 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
     let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
     vec![
         ("platform", short(&facts.platform)),
+        ("menu_path", Texts::of(locale).menu_path(&policy.menu_path).unwrap_or_default().to_owned()),
         ("workspace", workspace_name(notice, facts)),
         ("workspace_id", notice.workspace.to_string()),
         ("endpoint_id", endpoint.map_or(&notice.endpoint, |endpoint| &endpoint.id).to_string()),

@@ -104,6 +104,11 @@ texts! {
             es: "Para ver tus webhooks, inicia sesión en tu cuenta y, en tu espacio de trabajo, ve a",
         }
         platform_path { en: "Settings → Integrations → Webhooks", es: "Ajustes → Integraciones → Webhooks" }
+        /// In place of both, if the path is not known.
+        from_account {
+            en: "To see your webhooks, sign in to your account and open them from there.",
+            es: "Para ver tus webhooks, inicia sesión en tu cuenta y ábrelos desde allí.",
+        }
         with_account {
             en: "Sign in with your account, and you will be back on the page that you opened.",
             es: "Inicia sesión con tu cuenta y volverás a la página que abriste.",

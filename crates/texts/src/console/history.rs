@@ -144,14 +144,14 @@ texts! {
         attempt_of(number: u32, max: usize) { en: format!("{number} of {max}"), es: format!("{number} de {max}") }
         retry_at { en: "Retry at", es: "Reintento a las" }
         dropped { en: "Dropped", es: "Descartado" }
-        on_hold { en: "On hold", es: "En espera" }
+        on_hold { en: "Waiting", es: "En espera" }
         /// In place of what followed an attempt, if the log no longer has it.
         later_gone { en: "No longer in the log", es: "Ya no está en el registro" }
         events(count: usize) { en: En.events(count as u64), es: Es.events(count as u64) }
         /// How many earlier attempts an event has.
         earlier(count: usize) {
-            en: format!("{count} earlier"),
-            es: if count == 1 { "1 anterior".to_owned() } else { format!("{count} anteriores") },
+            en: crate::count(count as u64, "earlier attempt", "earlier attempts"),
+            es: crate::count(count as u64, "intento anterior", "intentos anteriores"),
         }
         live_on { en: "Live updates", es: "Actualizar en directo" }
         live_off { en: "Stop live updates", es: "Dejar de actualizar" }
@@ -209,7 +209,7 @@ texts! {
         delivered { en: "Delivered", es: "Entregado" }
         retrying { en: "Waiting for a retry", es: "A la espera de un reintento" }
         dropped { en: "Dropped", es: "Descartado" }
-        on_hold { en: "On hold: webhook disabled", es: "En espera: webhook deshabilitado" }
+        on_hold { en: "Waiting: webhook disabled", es: "En espera: webhook deshabilitado" }
         queued { en: "Queued", es: "En cola" }
         skipped { en: "Skipped", es: "Omitido" }
         expired {

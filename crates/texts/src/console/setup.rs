@@ -37,6 +37,10 @@ texts! {
             en: "For example, only contacts from Mexico or Colombia:",
             es: "Por ejemplo, solo contactos de México o Colombia:",
         }
+        example_pattern {
+            en: r#"{"contact": {"countryCode": ["MX", "CO"]}}"#,
+            es: r#"{"contact": {"countryCode": ["MX", "CO"]}}"#,
+        }
         /// About a condition for an event type that the webhook does not get.
         without_effect {
             en: "No effect: this event is not selected",
@@ -133,7 +137,7 @@ texts! {
                 ("webhook-id", "The ID of the event. It is the same in every attempt."),
                 ("webhook-timestamp", "When the request was sent, in Unix seconds."),
                 ("webhook-signature", "Proves that the request comes from us."),
-                ("X-Webhook-Event", "The event type, such as contact.created."),
+                ("X-Webhook-Event", "The event type."),
                 ("X-Webhook-Sequence", "The number of the event at this webhook."),
                 ("X-Webhook-Test", "Only in test events. Their data is made up, so do not store it."),
             ],
@@ -141,11 +145,13 @@ texts! {
                 ("webhook-id", "El ID del evento. Es el mismo en todos los intentos."),
                 ("webhook-timestamp", "Cuándo se envió la solicitud, en segundos Unix."),
                 ("webhook-signature", "Demuestra que la solicitud es nuestra."),
-                ("X-Webhook-Event", "El tipo de evento, como contact.created."),
+                ("X-Webhook-Event", "El tipo de evento."),
                 ("X-Webhook-Sequence", "El número del evento en este webhook."),
                 ("X-Webhook-Test", "Solo en los eventos de prueba. Sus datos son ficticios, así que no los guardes."),
             ],
         }
+        /// The types of the events in the example of a batch.
+        example_types -> [Text; 2] { en: ["contact.created", "message.sent"], es: ["contact.created", "message.sent"] }
         response_title { en: "How to respond", es: "Cómo responder" }
         /// The statuses that count as delivered, and the time limit.
         response(statuses: &str, limit: &str) {

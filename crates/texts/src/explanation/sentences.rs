@@ -158,12 +158,12 @@ texts! {
         too_many -> Sentences {
             en: [
                 "Your server answered 429: it gets more requests than it allows.",
-                "Events probably arrive faster than its rate limit permits, or its plan is used up.",
+                "Events probably arrive faster than its rate limit permits, or its allowance is used up.",
                 "Limit the rate in the webhook's settings, or raise the limit of the receiving application.",
             ],
             es: [
                 "Tu servidor respondió 429: recibe más solicitudes de las que admite.",
-                "Es probable que los eventos lleguen más rápido de lo que permite, o que su plan se haya agotado.",
+                "Es probable que los eventos lleguen más rápido de lo que permite, o que su cupo se haya agotado.",
                 "Limita la velocidad en la configuración del webhook o aumenta el límite de la aplicación que los recibe.",
             ],
         }

@@ -16,9 +16,6 @@ use crate::access::form::FormData;
 use crate::frame::problem;
 use crate::texts::{Text, Texts};
 
-/// The example next to the field for a pattern.
-pub const EXAMPLE: &str = r#"{"contact": {"countryCode": ["MX", "CO"]}}"#;
-
 /// A usual condition: the value at a path must be one of several texts.
 struct Usual {
     name: &'static str,

@@ -118,10 +118,10 @@ impl Fields {
     }
 
     /// Whether the section with the advanced settings has to be open.
-    pub fn has_advanced_settings(&self) -> bool {
+    pub fn has_advanced_settings(&self, recovers_by_default: bool) -> bool {
         let has_pace =
             self.lanes != "1" || !self.rate.is_empty() || self.batch.is_on || !self.timeout_seconds.is_empty();
-        has_pace || self.recover || self.on_exhausted.is_some() || self.has_credentials()
+        has_pace || self.recover != recovers_by_default || self.on_exhausted.is_some() || self.has_credentials()
     }
 
     /// Whether its part about credentials, headers and keys has to be open.
