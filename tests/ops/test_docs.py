@@ -71,7 +71,7 @@ class Documents(unittest.TestCase):
     def test_the_index_lists_every_document(self):
         index = read("docs/README.md")
         for path in documents():
-            if path.startswith("docs/") and path != "docs/README.md":
+            if path.startswith("docs/") and path not in ("docs/README.md", "docs/SUMMARY.md"):
                 self.assertIn(f"]({path.removeprefix('docs/')})", index)
 
     def test_the_runbook_has_one_section_per_alert(self):

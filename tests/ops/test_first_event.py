@@ -1,22 +1,40 @@
-"""Runs the commands of the README's section "Deliver your first event" on private servers."""
+"""Pastes the commands of the README, the API guide and the guide to publishing into one shell, on private servers."""
 
-import json
 import re
 import shlex
+import sys
 import unittest
 
-from project import read
-from servers import BINARY, Process, Site, get, until
+from project import TOP, read
+from servers import BINARY, Process, Site, until
+
+# A reader waits until a program in the background is up, and takes longer than a second between two commands.
+PATIENCE = """
+curl() {
+    for _ in {1..100}; do command curl "$@" && return; command sleep 0.2; done
+    return 1
+}
+"""
 
 
-def commands() -> list[str]:
-    section = read("README.md").split("\n## Deliver your first event\n")[1]
-    return section.split("```sh\n")[1].split("```")[0].splitlines()
+def blocks(text: str) -> list[str]:
+    return re.findall(r"^```sh\n(.*?)^```", text, re.M | re.S)
 
 
-class FirstEvent(unittest.TestCase):
+def first_commands() -> list[str]:
+    return blocks(read("README.md").split("\n## Deliver your first event\n")[1])[0].splitlines()
+
+
+class Guides(unittest.TestCase):
     def test_five_commands_reach_a_delivery(self):
-        self.assertEqual(len(commands()), 5)
+        self.assertEqual(len(first_commands()), 5)
+
+    def test_no_command_of_the_guides_is_left_out(self):
+        for guide in ("api", "publishing"):
+            fences = re.findall(r"^```(\w*)$", read(f"docs/guides/{guide}.md"), re.M)
+            self.assertLessEqual(set(fences[::2]), {"sh", "yaml", "python"}, guide)
+
+    def test_the_guides_are_one_path_with_verified_signatures(self):
         site = Site(watched=False)
         self.addCleanup(site.__exit__)
         site.start_rabbitmq()
@@ -28,38 +46,43 @@ class FirstEvent(unittest.TestCase):
         addresses = ("RECADERO_AMQP_URL", "RECADERO_REDIS_URL", "RECADERO_HTTP_ADDR", "RECADERO_OPS_ADDR")
         environment = {name: site.environment()[name] for name in addresses} | {"RECADERO_API_URL": site.url("api")}
         # Programs in the background end with the shell, even if it is killed.
-        program = site.etc / "recadero"
-        program.write_text(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {shlex.quote(BINARY)} "$@"\n')
-        program.chmod(0o755)
-        # A reader types one command at a time, so a program in the background is up before the next command.
-        port = site.ports["receiver"]
+        for name, program in {"recadero": BINARY, "python3": sys.executable}.items():
+            (site.etc / name).write_text(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {shlex.quote(program)} "$@"\n')
+            (site.etc / name).chmod(0o755)
+        (site.etc / "docs").symlink_to(TOP / "docs")
+        port, output = site.ports["receiver"], site.etc / "listener.log"
         wait = {
-            "recadero serve": f"until curl -sf {site.url('ops', '/readyz')} >/dev/null; do sleep 0.1; done",
+            "recadero serve": f"curl -sf {site.url('ops', '/readyz')} >/dev/null",
             "recadero listen": f"until (: </dev/tcp/127.0.0.1/{port}) 2>/dev/null; do sleep 0.1; done",
+            "recadero publish --workspace": f"until grep -q firstName {output}; do sleep 0.1; done",
+            '"event_id": "order-1"': f'until grep -q "order-1  " {output}; do sleep 0.1; done',
+            "order-1/resend": f'until (($(grep -c "order-1  " {output}) >= 2)); do sleep 0.1; done',
+            "dropped/order-2/resend": f'until grep -q "order-2  " {output}; do sleep 0.1; done',
+            "--file events.ndjson --workspace": f'until grep -q "file-1  " {output}; do sleep 0.1; done',
+            "$publisher": f'until grep -q "http-1  " {output}; do sleep 0.1; done',
         }
-        script = ["set -euo pipefail", f"PATH={shlex.quote(str(site.etc))}:$PATH"]
-        for command in commands():
-            script.append(command.replace("127.0.0.1:3000", f"127.0.0.1:{port}"))
-            script.extend(line for start, line in wait.items() if start in command)
-        (site.etc / "commands.sh").write_text("\n".join([*script, "wait"]))
+        script = ["set -euo pipefail", f"cd {shlex.quote(str(site.etc))}", "PATH=$PWD:$PATH", PATIENCE]
+        guides = blocks(read("docs/guides/api.md")) + blocks(read("docs/guides/publishing.md"))
+        for command in first_commands() + "".join(guides).replace("\\\n", "").splitlines():
+            command = command.replace("127.0.0.1:3000", f"127.0.0.1:{port}")
+            command = command.replace("127.0.0.1:3001", f"127.0.0.1:{site.ports['prometheus']}")
+            script.append(re.sub(r"^(recadero listen .*) &$", rf"\1 >>{output} &", command))
+            script.extend(line for part, line in wait.items() if part in command)
+        (site.etc / "commands.sh").write_text("\n".join([*script, "echo the end of the path", "wait"]))
         shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
-
-        def last_attempt():
-            token = re.search(r"admin token: (\w+)", shell.printed())
-            if not token:
-                return None
-            path = "/v1/workspaces/acme/endpoints"
-            for endpoint in json.loads(get(site.url("api", path), Authorization=f"Bearer {token[1]}"))["data"]:
-                return endpoint["last_attempt"]
-            return None
-
         try:
-            self.assertEqual(until("an attempt", last_attempt)["outcome"], "delivered")
-            # The receiver prints the body.
-            until("the receiver's output", lambda: '"firstName"' in shell.printed())
+            until("the end of the path", lambda: "the end of the path" in shell.printed())
         except BaseException:
             site.print_logs()
             raise
+
+        requests = re.findall(r"(\S+)  \S+  attempt \d+  (.*)", output.read_text())
+        verdicts = {re.sub(r" \(secrets? [^)]*\)", "", verdict) for _, verdict in requests}
+        self.assertEqual(verdicts, {"X-Webhook-Signature ok, webhook-signature ok"})
+        ids = [event for event, _ in requests]
+        self.assertLessEqual({"order-1", "order-2", "python-1", "python-3", "file-1", "http-1"}, set(ids))
+        self.assertTrue(any(event.startswith("test-") for event in ids), ids)
+        self.assertIn('"endpoints":1,"waiting_events":', shell.printed(), "the deletion comes last")
 
 
 if __name__ == "__main__":

@@ -6,11 +6,9 @@ use serde_json::{Map, Value, json};
 
 use crate::rig::node;
 use crate::rig::python::python;
-use crate::rig::recadero::ADMIN_TOKEN;
-use crate::rig::receiver::{Receiver, Response};
+use crate::rig::receiver::Receiver;
 use crate::service::{Service, TIMEOUT};
 
-const API: &str = include_str!("../../../docs/guides/api.md");
 const PUBLISHING: &str = include_str!("../../../docs/guides/publishing.md");
 const RECEIVING: &str = include_str!("../../../docs/guides/receiving.md");
 
@@ -79,10 +77,6 @@ async fn the_snippets_of_the_guides_publish_an_event_and_verify_it() {
         let code = format!("secret, body, headers = {given}\n{symmetric}{handler}print(handle())");
         assert_eq!(run_python(&code).await, expected);
     }
-
-    let (line, body) = blocks(PUBLISHING, "")[1].split_once('\n').unwrap();
-    let path = line.strip_prefix("POST ").unwrap().replace("{workspace}", "acme");
-    assert_eq!(service.call("POST", &path, serde_json::from_str(body).unwrap()).await["console_url"], Value::Null);
 }
 
 #[test]
@@ -94,35 +88,6 @@ fn the_request_in_the_guide_has_the_signatures_of_its_secret() {
     let standard = secret.sign_standard(header("webhook-id"), header("webhook-timestamp"), body.as_bytes()).unwrap();
     assert_eq!(format!("v1,{}", standard.as_str()), header("webhook-signature"));
     assert_eq!(secret.sign_body(body.as_bytes()).as_str(), header("X-Webhook-Signature"));
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn the_lines_of_the_api_guide_for_a_failed_event_work() {
-    let service = Service::start(&[("RECADERO_RETRY_DELAYS", "1h,1h")]).await;
-    let receiver =
-        Receiver::start(|request| if request.number < 2 { Response::status(500) } else { Response::ok() }).await;
-    let endpoint = service.connect("acme", &receiver.url()).await;
-    service.publisher.event("message.sent", "acme", "order-1", b"{}").await;
-    let lines = blocks(API, "").concat();
-    let [batch, show, retry, skip, resend, resend_dropped, recover] = lines.lines().collect::<Vec<_>>()[..] else {
-        panic!("{lines}")
-    };
-    for (line, attempts_before, expected) in [
-        (show, 1, "\"events_ahead\":0"),
-        (retry, 1, "order-1"),
-        (skip, 2, "order-1"),
-        (resend_dropped, 2, ""),
-        (resend, 3, ""),
-        (recover, 4, "\"resent\":0"),
-        (batch, 4, "\"max_events\":100"),
-    ] {
-        crate::rig::until(line, TIMEOUT, async || service.attempts(&endpoint).await.len() == attempts_before).await;
-        let mut bash = Command::new("bash");
-        bash.args(["-c", &format!("{}endpoint={}\n{line}", blocks(API, "sh")[0], endpoint.id)]);
-        bash.env("RECADERO_API_URL", service.process.http()).env("RECADERO_API_TOKEN", ADMIN_TOKEN);
-        assert!(output(bash).await.contains(expected), "{line}");
-    }
 }
 
 /// An object with the example of each field that has one, also inside of alternatives and references.
