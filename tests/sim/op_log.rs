@@ -215,8 +215,8 @@ pub fn format_maintenance_step(reply: &Result<MaintenanceStep>) -> String {
         step.eviction_candidates.sort();
         // `maintain` does not add up the ages.
         (step.oldest_ms, step.oldest_enabled_ms) = (0, 0);
-        // Each store has its own sizes.
-        (step.memory, step.ids_bytes) = Default::default();
+        // Each store has its own sizes, and its own amount of work.
+        (step.memory, step.ids_bytes, step.visited) = Default::default();
     }
     format_reply(&reply)
 }
