@@ -1,7 +1,7 @@
 """A preprocessor of mdBook: makes the manual's links work on its site.
 
-The pages are written to be read in the repository. A link to a file outside of docs leads to that file under SOURCE_URL,
-and a link to README.md leads to the site's first page.
+The pages are written to be read in the repository. A link to a file outside of docs leads to that file under
+SOURCE_URL, and a link to README.md leads to the site's first page.
 """
 
 import json

@@ -55,8 +55,8 @@ class ReusedValues(unittest.TestCase):
                     self.assertEqual(*(upgrade(MINIMAL | values, of, check=None) for of in (reused, complete)))
 
     def test_the_preset_sets_what_nobody_has_set(self):
-        def variables(config, chart=None):
-            objects, _ = upgrade(merged(MINIMAL, {"config": config}), *([chart] if chart else []), check=None)
+        def variables(config, of=chart):
+            objects, _ = upgrade(merged(MINIMAL, {"config": config}), of, check=None)
             data = next(item["data"] for item in kind(objects, "ConfigMap") if "RECADERO_TIMEOUT" in item["data"])
             names = ("PRESET", "SUCCESS", "QUOTA_SCOPE", "ENTITLED_PLANS", "ON_EXHAUSTED", "UNKNOWN_EVENT_TYPES")
             return [data.get(f"RECADERO_{name}") for name in names]
@@ -64,8 +64,8 @@ class ReusedValues(unittest.TestCase):
         self.assertEqual(variables({}), [None, "200", "workspace", "advanced,enterprise", None, None])
         preset = {"preset": "general"}
         reused = self.with_defaults(load("tests/releases/d4e8a08/surface-values.json"))
-        for chart in (None, reused):
-            self.assertEqual(variables(preset, chart), ["general", None, None, None, None, None])
+        for of in (chart, reused):
+            self.assertEqual(variables(preset, of), ["general", None, None, None, None, None])
         chosen = {"success": 200, "quota-scope": "workspace", "on-exhausted": "drop", "unknown-event-types": "reject"}
         self.assertEqual(variables(preset | chosen), ["general", "200", "workspace", None, "drop", "reject"])
 
