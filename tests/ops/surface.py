@@ -146,6 +146,7 @@ def commands(*command):
         words = " ".join(block.split())
         yield from ((subject, name) for name in (short, flag) if name)
         yield from ((subject, name) for name in re.findall(r"\[(?:env|or from a file): (\w+)", words))
+        yield from ((subject, name) for name in re.findall(r"\[alias: (--[\w-]+)", words))
         for values in re.findall(r"\[possible values: ([^\]]+)\]", words):
             yield from ((subject, f"{flag}={value}") for value in values.split(", "))
     if "<COMMAND>" in text:
