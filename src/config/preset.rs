@@ -6,7 +6,7 @@
 /// The name of the only preset.
 pub const GENERAL: &str = "general";
 
-/// What a platform expects that has its own event types and no plans. `docs/contract/configuration.md` has this table.
+/// What a platform expects that has its own event types and no plans. `docs/reference/configuration.md` has this table.
 pub const GENERAL_DEFAULTS: [(&str, &str); 10] = [
     ("success", "2xx"),
     ("on-exhausted", "hold"),
