@@ -571,8 +571,10 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::DamageStopsMaintenance,
         file: "crates/delivery/src/maintenance.rs",
-        correct: "Partition(partition.0.wrapping_add(1))",
-        wrong: "Partition(partition.0 + u16::from(failures.is_empty()))",
+        correct: "failures.push((partition, error))",
+        wrong: "failures.push((partition, error));
+                waiting.clear();
+                self.walk_of(work).next = partition;",
     },
     Patch {
         bug: Bug::DamageStopsReplays,

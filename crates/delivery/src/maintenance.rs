@@ -236,25 +236,28 @@ impl Maintenance {
     ) -> Vec<(Partition, StoreError)> {
         let mut failures = Vec::new();
         let clock = self.components.clock.clone();
-        for _ in partitions {
-            let Some((partition, mut cursor)) = self.walk_of(work).next_in(partitions) else { break };
-            loop {
-                if stop.is_cancelled() || budget.is_spent() {
-                    self.walk_of(work).position = (partition, cursor);
-                    return failures;
-                }
-                let started_at = clock.monotonic();
-                let visited;
-                (cursor, visited) = self.step(work, partition, cursor).await.unwrap_or_else(|error| {
-                    failures.push((partition, error));
-                    (None, 1)
-                });
-                budget.spend(visited, clock.monotonic().saturating_sub(started_at));
-                if cursor.is_none() {
-                    break;
+        let mut waiting = self.walk_of(work).in_order(partitions);
+        while let Some(partition) = waiting.pop_front() {
+            if stop.is_cancelled() || budget.is_spent() {
+                self.walk_of(work).next = partition;
+                break;
+            }
+            let started_at = clock.monotonic();
+            let cursor = self.walk_of(work).cursors.remove(&partition);
+            let (cursor, visited) = self.step(work, partition, cursor).await.unwrap_or_else(|error| {
+                failures.push((partition, error));
+                (None, 1)
+            });
+            budget.spend(visited, clock.monotonic().saturating_sub(started_at));
+            if let Some(cursor) = cursor {
+                self.walk_of(work).cursors.insert(partition, cursor);
+                match work {
+                    // Otherwise all partitions would wait for a workspace at whose thousands of endpoints something is due.
+                    Work::Due => waiting.push_back(partition),
+                    // Evictions wait for the end of a pass.
+                    Work::Sweep => waiting.push_front(partition),
                 }
             }
-            self.walk_of(work).position = (Partition(partition.0.wrapping_add(1)), None);
         }
         failures
     }

@@ -22,9 +22,10 @@ use tokio::net::{TcpListener, TcpStream};
 use super::backends::{ALL_PARTITIONS, open_redis, redis_options};
 use super::redis_data::key;
 use super::store_fixture::{HOUR, SECOND, StoreFixture, counts, due_round, ep, lane, partition_of, ws};
-use crate::deliverer_fixture::DelivererFixture;
+use crate::deliverer_fixture::{self, DelivererFixture};
 use crate::fixtures::{endpoint_config, workspace_on};
 use crate::rig::redis::Redis;
+use crate::rig::until;
 
 /// How often the server has executed each command since the last call.
 async fn commands(server: &Redis) -> BTreeMap<String, u64> {
@@ -120,6 +121,28 @@ async fn the_sweep_of_an_idle_installation_has_a_fixed_rate() {
         let seconds = (clock.monotonic() - started_at).as_secs();
         assert!(swept <= 32 * seconds + 64 && seconds < 120, "{swept} workspaces in {seconds} s");
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn thousands_of_due_visits_in_one_partition_do_not_delay_those_of_another() {
+    let server = Redis::start_with(&[]).await;
+    let _deliverer = DelivererFixture::start(&server.url(), &[]).await;
+    let mut workspaces = ["a", "b"];
+    workspaces.sort_by_key(|workspace| deliverer_fixture::partition_of(workspace));
+    let [large, small] = workspaces.map(|workspace| deliverer_fixture::key(workspace, "visits"));
+    assert_ne!(large, small);
+    // A visit removes an endpoint that does not exist from the set.
+    let request_visits = async |key: &str, workspace: &str, count: &str| {
+        let script = "for i = 1, ARGV[2] do redis.call('ZADD', KEYS[1], 1, ARGV[1] .. '/ep_' .. i) end";
+        server.cli(&["EVAL", script, "1", key, workspace, count]).await;
+    };
+    let due = async |key: &str| redis::from_redis_value::<u64>(server.cli(&["ZCARD", key]).await).unwrap();
+    request_visits(&large, workspaces[0], "20000").await;
+    until("the first visits", 60 * SECOND, async || due(&large).await < 20_000).await;
+    request_visits(&small, workspaces[1], "1").await;
+    until("the neighbour's visit", 60 * SECOND, async || due(&small).await == 0).await;
+    assert!(due(&large).await > 5_000);
 }
 
 /// A disabled endpoint with two events.

@@ -1,14 +1,16 @@
 //! A walk through the partitions that continues from round to round, and what its passes have found.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
 use recadero_core::decide::ids::Partition;
 use recadero_core::store::maintenance::MaintenanceStep;
 
 pub struct Walk {
-    /// Where the next step continues.
-    pub position: (Partition, Option<u64>),
+    /// The partition of the next step.
+    pub next: Partition,
+    /// Where the passes in progress continue.
+    pub cursors: BTreeMap<Partition, u64>,
     /// The last pass through each partition that has ended, and the pass in progress.
     passes: BTreeMap<Partition, (Pass, Pass)>,
 }
@@ -39,19 +41,19 @@ impl OldestEvents {
 
 impl Walk {
     pub fn starting_at(partition: Partition) -> Self {
-        Self { position: (partition, None), passes: BTreeMap::new() }
+        Self { next: partition, cursors: BTreeMap::new(), passes: BTreeMap::new() }
     }
 
     /// Forgets the partitions that other deliverers have taken over.
     pub fn keep_only(&mut self, mine: &[Partition]) {
+        self.cursors.retain(|partition, _| mine.contains(partition));
         self.passes.retain(|partition, _| mine.contains(partition));
     }
 
-    /// The partition of the last step with its cursor, or the next one of these, or the first one again.
-    pub fn next_in(&self, partitions: &[Partition]) -> Option<(Partition, Option<u64>)> {
-        let (last, cursor) = self.position;
-        let next = *partitions.iter().find(|partition| **partition >= last).or(partitions.first())?;
-        Some((next, if next == last { cursor } else { None }))
+    /// Sorted partitions in the order in which they get their next steps.
+    pub fn in_order(&self, partitions: &[Partition]) -> VecDeque<Partition> {
+        let (earlier, later) = partitions.split_at(partitions.partition_point(|partition| *partition < self.next));
+        later.iter().chain(earlier).copied().collect()
     }
 
     /// Takes in a step that has ended at the monotonic time `now`.
