@@ -24,9 +24,10 @@
 local requirements, appends = string.gmatch(ARGV[#ARGV], '(%d+) (%d+) '), {}
 for i = 1, #partitions do
   local identity, age_min_s = requirements()
+  local stored = call('HMGET', partitions[i].key, 'identity', 'age_s', 'lost', 'seen_set', 'seen_set_ends_ms')
+  partitions[i].seen_set, partitions[i].seen_set_ends_ms = stored[4], stored[5]
   appends[i] = 0
   if identity ~= UNKNOWN_IDENTITY then
-    local stored = call('HMGET', partitions[i].key, 'identity', 'age_s', 'lost')
     if stored[3] or stored[1] ~= identity or tonumber(stored[2] or 0) < tonumber(age_min_s) then
       return redis.error_reply('LOST a partition lacks the data that this process has seen')
     end
@@ -46,7 +47,7 @@ for i = 1, #workspaces do
   local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events', 'retention')
   workspace.routing_version = tonumber(fields[1] or FIRST_ROUTING_VERSION)
   workspace.is_entitled, workspace.has_partial_events = includes_webhooks(fields[2]), fields[3] or nil
-  workspace.deletes_payloads = read_retention(fields[4]).deletes_payloads == 1
+  workspace.deletes_payloads = fields[4] and read_retention(fields[4]).deletes_payloads == 1
 end
 
 -- Ignores an event, and all later ones of its workspace, which must not overtake it. Returns the outcome.
@@ -85,10 +86,10 @@ end
 -- Stores a body that several lanes share, unless an earlier part has stored it as `id`. Returns its id.
 local function share_body(partition, body, uses, id)
   if id == NO_SHARED_BODY or call('HEXISTS', partition.bodies, id) == 0 then
-    id = call('HINCRBY', partition.key, 'last_body', 1)
+    id = decimal(call('HINCRBY', partition.key, 'last_body', '1'))
     call('HSET', partition.bodies, id, body)
   end
-  call('HINCRBY', partition.body_uses, id, uses)
+  call('HINCRBY', partition.body_uses, id, decimal(uses))
   return id
 end
 

@@ -20,6 +20,18 @@ local function scheduled_retry(lane)
   return read_commit_result(lane.last_commit, #lane.attempt + 1).retry_at_ms
 end
 
+-- Returns metadata and body of a lane's head, or less if it is missing.
+local function read_head(lane)
+  local first = 2 * lane.kept_events
+  if lane.waiting_events == 1 then
+    -- The list must end behind its only event. Reading one element more shows that without a further command.
+    local rest = call('LRANGE', lane.queue, decimal(first), decimal(first + 2))
+    if #rest == 2 then return rest end
+  end
+  if not is_complete(lane) then recount(lane) end
+  return call('LRANGE', lane.queue, decimal(2 * lane.kept_events), decimal(2 * lane.kept_events + 1))
+end
+
 local function claim(lane, request)
   local endpoint = lane.endpoint
   if not exists(endpoint) then
@@ -43,8 +55,7 @@ local function claim(lane, request)
     end_lease(lane)
     return 'waiting ' .. due_ms - now
   end
-  if not is_complete(lane) then recount(lane) end
-  local event = call('LRANGE', lane.queue, 2 * lane.kept_events, 2 * lane.kept_events + 1)
+  local event = read_head(lane)
   if #event < 2 then
     repair_missing_head(lane)
     return 'unavailable'

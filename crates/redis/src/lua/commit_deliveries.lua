@@ -80,7 +80,7 @@ local function commit_delivery(position, request, endpoint_key, log, queue)
   lane.kept_events, lane.is_tried, lane.last_commit = kept_events, 0, request.attempt .. result
   lane.delivered_below = delivered.seq + 1
   count_attempt(lane, request.duration_bucket, false, false)
-  local has_old_rows = log_attempt(lane.endpoint, now - request.ended_ago_ms, 0, ARGV[3 + position], false)
+  local has_old_rows = add_row(lane.endpoint, now - request.ended_ago_ms, 0, ARGV[3 + position])
   call('HSET', endpoint_key, lane_id, pack_lane(lane))
   partition.deliveries = partition.deliveries + 1
   if result == NEXT and request.events_to_read > 0 then

@@ -39,13 +39,8 @@ local function journal_row(endpoint, position, row)
   journal_of_endpoint(endpoint, 'a ', decimal(number) .. ' ' .. row)
 end
 
--- Adds a row. The last attempt is stored apart while rows about skipped events or test events follow it; `is_skipped` is
--- true for both. Returns whether the list has too many rows.
-local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
-  if is_skipped then
-    local attempt = newest_attempt(endpoint)
-    if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
-  end
+-- Adds a row about an attempt. Returns whether the list has too many rows.
+local function add_row(endpoint, ended_ms, retry_at_ms, row)
   local ended, retry_at = ended_ms == now and now_text or decimal(ended_ms), retry_at_ms == 0 and '0' or decimal(retry_at_ms)
   local timed_row = ended .. ' ' .. retry_at .. ' ' .. row
   local rows = call('RPUSH', endpoint.log, timed_row)
@@ -55,4 +50,14 @@ local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
   end
   if policy.archives == 1 then journal_row(endpoint, rows, timed_row) end
   return rows > policy.log_attempts + LOG_SLACK
+end
+
+-- The same for any row. The last attempt is stored apart while rows about skipped events or test events follow it;
+-- `is_skipped` is true for both.
+local function log_attempt(endpoint, ended_ms, retry_at_ms, row, is_skipped)
+  if is_skipped then
+    local attempt = newest_attempt(endpoint)
+    if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
+  end
+  return add_row(endpoint, ended_ms, retry_at_ms, row)
 end

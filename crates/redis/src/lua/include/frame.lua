@@ -17,7 +17,7 @@ local PREFIX_BYTES = #KEYS[1] - #PARTITION_KIND
 local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #WORKSPACE_PREFIX + 1) end
 -- `<workspace>/<endpoint>`
 local function endpoint_path(endpoint) return string.sub(endpoint.key, PREFIX_BYTES + #ENDPOINT_PREFIX + 1) end
-local function endpoint_id(endpoint) return string.match(endpoint_path(endpoint), '[^/]*$') end
+local function endpoint_id(endpoint) return string.match(endpoint.key, '/(.*)', PREFIX_BYTES) end
 -- `<workspace>/<endpoint>.<generation>.<index>`
 local function lane_name(lane) return endpoint_path(lane.endpoint) .. '.' .. lane.id end
 -- Every endpoint has a configuration.

@@ -3,6 +3,7 @@
 
 -- Returns the number of the next attempt, or nil if the head has not failed.
 local function retry_number(lane)
+  if lane.attempt == NO_ATTEMPT then return nil end
   local number = read_attempt(lane.attempt).number
   local has_failed = number > 1 or lane.is_tried == REPEATED
   return has_failed and lane.enable_epoch == lane.endpoint.enable_epoch and number or nil

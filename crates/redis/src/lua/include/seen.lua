@@ -10,12 +10,14 @@
 --@constants SEEN_SETS
 
 -- Returns the keys of all hashes and of all sets, the position of the current ones, and the end of their turn in Unix ms.
--- Clears those that are due for reuse.
+-- Clears those that are due for reuse. The caller may have read the two fields into the partition's table.
 local function seen_keys(partition)
   local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
   local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
-  local fields = call('HMGET', partition.key, 'seen_set', 'seen_set_ends_ms')
-  local current, ends_ms = tonumber(fields[1] or 0), tonumber(fields[2] or 0)
+  if partition.seen_set == nil then
+    partition.seen_set, partition.seen_set_ends_ms = unpack(call('HMGET', partition.key, 'seen_set', 'seen_set_ends_ms'))
+  end
+  local current, ends_ms = tonumber(partition.seen_set or 0), tonumber(partition.seen_set_ends_ms or 0)
   if now >= ends_ms then
     local next_sets = math.min(math.floor((now - ends_ms) / policy.dedupe_period_ms) + 1, SEEN_SETS)
     for _ = 1, next_sets do
@@ -24,6 +26,7 @@ local function seen_keys(partition)
     end
     ends_ms = (math.floor(now / policy.dedupe_period_ms) + 1) * policy.dedupe_period_ms
     call('HSET', partition.key, 'seen_set', current, 'seen_set_ends_ms', decimal(ends_ms))
+    partition.seen_set, partition.seen_set_ends_ms = current, ends_ms
   end
   return hashes, sets, current + 1, ends_ms
 end
