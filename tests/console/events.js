@@ -141,6 +141,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
         };
         await check(body.toString());
         await page.locator(".note.good").filter({ hasText: "webhook-signature" }).first().waitFor();
+        await page.waitForLoadState();
         assert.equal(await page.locator(".note.good").count(), 2);
         await check(`${body}\n`);
         await page.locator(".note.bad").first().waitFor();

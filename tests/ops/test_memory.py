@@ -51,7 +51,10 @@ def varied_field(name, value, generator):
 
 class Memory(unittest.TestCase):
     def setUp(self):
-        self.site = self.enterContext(Site(watched=False))
+        site = Site(watched=False)
+        # The records that wait for an archive have a limit of their own, and are not part of the formula.
+        site.changed = {"RECADERO_ARCHIVE_URL": ""}
+        self.site = self.enterContext(site)
         self.generator, self.sizes = random.Random(0), []
         self.sample = json.loads((TOP / "crates/core/events/message.received.json").read_bytes())
 
