@@ -21,7 +21,7 @@ use tokio::net::{TcpListener, TcpStream};
 
 use super::backends::{ALL_PARTITIONS, open_redis, redis_options};
 use super::redis_data::key;
-use super::store_fixture::{HOUR, SECOND, StoreFixture, counts, due_round, ep, lane, partition_of, ws};
+use super::store_fixture::{HOUR, SECOND, StoreFixture, counts, due_round, ep, ev, lane, partition_of, ws};
 use crate::deliverer_fixture::{self, DelivererFixture};
 use crate::fixtures::{endpoint_config, workspace_on};
 use crate::rig::redis::Redis;
@@ -209,6 +209,20 @@ async fn a_lower_limit_of_the_operator_or_the_workspace_applies_to_logs_that_wer
         fixture.advance(25 * HOUR);
         due_round(&store, partition_of("w")).await;
         assert_eq!(fixture.store.attempts(&ws("w"), &ep("ep_a"), None, 9).await.unwrap(), [], "{is_of_operator}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_payload_that_is_not_kept_is_deleted_also_if_no_pass_has_seen_its_event_wait() {
+    let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
+    let retention = Retention { deletes_payloads: true, ..Retention::default() };
+    fixture.store.put_workspace(&ws("w"), &Workspace { retention, ..workspace_on("advanced") }).await.unwrap();
+    for id in ["1", "2"] {
+        deliver_one(&fixture, "w", id).await;
+        fixture.advance(10 * SECOND);
+        due_round(&*fixture.store, partition_of("w")).await;
+        assert!(fixture.store.payload(&ws("w"), &ep("ep_a"), &ev(id)).await.unwrap().is_none(), "{id}");
     }
 }
 

@@ -267,7 +267,7 @@ const TIMEOUT_BUGS: &[Bug] = &[
 /// Bugs that only an archive shows.
 const JOURNAL_BUGS: &[Bug] = &[
     (400, "is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
-    (400, "records[3] or 0", "0"),
+    (406, "records[3] or 0", "0"),
     (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
     (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
     (400, "batch.followers + 1 and policy.archives == 0 then", "batch.followers + 1 then"),
@@ -284,18 +284,17 @@ const JOURNAL_BUGS: &[Bug] = &[
 
 /// Bugs that only maintenance without a sweep shows.
 const VISIT_BUGS: &[Bug] = &[
-    (70, "if is_stuck(lane) or endpoint.workspace.deletes_payloads then", "if is_stuck(lane) then"),
     (
         70,
         "if is_stuck(lane) or endpoint.workspace.deletes_payloads then",
         "if endpoint.workspace.deletes_payloads then",
     ),
-    (70, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
+    (78, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
     (70, "ipairs(call('ZRANDMEMBER', due_healthy, SAMPLED_LANES))", "ipairs({})"),
-    (70, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
-    (70, "if first_ms then plan(", "if false then plan("),
-    (70, "plan(endpoint, expiry.warn_at_ms)", ""),
-    (70, "if previous_plan ~= plan or retention ~= fields[6] then", "if false then"),
+    (73, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
+    (73, "if first_ms then plan(", "if false then plan("),
+    (72, "plan(endpoint, expiry.warn_at_ms)", ""),
+    (71, "if previous_plan ~= plan or retention ~= fields[6] then", "if false then"),
 ];
 
 /// The number of times that the scripts contain a text.
