@@ -18,12 +18,14 @@
 --@constants CLOCK_TOLERANCE_MS EXPIRY_SUSPENSION_MS NOTICE_LEASE_MS NOTICE_PAUSE_MS_MAX
 local SET_ID_BYTES, HASH_ID_BYTES = 46, 54
 
-local times = call('HMGET', KEYS[1], 'expiry_suspended_until_ms', 'seen_set_ends_ms')
-if ARGV[4] == '1' or (tonumber(times[1]) or 0) > now + EXPIRY_SUSPENSION_MS then
+local stored = call('HMGET', KEYS[1], 'expiry_suspended_until_ms', 'seen_set', 'seen_set_ends_ms')
+local partition = {key = KEYS[1], seen_set = stored[2], seen_set_ends_ms = stored[3]}
+if ARGV[4] == '1' or (tonumber(stored[1]) or 0) > now + EXPIRY_SUSPENSION_MS then
   call('HSET', KEYS[1], 'expiry_suspended_until_ms', decimal(now + EXPIRY_SUSPENSION_MS))
 end
-if (tonumber(times[2]) or 0) > now + policy.dedupe_period_ms + CLOCK_TOLERANCE_MS then
-  call('HSET', KEYS[1], 'seen_set_ends_ms', decimal((math.floor(now / policy.dedupe_period_ms) + 1) * policy.dedupe_period_ms))
+if (tonumber(partition.seen_set_ends_ms) or 0) > now + policy.dedupe_period_ms + CLOCK_TOLERANCE_MS then
+  partition.seen_set_ends_ms = (math.floor(now / policy.dedupe_period_ms) + 1) * policy.dedupe_period_ms
+  call('HSET', KEYS[1], 'seen_set_ends_ms', decimal(partition.seen_set_ends_ms))
 end
 
 -- A damaged outbox yields an error, which has no elements. Notifiers report it.
@@ -33,7 +35,6 @@ for i = 1, #late_notices do call('ZADD', KEYS[9], decimal(now + NOTICE_LEASE_MS)
 
 local ids_bytes = 0
 if call('EXISTS', unpack(KEYS, 4, 8)) + call('EXISTS', unpack(KEYS, 10, 14)) > 0 then
-  local partition = {key = KEYS[1]}
   for i = 0, 4 do partition['seen_' .. i], partition['ids_' .. i] = KEYS[4 + i], KEYS[10 + i] end
   local hashes, sets = seen_keys(partition)
   for i = 1, #hashes do

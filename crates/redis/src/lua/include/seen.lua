@@ -10,13 +10,10 @@
 --@constants SEEN_SETS
 
 -- Returns the keys of all hashes and of all sets, the position of the current ones, and the end of their turn in Unix ms.
--- Clears those that are due for reuse. The caller may have read the two fields into the partition's table.
+-- Clears those that are due for reuse. The caller has read the two fields into the partition's table.
 local function seen_keys(partition)
   local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
   local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
-  if partition.seen_set == nil then
-    partition.seen_set, partition.seen_set_ends_ms = unpack(call('HMGET', partition.key, 'seen_set', 'seen_set_ends_ms'))
-  end
   local current, ends_ms = tonumber(partition.seen_set or 0), tonumber(partition.seen_set_ends_ms or 0)
   if now >= ends_ms then
     local next_sets = math.min(math.floor((now - ends_ms) / policy.dedupe_period_ms) + 1, SEEN_SETS)
