@@ -134,6 +134,15 @@ fn conditions_are_stored_as_patterns_by_event_type() {
 }
 
 #[test]
+fn a_path_that_stands_twice_counts_both_times() {
+    let pattern = json!({"n": [1], "$or": [{"n": [2]}, {"m": [3]}]});
+    assert!(matches(&pattern, &json!({"n": [1, 2]})));
+    assert!(!matches(&pattern, &json!({"n": 2})));
+    let event = json!({"a": [{"b": 1}], "a.b": 2});
+    assert_eq!([1, 2, 3].map(|value| matches(&json!({"a": {"b": [value]}}), &event)), [true, true, false]);
+}
+
+#[test]
 fn a_dot_means_nesting_in_patterns_and_in_events() {
     let patterns = [
         json!({"a.b.c": [1], "a.d": [2]}),
