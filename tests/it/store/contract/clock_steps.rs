@@ -4,18 +4,19 @@ use std::time::Duration;
 
 use recadero::decide::notice::DropReason;
 use recadero::decide::pace::Rate;
-use recadero::decide::policy::{Policy, Quota};
+use recadero::decide::policy::{Limits, Policy, Quota};
 use recadero::store::append::AppendOutcome;
 use recadero::store::lease::{Claim, Pool};
 use recadero::store::records::Config;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;
-use crate::store::store_fixture::{HOUR, LEASE, MINUTE, SECOND, StoreFixture, counts, ep, lane, ws};
+use crate::store::store_fixture::{HOUR, LEASE, MINUTE, SECOND, StoreFixture, counts, ep, ev, lane, lane_of, ws};
 
 promises! {
     after_a_step_back_a_ready_lane_is_due_and_a_retry_waits_for_the_longest_delay,
     after_a_step_back_a_lease_lasts_one_lease_and_its_holder_can_commit,
+    a_step_back_does_not_revive_the_lease_of_an_expired_event,
     after_a_step_back_a_rate_is_neither_exceeded_nor_stalled,
     the_longest_legitimate_waits_are_not_shortened,
     after_a_step_back_failures_leave_the_quota_notices_are_due_and_dead_deliverers_are_forgotten,
@@ -70,6 +71,25 @@ async fn after_a_step_back_a_lease_lasts_one_lease_and_its_holder_can_commit(ope
     assert_due_after(&fixture, Pool::Healthy, LEASE).await;
     assert_eq!(fixture.deliver_from(lease).await, ["1"]);
     assert_eq!(fixture.endpoint("ep_a").await.backlog_events, 0);
+}
+
+/// A gentle start allows one attempt at a time, so a revived lease would hold up the other lane.
+async fn a_step_back_does_not_revive_the_lease_of_an_expired_event(open: &Open) {
+    let limits = Limits { backlog_age: 10 * MINUTE, ..Limits::default() };
+    let fixture = StoreFixture::open_with(open, Policy { limits, ..Policy::default() }).await;
+    fixture.create_endpoint("ep_a", 2).await;
+    fixture.disable("ep_a").await;
+    fixture.publish_for_contact("expires", 0).await;
+    fixture.advance(9 * MINUTE);
+    fixture.publish_for_contact("behind", 0).await;
+    fixture.publish_for_contact("beside", 1).await;
+    fixture.enable("ep_a").await;
+    fixture.lease(&lane("ep_a")).await;
+    fixture.advance(2 * MINUTE);
+    assert_eq!(counts(&fixture.run_maintenance().await.dropped), [(DropReason::BacklogAge, 1)]);
+    fixture.clock.step(-115_000);
+
+    assert_eq!(fixture.lease(&lane_of("w", "ep_a", 1, 1)).await.event.id, ev("beside"));
 }
 
 async fn after_a_step_back_a_rate_is_neither_exceeded_nor_stalled(open: &Open) {

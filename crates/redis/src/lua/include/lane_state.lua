@@ -41,6 +41,8 @@ end
 local function end_lease(lane)
   lane.attempt, lane.changed = NO_TOKEN .. string.sub(lane.attempt, TOKEN_BYTES + 1), true
   lane.followers = 0
+  -- If the lease has run out, the caller may set no other state. A step back of the clock must not revive the lease.
+  if lane.due_ms <= now and (lane.state == LEASED or lane.state == LEASED_BEFORE_ERASURE) then lane.state = WAITING end
 end
 
 -- Whether the workspace's plan includes webhooks.

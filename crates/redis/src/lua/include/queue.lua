@@ -50,8 +50,8 @@ end
 
 -- The head has left the lane, and with it the lease.
 local function clear_head(lane)
-  lane.attempt, lane.is_tried, lane.changed = NO_ATTEMPT, 0, true
-  lane.followers = 0
+  end_lease(lane)
+  lane.attempt, lane.is_tried = NO_ATTEMPT, 0
 end
 
 -- Whether the list has as many events as the lane's record says.
