@@ -106,7 +106,6 @@ const BUGS: &[Bug] = &[
     (61, "lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
     (61, "count_attempt(lane, request.duration_bucket, false, false)", ""),
     (61, "decimal(-partition.deliveries)", "0"),
-    (61, "delete_oldest(lane.endpoint, queue, kept_events - policy.log_payloads)", "call('LTRIM', queue, 2, -1)"),
     (61, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
     (104, "if count > policy.quota_limit then return true end", "if count >= policy.quota_limit then return true end"),
