@@ -144,6 +144,7 @@ async fn the_documents_have_no_empty_choice_and_no_built_in_type() {
     }
 }
 
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_log_is_text_on_a_terminal_unless_a_format_is_set() {
     // It runs the command on a terminal, and prints its first line. Nothing listens on the port of the servers.
