@@ -18,14 +18,14 @@ use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
-use recadero::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero::decide::retry::AfterFailure;
-use recadero::decide::signing::{Secrets, SignedBy};
 use recadero::store::Store;
 use recadero::store::append::{Append, Part, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
 use recadero::store::records::{AttemptRow, Config, PutResult, Workspace};
+use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::credentials::signing::{Secrets, SignedBy};
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use service::{Service, StoreKind, TOKEN};
 
 const ENDPOINTS: usize = 100_000;

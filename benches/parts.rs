@@ -7,16 +7,16 @@
 use std::time::Duration;
 
 use divan::{Bencher, black_box};
-use recadero::decide::conditions::{Content, Pattern};
-use recadero::decide::event::{Header, PublishedMessage, decode};
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::ids::{EndpointId, EventId, EventType};
-use recadero::decide::json::Pointer;
-use recadero::decide::sources::{Mapping, Origin, Origins, Source};
 use recadero::message::{Message, Properties, Tag};
 use recadero::webhook::custom_headers::CustomHeaders;
 use recadero::webhook::headers::{HeaderInput, build};
 use recadero::webhook::sign::{KeyPair, Secret, private_key};
+use recadero_core::events::event::{Header, PublishedMessage, decode};
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::events::sources::{Mapping, Origin, Origins, Source};
+use recadero_core::ids::{EndpointId, EventId, EventType};
+use recadero_core::json::Pointer;
+use recadero_core::routing::conditions::{Content, Pattern};
 
 const BODY_BYTES: usize = 1_024;
 const MAX_EVENT_BYTES: usize = 1 << 20;

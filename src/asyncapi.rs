@@ -10,16 +10,16 @@
 //! Rejected: an AsyncAPI crate. The existing ones only know version 2, and `serde_json` is enough to write the
 //! document.
 
-use recadero_core::decide::audit::AuditAction;
-use recadero_core::decide::event::RejectReason;
-use recadero_core::decide::event_types::{Description, EventTypes, relocate_references};
-use recadero_core::decide::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
+use recadero_core::events::event::RejectReason;
+use recadero_core::events::event_types::{Description, EventTypes, relocate_references};
+use recadero_core::ids::{EVENT_ID_PATTERN, EventType, WORKSPACE_PATTERN};
 use recadero_core::message::{CONTACT_HEADER, SOURCE_HEADER, TRACEPARENT_HEADER, WORKSPACE_HEADER};
 use recadero_core::publisher::{DEFAULT_EXCHANGE, OUTCOMES};
 use recadero_core::rejects::{
     DETAIL_HEADER, EXPIRATION_HEADER, OMITTED_HEADER, REASON_HEADER, REJECTED, REPAIRED_HEADER, USER_HEADER,
 };
+use recadero_core::reporting::audit::AuditAction;
+use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason, NoticeKind, WarningReason};
 use recadero_notify::outcome::{AuditMessage, Outcome, example_audit_message, example_message, routing_key};
 use serde_json::{Map, Value, json};
 use utoipa::PartialSchema;

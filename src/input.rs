@@ -1,4 +1,4 @@
-//! Reads files and flags by the rules of [`decide::input`](recadero_core::decide::input). An error continues a sentence
+//! Reads files and flags by the rules of [`parsing::input`](recadero_core::parsing::input). An error continues a sentence
 //! that begins with the name of the file.
 
 pub mod flags;
@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::Read;
 use std::path::Path;
 
-use recadero_core::decide::input::file;
+use recadero_core::parsing::input::file;
 
 /// Reads a text file of at most this size.
 pub fn read_text(path: impl AsRef<Path>, bytes_max: u64) -> Result<String, String> {

@@ -32,7 +32,7 @@ pub mod public_port;
 
 #[doc(hidden)]
 pub use recadero_archive as archive;
-pub use recadero_core::{clock, decide, message, publisher, rejects, sensitive, testing, tls, webhook};
+pub use recadero_core::{clock, message, publisher, rejects, sensitive, testing, tls, webhook};
 pub use recadero_notify as notify;
 pub use recadero_sender::dns;
 
@@ -52,6 +52,20 @@ pub mod consume {
     pub use recadero_core::store::append::ReadyNotifier;
     pub use recadero_intake::*;
     pub use recadero_memory::broker as local;
+}
+
+/// The rules of the service as pure functions: which messages are valid events, which lanes they go to, which responses
+/// count as delivered, and what follows a failed attempt.
+pub mod decide {
+    pub use recadero_core::attempts::{attempt, batch, endpoint_status, health, quota, retry, retry_after};
+    pub use recadero_core::credentials::{client_certificate, custom_signature, receiver_auth, signing};
+    pub use recadero_core::events::{event, event_types, sources, trace};
+    pub use recadero_core::leases::{clock_steps, takeover};
+    pub use recadero_core::parsing::{input, mail_address, search_text, text};
+    pub use recadero_core::reporting::{audit, drop_warnings, notice};
+    pub use recadero_core::routing::{conditions, no_effect, route};
+    pub use recadero_core::settings::{pace, policy, subscription, success};
+    pub use recadero_core::{ids, json, memory_pressure};
 }
 
 /// The [deliverer](recadero_delivery) with its sender.

@@ -3,10 +3,10 @@
 use anyhow::anyhow;
 use recadero_api::console_session::end_platform_access;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::audit::AuditAction;
-use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::OUTCOMES;
+use recadero_core::reporting::audit::AuditAction;
+use recadero_core::settings::policy::Policy;
 use recadero_redis::{Adoption, RedisStore};
 
 use super::progress::Progress;

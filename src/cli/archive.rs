@@ -5,8 +5,8 @@ mod export;
 use std::sync::Arc;
 
 use recadero_archive::{Archive, Cleaned};
-use recadero_core::decide::policy::Policy;
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::settings::policy::Policy;
 use recadero_redis::RedisStore;
 
 use super::progress::Progress;

@@ -16,7 +16,7 @@ use axum::extract::{DefaultBodyLimit, State};
 use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use recadero_core::clock::Clock;
-use recadero_core::decide::custom_signature::CustomSignature;
+use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose_with};
 use recadero_core::webhook::{challenge, sign};
 use tokio::net::TcpListener;

@@ -7,7 +7,7 @@ use std::time::Duration;
 use anyhow::anyhow;
 use bytesize::ByteSize;
 use recadero_core::clock::Clock;
-use recadero_core::decide::policy::Policy;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::StoreError;
 use recadero_core::store::format::{FORMAT_NEWEST, MigrationStep};
 use recadero_redis::migrate::{Counts, Decisions, MemoryNeed, Migration, Plan, Progress};

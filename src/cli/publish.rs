@@ -10,10 +10,10 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
-use recadero_core::decide::ids::{EventType, WorkspaceId};
-use recadero_core::decide::input::typed::choice;
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::events::sources::Sources;
+use recadero_core::ids::{EventType, WorkspaceId};
+use recadero_core::parsing::input::typed::choice;
 use tokio::time::interval;
 use url::Url;
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use anyhow::bail;
 use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
-use recadero_core::decide::text::escape_invisible;
+use recadero_core::parsing::text::escape_invisible;
 use recadero_core::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
 use crate::config::{Amqp, AmqpOptions};

@@ -6,8 +6,8 @@ use std::time::Duration;
 use clap::Args;
 use recadero_archive::{Archive, Location, Parts};
 use recadero_core::clock::Clock;
-use recadero_core::decide::policy::{ArchivePolicy, Policy};
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::settings::policy::{ArchivePolicy, Policy};
 use recadero_core::store::Store;
 
 use super::options::{self, DAY, YEAR};

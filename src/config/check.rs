@@ -3,10 +3,10 @@
 use std::net::{IpAddr, SocketAddr};
 
 use ipnet::IpNet;
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::policy::{ALL_PLANS, Plans};
-use recadero_core::decide::text::check_name;
+use recadero_core::ids::EventType;
+use recadero_core::parsing::text::check_name;
 use recadero_core::sensitive::Sensitive;
+use recadero_core::settings::policy::{ALL_PLANS, Plans};
 use recadero_notify::smtp::Sender;
 use recadero_telemetry::log::check_filter;
 use rustls::RootCertStore;

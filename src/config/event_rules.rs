@@ -1,7 +1,7 @@
 //! The options that decide which messages are valid events, for a command that checks messages without the service.
 
 use clap::{Arg, ArgMatches, Args, Command, FromArgMatches};
-use recadero_core::decide::event_types::EventTypes;
+use recadero_core::events::event_types::EventTypes;
 
 use super::options::Rules;
 use super::raw_options::{ConfigError, RawOptions, arguments};

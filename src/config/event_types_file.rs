@@ -6,13 +6,13 @@
 use std::collections::BTreeSet;
 use std::fmt;
 
-use recadero_core::decide::event;
-use recadero_core::decide::event::{Header, PublishedMessage};
-use recadero_core::decide::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::input::json;
-use recadero_core::decide::input::typed::clean;
-use recadero_core::decide::policy::Plans;
+use recadero_core::events::event;
+use recadero_core::events::event::{Header, PublishedMessage};
+use recadero_core::events::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
+use recadero_core::ids::EventType;
+use recadero_core::parsing::input::json;
+use recadero_core::parsing::input::typed::clean;
+use recadero_core::settings::policy::Plans;
 use recadero_telemetry::event_schemas::EventSchema;
 use serde::de::{MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer};

@@ -5,7 +5,7 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::input::typed::choice;
+use recadero_core::parsing::input::typed::choice;
 use recadero_core::sensitive::Sensitive;
 use recadero_telemetry::otlp::{Sampler, TracingSettings};
 
@@ -168,7 +168,7 @@ fn headers(text: &str) -> Result<(), String> {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::trace::Traceparent;
+    use recadero_core::events::trace::Traceparent;
 
     use super::*;
 

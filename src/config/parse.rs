@@ -9,7 +9,7 @@ use std::time::Duration;
 use bytesize::ByteSize;
 use clap::builder::{PossibleValue, PossibleValuesParser, TypedValueParser};
 use clap::{Arg, Command};
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::settings::success::SuccessRule;
 
 /// The error for a value that may be shown. Values that can contain a secret must not be passed to it.
 pub fn invalid(text: &str, expected: impl fmt::Display) -> String {

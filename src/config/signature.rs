@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use recadero_core::decide::custom_signature::{CustomSignature, PRESETS};
-use recadero_core::decide::input::typed::choice;
+use recadero_core::credentials::custom_signature::{CustomSignature, PRESETS};
+use recadero_core::parsing::input::typed::choice;
 
 use super::parse::invalid;
 use crate::input::{flags, yaml};

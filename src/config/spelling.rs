@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Arg;
 use clap::builder::PossibleValue;
-use recadero_core::decide::input::typed::{choice, trim, unquoted};
+use recadero_core::parsing::input::typed::{choice, trim, unquoted};
 
 use super::check::SECRET_CHARS_MIN;
 use super::parse::{invalid, parse_duration};

@@ -1,6 +1,6 @@
 //! The `curl` commands that the demo prints. Each works as printed.
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 
 /// Creates `curl` commands for the demo.
 #[derive(Clone, Debug)]

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
 use recadero_api::demo::CaughtEmail;
-use recadero_core::decide::notice::Notice;
+use recadero_core::reporting::notice::Notice;
 use recadero_notify::mail::EmailWriter;
 use recadero_notify::{NotificationChannel, SendFailure, SendResult};
 

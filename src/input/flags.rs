@@ -4,7 +4,7 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command};
-use recadero_core::decide::input::typed::{choice, clean, trim, unquoted};
+use recadero_core::parsing::input::typed::{choice, clean, trim, unquoted};
 use url::Url;
 
 /// A value without margins, invisible characters and the quotation marks around it. Not for secrets and free text.

@@ -11,7 +11,7 @@ mod syntax;
 mod tree;
 mod value;
 
-use recadero_core::decide::input::mistake::Mistake;
+use recadero_core::parsing::input::mistake::Mistake;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 

@@ -4,8 +4,8 @@ mod fixture;
 mod privacy;
 mod replays;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use self::fixture::{Archived, DAY, HOUR, ids, names};

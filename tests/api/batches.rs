@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
 use recadero::store::records::AttemptRow;
 use recadero::webhook::attempt_row;
 use recadero::webhook::batch::Batch;
+use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use rcgen::{CertificateParams, DnType, KeyPair, date_time_ymd};
-use recadero::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

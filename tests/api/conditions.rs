@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::conditions::{Conditions, Content};
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::routing::conditions::{Conditions, Content};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::retry::AfterFailure;
 use recadero::webhook::sign::Secret;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -125,7 +125,7 @@ async fn an_idempotency_key_does_not_recreate_a_deleted_endpoint(kind: StoreKind
 }
 
 async fn a_refused_creation_can_be_repeated_with_its_idempotency_key(kind: StoreKind) {
-    let limits = recadero::decide::policy::Limits { endpoints: 1, ..Default::default() };
+    let limits = recadero_core::settings::policy::Limits { endpoints: 1, ..Default::default() };
     let service = Service::with_limits(kind, limits).await;
     let path = service.endpoint().await;
     assert!(create(&service, ENDPOINTS, "k1", URL).await.problem().starts_with("409 limit_reached "));

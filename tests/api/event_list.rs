@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{AttemptResult, FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::json;
 
 use crate::console::{Browser, location};

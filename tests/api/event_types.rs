@@ -2,8 +2,8 @@
 
 use std::net::SocketAddr;
 
-use recadero::decide::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
-use recadero::decide::ids::EventType;
+use recadero_core::events::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
+use recadero_core::ids::EventType;
 use serde_json::json;
 
 use crate::ENDPOINTS;

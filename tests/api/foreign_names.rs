@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::custom_signature::CustomSignature;
-use recadero::decide::event_types::UnknownEventTypes;
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::events::event_types::UnknownEventTypes;
+use recadero_core::settings::policy::Policy;
 use serde_json::json;
 
 use crate::ENDPOINTS;

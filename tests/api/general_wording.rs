@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use recadero::config::ServeOptions;
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 
 use crate::console::Browser;
 use crate::service::{Service, StoreKind, TOKEN};

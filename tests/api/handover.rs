@@ -1,6 +1,6 @@
 //! Enabling an endpoint after the last event that another sender has delivered.
 
-use recadero::decide::policy::Limits;
+use recadero_core::settings::policy::Limits;
 use serde_json::json;
 
 use crate::service::{Service, StoreKind};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use base64::prelude::*;
-use recadero::decide::policy::Policy;
 use recadero::webhook::sign::{Secret, private_key};
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -1,8 +1,8 @@
 //! Paging and sorting of the console's lists, without JavaScript.
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::policy::Limits;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::Limits;
 use serde_json::json;
 
 use crate::ENDPOINTS;

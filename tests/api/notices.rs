@@ -1,6 +1,6 @@
 //! A workspace's URLs for notices.
 
-use recadero::decide::attempt::{AttemptResult, FailureReason};
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason};
 use serde_json::json;
 
 use crate::console::{Browser, location};

@@ -1,8 +1,8 @@
 //! Dropped events in an endpoint's JSON, enabling with all of them, and holding events instead.
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::policy::{Limits, OnExhausted, Policy};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::{Limits, OnExhausted, Policy};
 use serde_json::{Value, json};
 
 use crate::service::{Service, StoreKind};

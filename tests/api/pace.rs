@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::ids::{EndpointId, Partition, WorkspaceId};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -1,7 +1,7 @@
 //! The console's pages for customers, used without JavaScript.
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use std::time::Duration;
 
 use crate::console::{Browser, link, location, without_links};

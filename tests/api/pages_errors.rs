@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
 
 use crate::console::{Browser, location};
 use crate::service::{Service, StoreKind, TOKEN};

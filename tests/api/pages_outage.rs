@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::policy::Limits;
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::Limits;
 
 use crate::console::{Browser, link, location, without_links};
 use crate::service::{Service, StoreKind};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::ids::Partition;
-use recadero::decide::notice::{Channel, NoticeKind};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::notice_status::{NoticeStatus, record};
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::Partition;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
 use serde_json::json;
 
 use crate::console::{Browser, link, location};

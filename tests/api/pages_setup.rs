@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{Outcome, SuccessRule};
-use recadero::decide::ids::{EndpointId, WorkspaceId};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::webhook::sign::Secret;
+use recadero_core::attempts::attempt::{Outcome, SuccessRule};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 use serde_json::json;
 
 use crate::ENDPOINTS;
@@ -76,7 +76,7 @@ async fn the_example_of_a_pattern_can_be_saved_for_every_event_type(kind: StoreK
     let form = browser.get(NEW).await;
     let example = form.text.split("Colombia: <code translate=\"no\">").nth(1).unwrap().split('<').next().unwrap();
     let example = example.replace("&#34;", "\"");
-    let types = recadero::decide::event_types::KNOWN_EVENT_TYPES;
+    let types = recadero_core::events::event_types::KNOWN_EVENT_TYPES;
     let names: Vec<_> = types.iter().map(|known| format!("condition/{}/pattern", known.event_type)).collect();
     let mut fields = vec![("url", "https://r.example/"), ("events", "*")];
     fields.extend(names.iter().map(|name| (name.as_str(), example.as_str())));

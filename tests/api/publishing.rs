@@ -2,10 +2,10 @@
 
 use bytes::Bytes;
 use recadero::consume::Broker;
-use recadero::decide::event::RejectReason;
-use recadero::decide::ids::{EventId, EventType, WorkspaceId};
 use recadero::message::{Message, Tag};
 use recadero::publisher::{OutgoingMessage, Publisher};
+use recadero_core::events::event::RejectReason;
+use recadero_core::ids::{EventId, EventType, WorkspaceId};
 use serde_json::{Value, json};
 
 use crate::service::{EVENT_BYTES_MAX, EXCHANGE, Service, StoreKind};

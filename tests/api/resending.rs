@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{AttemptResult, FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
 use recadero::webhook::sign::Secret;
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
@@ -124,7 +124,7 @@ async fn signatures_are_hidden_from_read_only_tokens(kind: StoreKind) {
 }
 
 async fn a_delivered_event_is_resent_while_its_payload_is_kept(kind: StoreKind) {
-    let limits = recadero::decide::policy::Limits { log_payloads: 1, ..Default::default() };
+    let limits = recadero_core::settings::policy::Limits { log_payloads: 1, ..Default::default() };
     let service = Service::with_limits(kind, limits).await;
     let path = service.endpoint().await;
     for event in ["e1", "e2"] {
@@ -385,7 +385,7 @@ async fn a_failed_test_event_has_a_reason_and_a_detail(kind: StoreKind) {
 }
 
 async fn pages_of_attempts_are_complete_while_new_rows_arrive(kind: StoreKind) {
-    let limits = recadero::decide::policy::Limits { log_attempts: 6, ..Default::default() };
+    let limits = recadero_core::settings::policy::Limits { log_attempts: 6, ..Default::default() };
     let service = Service::with_limits(kind, limits).await;
     let path = service.endpoint().await;
     let deliver = async |event: &str| {

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -11,12 +11,6 @@ use recadero::api::{AdminTokens, Api, WorkspaceTokens, serve};
 use recadero::archive::Archive;
 use recadero::clock::{Clock, TimeSource};
 use recadero::consume::local::LocalBroker;
-use recadero::decide::attempt::{AttemptResult, ConnectTimes, FailureReason, FinishedAttempt, Outcome, Postponed};
-use recadero::decide::client_certificate::ClientCertificate;
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero::decide::policy::{Limits, Policy};
-use recadero::decide::retry::AfterFailure;
 use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::sensitive::Sensitive;
 use recadero::store::Store;
@@ -28,6 +22,14 @@ use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore
 use recadero::webhook::client_certificate::CertificateProblem;
 use recadero::webhook::guard::Guard;
 use recadero::webhook::{Request, Sender};
+use recadero_core::attempts::attempt::{
+    AttemptResult, ConnectTimes, FailureReason, FinishedAttempt, Outcome, Postponed,
+};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::settings::policy::{Limits, Policy};
 use serde_json::Value;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
-use recadero::decide::policy::Policy;
 use recadero::store::lease::{Claim, ClaimRequest, Token};
 use recadero::webhook::attempt_row;
+use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, SuccessRule};
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::console::Browser;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use recadero::api::scopes::Scopes;
 use recadero::api::{CODE_TTL, INVALID_TOKENS_MAX, openapi};
-use recadero::decide::event_types::EventTypes;
+use recadero_core::events::event_types::EventTypes;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Token};
 use recadero::webhook::attempt_row;
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use serde_json::json;
 
 use crate::console::Browser;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::event_types::KNOWN_EVENT_TYPES;
-use recadero::decide::policy::{Limits, Policy};
-use recadero::decide::retry::AfterFailure;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::settings::policy::{Limits, Policy};
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;

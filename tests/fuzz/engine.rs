@@ -96,7 +96,7 @@ impl<F: Fn(&[u8]) -> String> Run<F> {
     }
 
     fn save(&self, input: &[u8]) -> String {
-        let name = format!("found-{:016x}", recadero::decide::ids::fnv1a(input));
+        let name = format!("found-{:016x}", recadero_core::ids::fnv1a(input));
         let path = self.corpus.join(name);
         fs::write(&path, input).unwrap();
         path.display().to_string()

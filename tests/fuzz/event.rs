@@ -3,9 +3,9 @@
 //! An input has five lines (routing key, `message_id`, `workspace_id`, `contact_id`, `traceparent`) and then the body.
 //! An empty line is an absent property or header, `#7` is an integer, and `?` is a value of another type.
 
-use recadero::decide::event::{Event, Header, PublishedMessage, decode};
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::ids::{ContactHash, EventType};
+use recadero_core::events::event::{Event, Header, PublishedMessage, decode};
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{ContactHash, EventType};
 
 use crate::json::Tree;
 

@@ -6,9 +6,9 @@ use lapin::BasicProperties;
 use lapin::protocol::basic::{gen_properties, parse_properties};
 use recadero::consume::amqp::testing::{as_published, split};
 use recadero::consume::amqp::to_amqp;
-use recadero::decide::event::RejectReason;
 use recadero::message::{Message, READER_HEADERS, UNREADABLE_HEADER};
 use recadero::rejects::{OMITTED_HEADER, REPAIRED_HEADER, id, restore};
+use recadero_core::events::event::RejectReason;
 
 use crate::amqp_bytes::{FRAME_BYTES_MAX, RawMessage, frame, short};
 

@@ -5,10 +5,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::decide::attempt::{AttemptResult, FinishedAttempt, Postponed};
-use recadero::decide::client_certificate::ClientCertificate;
-use recadero::decide::ids::{EventId, EventType, LaneId};
-use recadero::decide::receiver_auth::{OAuth2Client, ReceiverAuth};
 use recadero::store::lease::{Lease, Pool, ReadAhead, Token};
 use recadero::store::queued_event::QueuedEvent;
 use recadero::store::records::Config;
@@ -16,6 +12,10 @@ use recadero::webhook::access_tokens::AccessTokens;
 use recadero::webhook::client_certificate::CertificateProblem;
 use recadero::webhook::sign::Secret;
 use recadero::webhook::{PreparedEndpoints, Request, Sender};
+use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::credentials::receiver_auth::{OAuth2Client, ReceiverAuth};
+use recadero_core::ids::{EventId, EventType, LaneId};
 use serde_json::{Value, json};
 
 use crate::fixtures;

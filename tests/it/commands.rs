@@ -4,7 +4,7 @@ use std::fs;
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use recadero::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use serde_json::{Value, json};
 use tokio::io::AsyncWriteExt;
 

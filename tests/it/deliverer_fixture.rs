@@ -2,10 +2,10 @@
 
 use std::sync::Arc;
 
-use recadero::decide::ids::{Partition, WorkspaceId};
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
+use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::faults::installation::{Installation, metric, set_plan};

@@ -1,10 +1,10 @@
 //! Values that several fixtures share.
 
-use recadero::decide::attempt::{ConnectTimes, Outcome};
-use recadero::decide::client_certificate::ClientCertificate;
-use recadero::decide::signing::{Secrets, SignedBy};
 use recadero::store::lease::Lease;
 use recadero::store::records::{AttemptRow, Config, Workspace};
+use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::credentials::signing::{Secrets, SignedBy};
 
 /// The record of a workspace on this plan.
 pub fn workspace_on(plan: &str) -> Workspace {

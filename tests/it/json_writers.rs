@@ -3,9 +3,9 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use recadero::decide::event_types::KNOWN_EVENT_TYPES;
-use recadero::decide::ids::EventId;
-use recadero::decide::json::{JsonWriter, compact};
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::ids::EventId;
+use recadero_core::json::{JsonWriter, compact};
 
 /// Bodies on one line each.
 fn bodies() -> Vec<String> {

@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use recadero::config::{ServeOptions, Settings};
-use recadero::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use recadero::decide::notice::{Notice, NoticeKind};
 use recadero::notify::mail::EmailWriter;
 use recadero::publisher::{OutgoingMessage, Publisher};
 use recadero::store::AdminStore;
 use recadero::store::records::{Config, Workspace};
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::reporting::notice::{Notice, NoticeKind};
 use serde_json::{Value, json};
 
 use crate::fixtures::endpoint_config;

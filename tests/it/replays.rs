@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::decide::ids::{EndpointId, WorkspaceId};
-use recadero::decide::policy::Policy;
 use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero::store::seek::Seek;
 use recadero::store::{QueryStore, ReplayStore};
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids};
 

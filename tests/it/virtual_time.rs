@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::policy::Policy;
 use recadero::store::seek::Seek;
 use recadero::store::{AdminStore, QueryStore};
+use recadero_core::settings::policy::Policy;
 
 use crate::in_process_service::{InProcessService, Reply, advance, event_ids, statuses};
 

@@ -7,9 +7,9 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use recadero::clock::TimeSource;
-use recadero::decide::attempt::{Postponed, Shortage};
-use recadero::decide::receiver_auth::OAuth2Client;
 use recadero::webhook::access_tokens::AccessTokens;
+use recadero_core::attempts::attempt::{Postponed, Shortage};
+use recadero_core::credentials::receiver_auth::OAuth2Client;
 
 use super::*;
 

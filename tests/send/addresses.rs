@@ -5,8 +5,8 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, FinishedAttempt};
 use recadero::deliver::send::EgressProxy;
+use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
 use tokio::time::timeout;

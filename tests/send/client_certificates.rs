@@ -5,12 +5,12 @@ use std::process::Command;
 
 use http_body_util::{BodyExt as _, Full};
 use hyper_util::rt::{TokioExecutor, TokioIo};
-use recadero::decide::client_certificate::ClientCertificate;
-use recadero::decide::ids::{EndpointId, EventId, EventType, LaneId};
 use recadero::store::lease::{Lease, Pool, ReadAhead, Token};
 use recadero::store::queued_event::QueuedEvent;
 use recadero::webhook::client_certificate::check;
 use recadero::webhook::{PreparedEndpoints, Sender};
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::ids::{EndpointId, EventId, EventType, LaneId};
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::server::WebPkiClientVerifier;

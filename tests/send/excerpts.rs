@@ -1,6 +1,6 @@
 //! The excerpt of a response's body that the log shows.
 
-use recadero::decide::attempt::AttemptResult;
+use recadero_core::attempts::attempt::AttemptResult;
 use tokio::io::AsyncWriteExt as _;
 
 use super::Setup;

@@ -30,13 +30,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use http::{HeaderMap, HeaderValue};
 use recadero::clock::Clock;
-use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Shortage};
-use recadero::decide::ids::WorkspaceId;
 use recadero::deliver::resolve::Lookup;
 use recadero::deliver::send::{EgressProxy, HttpOptions, HttpSender};
 use recadero::dns::system::SystemLookup;
 use recadero::webhook::guard::Guard;
 use recadero::webhook::{Request, Sender as _};
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Shortage};
+use recadero_core::ids::WorkspaceId;
 
 use receiver_fixture::{Receiver, Tls, answering, head_of, write};
 

@@ -4,14 +4,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::decide::attempt::{AttemptResult, FailureReason};
-use recadero::decide::ids::{EventId, EventType, WorkspaceId};
 use recadero::deliver::send::EgressProxy;
 use recadero::webhook::custom_headers::CustomHeaders;
 use recadero::webhook::header_names;
 use recadero::webhook::headers::{self, HeaderInput, Traceparent};
 use recadero::webhook::sign::Secret;
 use recadero::webhook::{Request, Sender as _};
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason};
+use recadero_core::ids::{EventId, EventType, WorkspaceId};
 
 use super::receiver_fixture::{Receiver, Tls, answering};
 use super::{Setup, assert_failed, post, resolving_to, status};

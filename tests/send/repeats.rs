@@ -9,9 +9,9 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero::clock::{Clock, TimeSource};
-use recadero::decide::attempt::{FailureReason, FinishedAttempt};
 use recadero::deliver::resolve::Lookup;
 use recadero::deliver::send::{EgressProxy, HttpSender};
+use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::sync::Barrier;

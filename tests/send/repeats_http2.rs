@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 
-use recadero::decide::attempt::{FailureReason, FinishedAttempt};
+use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 
 use super::frames::{

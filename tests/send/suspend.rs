@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero::clock::{Clock, TimeSource};
-use recadero::decide::attempt::FailureReason;
 use recadero::deliver::resolve::Lookup;
+use recadero_core::attempts::attempt::FailureReason;
 use tokio::io::AsyncReadExt as _;
 
 use super::receiver_fixture::{Receiver, Tls, answering};

@@ -10,11 +10,11 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
-use recadero::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero::decide::policy::ArchivePolicy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::journal::{ArchivedResend, Erased, Erasure, JournalPart, JournalStatus, JournalStore};
 use recadero::store::{Result, Store};
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::settings::policy::ArchivePolicy;
 
 use crate::process::Process;
 use crate::simulation::Simulation;

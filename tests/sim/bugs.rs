@@ -289,7 +289,7 @@ const PATCHES: &[Patch] = &[
         file: "crates/delivery/src/worker.rs",
         correct: "attempted.result.outcome(success)",
         wrong: "match attempted.transport.reconnected {
-                    true => Outcome::Failed(recadero_core::decide::attempt::FailureReason::Protocol),
+                    true => Outcome::Failed(recadero_core::attempts::attempt::FailureReason::Protocol),
                     false => attempted.result.outcome(success),
                 }",
     },
@@ -297,7 +297,7 @@ const PATCHES: &[Patch] = &[
         bug: Bug::PostponedAsFailure,
         file: "crates/delivery/src/worker.rs",
         correct: "context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?",
-        wrong: "use recadero_core::decide::attempt::{AttemptResult, FailureReason};
+        wrong: "use recadero_core::attempts::attempt::{AttemptResult, FailureReason};
                 let sent = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await;
                 sent.unwrap_or_else(|Postponed(shortage)| {
                     let (reason, detail) = (FailureReason::Timeout, shortage.as_str().to_owned());
@@ -452,7 +452,7 @@ const PATCHES: &[Patch] = &[
         bug: Bug::HoldIgnored,
         file: "crates/delivery/src/worker.rs",
         correct: "lease.config.on_exhausted.unwrap_or(context.policy.on_exhausted)",
-        wrong: "recadero_core::decide::policy::OnExhausted::Drop",
+        wrong: "recadero_core::settings::policy::OnExhausted::Drop",
     },
     Patch {
         bug: Bug::HeldNeverRecovers,

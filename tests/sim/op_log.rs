@@ -7,11 +7,6 @@ use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::memory_pressure::history::HistoryKind;
-use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::hand_over::HandoverRequest;
@@ -22,6 +17,11 @@ use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
 use recadero::store::restore::RestoreRequest;
 use recadero::store::seek::Seek;
 use recadero::store::{Result, Store};
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
 
 use crate::trace::Trace;
 

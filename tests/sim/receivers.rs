@@ -9,10 +9,10 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::decide::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
-use recadero::decide::client_certificate::ClientCertificate;
 use recadero::webhook::client_certificate::CertificateProblem;
 use recadero::webhook::{Request, Sender};
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
+use recadero_core::credentials::client_certificate::ClientCertificate;
 use serde_json::Value;
 use tokio::time::Instant;
 

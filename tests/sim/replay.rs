@@ -9,11 +9,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use recadero::clock::{Clock, TimeSource};
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::AppendStore;
 use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
 use recadero::testing::{self, Bug};
+use recadero_core::settings::policy::Policy;
 
 use crate::op_log::{LoggedOp, apply};
 use crate::rig::redis::Redis;

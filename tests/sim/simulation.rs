@@ -10,10 +10,10 @@ use object_store::memory::InMemory;
 use recadero::app::{self, Components};
 use recadero::clock::Clock;
 use recadero::consume::router::WHOLE_LANES_MAX;
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::policy::{IdConflicts, Limits, OnExhausted, Policy, Quota, QuotaScope};
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::memory::MemoryStore;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::settings::policy::{IdConflicts, Limits, OnExhausted, Policy, Quota, QuotaScope};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 

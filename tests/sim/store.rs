@@ -10,15 +10,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::audit::AuditEntry;
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::memory_pressure::history::HistoryKind;
-use recadero::decide::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
-use recadero::decide::notice::Channel;
-use recadero::decide::route::Routing;
 use recadero::store::append::{Append, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
 use recadero::store::ephemeral::EphemeralKey;
@@ -47,6 +38,15 @@ use recadero::store::{
     AdminStore, AppendStore, AuditStore, EphemeralStore, ErasureStore, LeaseStore, MaintenanceStore, MembershipStore,
     OutboxStore, QueryStore, ReplayStore, Result, StoreError,
 };
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
+use recadero_core::reporting::audit::AuditEntry;
+use recadero_core::reporting::notice::Channel;
+use recadero_core::routing::route::Routing;
 use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};

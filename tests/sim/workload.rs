@@ -5,13 +5,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::conditions::{Conditions, Pattern};
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero::decide::notice::DropReason;
-use recadero::decide::policy::OnExhausted;
-use recadero::decide::signing::Secrets;
-use recadero::decide::{batch, pace};
 use recadero::publisher::OutgoingMessage;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::EventState;
@@ -21,6 +14,14 @@ use recadero::store::restore::{RestoreProgress, RestoreRequest};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
 use recadero::store::{AdminStore, QueryStore, ReplayStore};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::batch;
+use recadero_core::credentials::signing::Secrets;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::routing::conditions::{Conditions, Pattern};
+use recadero_core::settings::pace;
+use recadero_core::settings::policy::OnExhausted;
 
 use crate::op_log::{ALL, Op, format_reply};
 use crate::receivers::Behaviour;

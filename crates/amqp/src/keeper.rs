@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use lapin::{Channel, Connection};
 use recadero_core::broker::TopologyStatus;
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::sources::Sources;
 use recadero_core::publisher::BrokerError;
 use tokio::sync::Mutex;
 

@@ -57,7 +57,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use async_trait::async_trait;
 use lapin::types::ShortString;
 use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, TopologyStatus};
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::sources::Sources;
 use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use recadero_core::rejects::REJECTED;
 

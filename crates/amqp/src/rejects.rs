@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::sources::Sources;
 use recadero_core::message::Message;
 use recadero_core::publisher::{BrokerError, Publisher};
 use recadero_core::rejects::{RejectedMessages, ReplayResult, Summarize, Summary, id, restore};

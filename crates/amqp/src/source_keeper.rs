@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use lapin::Connection;
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::sources::Sources;
 use recadero_core::publisher::BrokerError;
 use tokio::time::Instant;
 

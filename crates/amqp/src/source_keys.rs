@@ -1,6 +1,6 @@
 //! Checks for `recadero doctor` whether the `keys` of each source mean on its exchange what they mean on a topic exchange.
 
-use recadero_core::decide::sources::{Source, Sources};
+use recadero_core::events::sources::{Source, Sources};
 use recadero_core::observe::finding::{Finding, Severity};
 use serde::Deserialize;
 use serde_json::Value;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use lapin::options::{ExchangeBindOptions, ExchangeDeclareOptions, ExchangeUnbindOptions, QueueBindOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection, ExchangeKind};
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::sources::Sources;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::publisher::BrokerError;
 

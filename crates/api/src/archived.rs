@@ -6,7 +6,7 @@
 use std::cmp::Reverse;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::store::archive::{Archive, AttemptQuery};
 use recadero_core::store::history::{History, LogReach};
 use recadero_core::store::journal::{Gap, JournalStatus};

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use recadero_core::decide::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
+use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 use serde::de::value::MapAccessDeserializer;
 use serde::de::{MapAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};

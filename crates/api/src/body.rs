@@ -11,8 +11,8 @@ use std::marker::PhantomData;
 use axum::body::Bytes;
 use axum::extract::{FromRequest, Request};
 use axum::http::StatusCode;
-use recadero_core::decide::input::mistake::Mistake;
-use recadero_core::decide::input::{file, json};
+use recadero_core::parsing::input::mistake::Mistake;
+use recadero_core::parsing::input::{file, json};
 use serde::de::{DeserializeOwned, Unexpected, Visitor};
 use serde::{Deserialize, Serialize};
 

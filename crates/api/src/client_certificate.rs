@@ -1,8 +1,8 @@
 //! The client certificate for an endpoint's receiver, in requests and responses.
 
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::client_certificate::ClientCertificate;
-use recadero_core::decide::input::file;
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::parsing::input::file;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::client_certificate::{CertificateProblem, PEM_CHARS_MAX, check};
 use serde::{Deserialize, Deserializer, Serialize};

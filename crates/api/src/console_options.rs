@@ -2,7 +2,7 @@
 
 use std::str::FromStr;
 
-use recadero_core::decide::policy::MenuPath;
+use recadero_core::settings::policy::MenuPath;
 pub use recadero_texts::{Spanish, Vocabulary};
 use url::Url;
 

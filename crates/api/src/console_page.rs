@@ -5,7 +5,7 @@
 
 use std::fmt;
 
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 use crate::path::is_endpoint_id;
 

@@ -1,7 +1,7 @@
 //! The interface between the console and `recadero dev`: receivers whose behaviour can be changed, and the e-mails that
 //! would have been sent.
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 
 /// The demo that a console belongs to. The console then requires no token, and every visitor may do everything.
 pub trait Demo: Send + Sync {

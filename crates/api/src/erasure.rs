@@ -12,7 +12,7 @@ use axum::http::StatusCode;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use recadero_core::clock::{millis, rfc3339};
-use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::decide::event_types::{Description, Translations};
-use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::events::event_types::{Description, Translations};
+use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use serde::Serialize;
 use serde_json::Value;
 use serde_json::value::RawValue;

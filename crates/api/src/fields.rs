@@ -2,16 +2,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use recadero_core::decide::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern, PatternError, PatternJson};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::input::typed::{self, clean};
-use recadero_core::decide::mail_address::is_mail_address;
-use recadero_core::decide::no_effect;
-use recadero_core::decide::pace::Rate;
-use recadero_core::decide::policy::Plans;
-use recadero_core::decide::signing::OVERLAP_HOURS_MAX;
-use recadero_core::decide::subscription::{ALL_EVENTS, parse_wildcard};
+use recadero_core::credentials::signing::OVERLAP_HOURS_MAX;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
+use recadero_core::parsing::input::typed::{self, clean};
+use recadero_core::parsing::mail_address::is_mail_address;
+use recadero_core::routing::conditions::{Conditions, PATTERN_BYTES_MAX, Pattern, PatternError, PatternJson};
+use recadero_core::routing::no_effect;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Plans;
+use recadero_core::settings::subscription::{ALL_EVENTS, parse_wildcard};
 use recadero_core::webhook::custom_headers::{CUSTOM_HEADERS_MAX, CustomHeaders, HeaderProblem};
 use recadero_core::webhook::guard::{Guard, UrlProblem};
 

@@ -1,6 +1,6 @@
 //! Refuses requests that would store what the previous release cannot read, while it may still run.
 
-use recadero_core::decide::policy::OnExhausted;
+use recadero_core::settings::policy::OnExhausted;
 use recadero_core::store::format::FORMAT_HOLDING;
 
 use crate::{Code, Problem, Service};

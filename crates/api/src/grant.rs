@@ -1,6 +1,6 @@
 //! The access that a workspace token or a console session gives.
 
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 use crate::scopes::Scopes;
 

@@ -4,8 +4,8 @@
 //! table is refused. Pages of the console that are not in it need [`Scopes::ENDPOINTS_READ`].
 
 use axum::http::Method;
-use recadero_core::decide::audit::AuditAction;
-use recadero_core::decide::audit::AuditAction::*;
+use recadero_core::reporting::audit::AuditAction;
+use recadero_core::reporting::audit::AuditAction::*;
 
 use crate::auth::admin_required;
 use crate::scopes::Scopes;

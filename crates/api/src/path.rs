@@ -4,8 +4,8 @@
 
 use axum::extract::{FromRequestParts, RawPathParams};
 use axum::http::request::Parts;
-use recadero_core::decide::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::{EndpointId, EventId, WORKSPACE_RULE, WorkspaceId};
+use recadero_core::reporting::notice::Channel;
 use utoipa::IntoParams;
 
 use crate::auth::Caller;
@@ -156,7 +156,7 @@ impl<S: Send + Sync> FromRequestParts<S> for ContactPath {
 
 /// Whether a text has the form of an endpoint's id.
 pub(crate) fn is_endpoint_id(text: &str) -> bool {
-    text.len() <= recadero_core::decide::ids::ID_BYTES_MAX
+    text.len() <= recadero_core::ids::ID_BYTES_MAX
         && text.strip_prefix("ep_").is_some_and(|rest| rest.bytes().all(|byte| byte.is_ascii_alphanumeric()))
 }
 

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeSet;
 
-use recadero_core::decide::event_types::UnknownEventTypes;
-use recadero_core::decide::ids::{EventId, WorkspaceId};
-use recadero_core::decide::search_text::SearchText;
+use recadero_core::events::event_types::UnknownEventTypes;
+use recadero_core::ids::{EventId, WorkspaceId};
+use recadero_core::parsing::search_text::SearchText;
 use recadero_core::roles::Census;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::ignored_types::{self, IgnoredType};

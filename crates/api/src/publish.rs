@@ -18,17 +18,17 @@ use axum::body::Bytes;
 use axum::extract::{FromRequest, Request, State};
 use axum::http::header::CONTENT_ENCODING;
 use axum::http::{HeaderMap, StatusCode};
-use recadero_core::decide::event::{
+use recadero_core::events::event::{
     Header, PublishedMessage, RejectReason, Rejection, check_ids_of_format_3, decode, reject_invalid_json,
     reject_non_object,
 };
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::{EventId, EventType, WorkspaceId};
-use recadero_core::decide::input::file;
-use recadero_core::decide::json;
-use recadero_core::decide::json::Field;
-use recadero_core::decide::trace::Traceparent;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::events::trace::Traceparent;
+use recadero_core::ids::{EventId, EventType, WorkspaceId};
+use recadero_core::json;
+use recadero_core::json::Field;
 use recadero_core::message::TRACEPARENT_HEADER;
+use recadero_core::parsing::input::file;
 use recadero_core::publisher::OutgoingMessage;
 use recadero_core::store::format::FORMAT_FOREIGN_IDS;
 use serde::Serialize;

@@ -1,6 +1,6 @@
 //! The queue of an endpoint: the events that wait, and the lanes that wait for a retry.
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::records::Endpoint;

@@ -1,6 +1,6 @@
 //! The rate at which events are sent, in requests and responses.
 
-use recadero_core::decide::pace::Rate;
+use recadero_core::settings::pace::Rate;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 

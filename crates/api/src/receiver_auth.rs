@@ -3,10 +3,10 @@
 use std::collections::BTreeMap;
 
 use axum::http::header::AUTHORIZATION;
-use recadero_core::decide::input::typed;
-use recadero_core::decide::receiver_auth::{
+use recadero_core::credentials::receiver_auth::{
     CREDENTIAL_CHARS_MAX, ClientAuth, OAuth2Client, OWN_TOKEN_PARAMS, ReceiverAuth, TOKEN_PARAMS_MAX,
 };
+use recadero_core::parsing::input::typed;
 use recadero_core::store::records::Config;
 use recadero_core::webhook::custom_headers::HeaderProblem;
 use recadero_core::webhook::guard::Guard;

@@ -15,14 +15,14 @@ pub mod import;
 mod receiver_auth;
 mod token;
 
-use recadero_core::decide::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::mail_address::MAIL_ADDRESS_BYTES_MAX;
-use recadero_core::decide::notice::DropReason;
-use recadero_core::decide::pace::Rate;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::subscription::ALL_EVENTS;
-use recadero_core::decide::success::FINAL_STATUSES;
+use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::parsing::mail_address::MAIL_ADDRESS_BYTES_MAX;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::subscription::ALL_EVENTS;
+use recadero_core::settings::success::FINAL_STATUSES;
 use recadero_core::webhook::custom_headers::{
     CUSTOM_HEADERS_MAX, HEADER_NAME_BYTES_MAX, HEADER_VALUE_BYTES_MAX, reserved_names,
 };

@@ -6,14 +6,14 @@
 use std::sync::Arc;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::policy::Policy;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::Publisher;
 use recadero_core::rate_limiter::RateLimiter;
 use recadero_core::rejects::RejectedMessages;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
 use recadero_core::store::archive::Archive;
 use recadero_core::webhook::Sender;

@@ -8,7 +8,7 @@ use axum::Json;
 use axum::extract::State;
 use axum::http::StatusCode;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::ephemeral::EphemeralKey;
 use serde::{Deserialize, Serialize};
 use url::Url;

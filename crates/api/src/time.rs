@@ -1,6 +1,6 @@
 //! Parses the times in requests. [`recadero_core::clock::rfc3339`] formats those in responses.
 
-use recadero_core::decide::input::typed;
+use recadero_core::parsing::input::typed;
 use time::OffsetDateTime;
 use time::format_description::well_known::Rfc3339;
 

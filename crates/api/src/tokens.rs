@@ -94,7 +94,7 @@ impl fmt::Debug for WorkspaceTokens {
 mod tests {
     use base64::Engine;
     use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-    use recadero_core::decide::ids::WorkspaceId;
+    use recadero_core::ids::WorkspaceId;
 
     use super::*;
     use crate::grant::TOKEN_NAME_CHARS_MAX;

@@ -14,8 +14,8 @@ use axum::http::{HeaderMap, HeaderValue};
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use bytes::Bytes;
-use recadero_core::decide::custom_signature::CustomSignature;
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SIGNATURE,
 };

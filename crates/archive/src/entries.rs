@@ -17,7 +17,7 @@ mod stored;
 use std::ops::Range;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::journal::{Erasure, Gap, Record};
 use recadero_core::store::queued_event::QueuedEvent;

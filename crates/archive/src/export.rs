@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Gap;
 use recadero_core::store::queued_event::QueuedEvent;

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{Partition, WorkspaceId};
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use tokio::time::Instant;

@@ -34,10 +34,10 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
-use recadero_core::decide::policy::{ArchivePolicy, Limits};
+use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
+use recadero_core::settings::policy::{ArchivePolicy, Limits};
 use recadero_core::store::Store;
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{ContactHash, EndpointId};
+use recadero_core::ids::{ContactHash, EndpointId};
 use recadero_core::store::journal::{Erased, Erasure};
 use recadero_core::store::records::Retention;
 

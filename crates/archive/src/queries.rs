@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery};
 use recadero_core::store::history::PastEvent;

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::history::EventState;
 use recadero_core::store::journal::{ArchivedResend, replay_room};

@@ -12,7 +12,7 @@ use object_store::path::Path;
 use object_store::prefix::PrefixStore;
 use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
 use percent_encoding::percent_decode_str;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use url::Url;
 
 use crate::error::{Error, Result};

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::store::journal::JournalStatus;
 use recadero_core::store::queued_event::QueuedEvent;
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::is_near_pressure;
+use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::is_near_pressure;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
 use recadero_core::store::records::Retention;

@@ -1,9 +1,9 @@
 //! The failed attempts of an endpoint and their causes, which e-mails and the console show.
 
+use crate::attempts::attempt::{FailureReason, Outcome};
 use crate::clock::millis;
-use crate::decide::attempt::{FailureReason, Outcome};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::policy::Policy;
+use crate::ids::{EndpointId, WorkspaceId};
+use crate::settings::policy::Policy;
 use crate::store::records::Attempt;
 use crate::store::{PAGE_ROWS_MAX, Result, Store};
 

@@ -7,7 +7,6 @@
 
 pub mod attempts;
 pub mod credentials;
-pub mod decide;
 pub mod events;
 pub mod failures;
 pub mod flow;

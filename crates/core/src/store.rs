@@ -58,7 +58,7 @@
 //!
 //! # Failing endpoints
 //!
-//! While an endpoint is failing ([`decide::health`](crate::decide::health)), one of its lanes is the *prober*:
+//! While an endpoint is failing ([`attempts::health`](crate::attempts::health)), one of its lanes is the *prober*:
 //!
 //! 1. Only the prober is leased. Another lane becomes *held* when it is claimed, or when its attempt in progress ends.
 //! 2. When the prober has delivered its event, the held lanes become *waiting*. They are due one after another, in the
@@ -70,7 +70,7 @@
 //!
 //! # Pace
 //!
-//! If an endpoint has a rate or was enabled recently ([`decide::pace`](crate::decide::pace)), a lane takes a *token*
+//! If an endpoint has a rate or was enabled recently ([`settings::pace`](crate::settings::pace)), a lane takes a *token*
 //! when it is leased. If the next token is valid later, the lane takes it and is *waiting* until then. When the pace
 //! changes, such lanes return their tokens and become *ready*.
 

@@ -29,10 +29,10 @@ use self::client_certificate::CertificateProblem;
 pub use self::log_row::attempt_row;
 use self::owner_view::for_owner;
 pub use self::prepared_endpoints::PreparedEndpoints;
+use crate::attempts::attempt::{FinishedAttempt, Postponed};
+use crate::credentials::client_certificate::ClientCertificate;
 pub use crate::credentials::{custom_headers, header_names};
-use crate::decide::attempt::{FinishedAttempt, Postponed};
-use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::ids::WorkspaceId;
+use crate::ids::WorkspaceId;
 
 /// An attempt starts at most this long after its lease was requested. A lease lasts ten seconds longer than an attempt
 /// may take, so the attempt has ended well before another process can claim the lane.

@@ -7,7 +7,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::Store;
 use recadero_core::store::append::{Append, PermitReservation, ReadyNotifier};
 use tokio::sync::mpsc;

@@ -2,8 +2,8 @@
 //!
 //! Nothing waits for the budget. When it is short, batches become smaller, down to the head alone, which its permit covers.
 
-use recadero_core::decide::batch::BatchLimits;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::keyed_permits::{KeyedPermits, Permit};
 use recadero_core::store::Store;
 use recadero_core::store::lease::Lease;

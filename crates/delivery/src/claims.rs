@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
 use recadero_core::store::{LeaseStore, StoreError};

@@ -12,7 +12,7 @@ use std::collections::{HashMap, HashSet};
 use std::mem;
 use std::time::Duration;
 
-use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::ids::{LaneId, WorkspaceId};
 
 /// The time between two cold starts of a workspace. It shrinks as their delay approaches [`DELAY_MAX`].
 const INTERVAL: Duration = Duration::from_millis(4);

@@ -26,9 +26,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::backoff::Backoff;
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::lease::{Commit, CommitResult, NextStep};
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::{Notify, oneshot};

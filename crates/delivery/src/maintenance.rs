@@ -16,9 +16,9 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::usage_permille;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::usage_permille;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::{Omissions, StorePart};

@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, PoisonError, RwLock};
 use std::time::Duration;
 
-use recadero_core::decide::ids::{Partition, fnv1a};
+use recadero_core::ids::{Partition, fnv1a};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::store::{Store, StoreError};
 use tokio_util::sync::CancellationToken;

@@ -1,5 +1,5 @@
 //! Frees memory in the store, by the rules of
-//! [`decide::memory_pressure`](recadero_core::decide::memory_pressure).
+//! [`memory_pressure`](recadero_core::memory_pressure).
 //!
 //! Maintenance finds the endpoints that have something to give up. What it has found in each partition is reported
 //! through the store, because the other partitions of a node may belong to other deliverers.
@@ -16,14 +16,14 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::decide::memory_pressure::forecast::{FORECAST_MAX, Forecast};
-use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
-use recadero_core::decide::memory_pressure::report::{EndpointMemory, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::forecast::{FORECAST_MAX, Forecast};
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::relief::{BehindRule, Evictions, Holder, Relief, lower_largest, scale};
+use recadero_core::memory_pressure::report::{EndpointMemory, NodeMemory};
+use recadero_core::memory_pressure::{EvictionCandidate, MemoryPressure, bytes_to_free, history_to_free};
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::dropped_events::DroppedEvents;

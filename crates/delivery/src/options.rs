@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::decide::policy::Policy;
+use recadero_core::settings::policy::Policy;
 
 /// The settings of a deliverer.
 #[derive(Clone, Debug)]

@@ -1,7 +1,7 @@
 //! Reads of several partitions that one failing partition does not stop.
 
 use futures_util::future::join_all;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::{Result, Store, StoreError};
 

@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 
 /// The maximum number of lanes.
 const LANES_MAX: NonZeroUsize = NonZeroUsize::new(65_536).expect("it is not 0");

@@ -4,7 +4,7 @@
 //! share of the suspect permits (`docs/reference/contract.md`, section 3, *Isolation*). A workspace that waits alone
 //! can have all of them.
 
-use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::ids::{LaneId, WorkspaceId};
 use recadero_core::store::lease::Pool;
 
 use crate::permits::Permits;

@@ -6,8 +6,8 @@
 
 use std::collections::BTreeSet;
 
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::journal::REPLAY_BACKLOG_MAX;

@@ -23,8 +23,8 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{Rng, SeedableRng};
-use recadero_core::decide::ids::{LaneId, Partition};
-use recadero_core::decide::takeover::StoreAvailability;
+use recadero_core::ids::{LaneId, Partition};
+use recadero_core::leases::takeover::StoreAvailability;
 use recadero_core::observe::telemetry::{InflightPool, TelemetryEvent};
 use recadero_core::store::append::PreLease;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Lease, Pool, Token};

@@ -7,12 +7,12 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use recadero_core::decide::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::policy::Policy;
-use recadero_core::decide::retry::{self, AfterFailure};
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::attempts::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
+use recadero_core::attempts::retry::{self, AfterFailure};
+use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::settings::policy::Policy;
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::StoreError;
 use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
 use recadero_core::webhook::batch::Batch;

@@ -17,10 +17,10 @@ use std::sync::{Mutex, MutexGuard, OnceLock, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use recadero_core::decide::event::{Event, Rejection, check_ids_of_format_3, reject_id_conflict};
-use recadero_core::decide::event_types::{EventTypes, PlansByType};
-use recadero_core::decide::ids::{Partition, WorkspaceId};
-use recadero_core::decide::sources::Sources;
+use recadero_core::events::event::{Event, Rejection, check_ids_of_format_3, reject_id_conflict};
+use recadero_core::events::event_types::{EventTypes, PlansByType};
+use recadero_core::events::sources::Sources;
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::observe::trace::{StartedSpan, Traces};

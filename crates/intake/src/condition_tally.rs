@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::AppendStore;
 use recadero_core::store::condition_counts::{ConditionCounts, EndpointCounts};
 use tokio::sync::Notify;

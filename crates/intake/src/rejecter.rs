@@ -22,7 +22,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::Broker;
-use recadero_core::decide::event::Rejection;
+use recadero_core::events::event::Rejection;
 use recadero_core::message::Message;
 use recadero_core::publisher::BrokerError;
 use tokio::time::{Instant, sleep_until};

@@ -25,10 +25,10 @@ use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::Broker;
-use recadero_core::decide::event_types::{EventTypes, PlansByType};
-use recadero_core::decide::policy::{IdConflicts, Plans};
+use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::BrokerError;
+use recadero_core::settings::policy::{IdConflicts, Plans};
 use recadero_core::store;
 use recadero_core::store::append::{Appender, ReadyNotifier};
 use recadero_core::store::{AppendStore, StoreError};

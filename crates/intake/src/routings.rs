@@ -5,10 +5,10 @@
 
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::route::{Routing, RoutingTable};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::flow::sized_cache::SizedCache;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::routing::route::{Routing, RoutingTable};
 
 /// The maximum memory of the cache. It has room for some 60,000 workspaces with two endpoints.
 const BYTES_MAX: usize = 64 << 20;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
 use recadero_core::broker::{Broker, Subscription};
-use recadero_core::decide::event_types::UnknownEventTypes;
+use recadero_core::events::event_types::UnknownEventTypes;
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};

@@ -270,7 +270,7 @@ impl Drop for LocalSubscription {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::ids::{EventType, WorkspaceId};
+    use recadero_core::ids::{EventType, WorkspaceId};
 
     use super::*;
 

@@ -30,8 +30,8 @@ mod state;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::memory_pressure::report::Footprint;
-use recadero_core::decide::policy::Policy;
+use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::settings::policy::Policy;
 
 use self::state::State;
 

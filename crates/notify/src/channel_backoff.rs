@@ -9,7 +9,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use recadero_core::backoff::Backoff;
-use recadero_core::decide::notice::Channel;
+use recadero_core::reporting::notice::Channel;
 use tokio::time::Instant;
 
 /// The first pause. It doubles with each further failure, up to the maximum. After an outage, the channel is used again

@@ -11,8 +11,8 @@ use std::sync::Arc;
 
 pub use email_body::EmailBody;
 use facts::Facts;
-use recadero_core::decide::notice::Notice;
-use recadero_core::decide::policy::Policy;
+use recadero_core::reporting::notice::Notice;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
 use url::Url;
 

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use recadero_core::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::decide::notice::{Notice, NoticeKind};
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::publisher::{OutgoingMessage, Publisher};
+use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
+use recadero_core::reporting::notice::{Notice, NoticeKind};
 use serde::Serialize;
 use utoipa::ToSchema;
 

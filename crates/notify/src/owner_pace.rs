@@ -7,9 +7,9 @@ use std::collections::HashMap;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::reporting::notice::Channel;
 use tokio::time::Instant;
 
 /// The notices that one workspace may cause on each channel.

@@ -6,7 +6,7 @@ mod relay;
 mod transaction;
 
 use async_trait::async_trait;
-use recadero_core::decide::notice::Notice;
+use recadero_core::reporting::notice::Notice;
 use recadero_core::store::StoreError;
 
 pub use self::message::Sender;

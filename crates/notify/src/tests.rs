@@ -5,8 +5,8 @@ use std::ops::Range;
 use std::sync::Mutex;
 
 use recadero_core::clock::{Clock, TimeSource};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::policy::Policy;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::records::Config;
 use recadero_core::store::{AdminStore, OutboxStore};
 use recadero_memory::store::MemoryStore;

@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::decide::notice::DisableReason;
-use recadero_core::decide::pace::{Pace, Rate};
-use recadero_core::decide::route::{Route, Routing, next_routing_version};
+use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::reporting::notice::DisableReason;
+use recadero_core::routing::route::{Route, Routing, next_routing_version};
+use recadero_core::settings::pace::{Pace, Rate};
 use recadero_core::store::format::FORMAT_IMPORTS;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::records::{

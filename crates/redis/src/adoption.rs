@@ -3,7 +3,7 @@
 //! All partitions are marked first and released last. So an adoption that is interrupted leaves the installation waiting,
 //! and is repeated from the beginning.
 
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::store::{Result, StoreError};
 
 use crate::all_partitions::WorkspacePosition;

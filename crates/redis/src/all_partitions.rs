@@ -6,7 +6,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use recadero_core::decide::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::damage::{Omissions, Readable, StorePart};
 use recadero_core::store::maintenance::PartitionStats;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};

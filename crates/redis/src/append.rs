@@ -11,9 +11,9 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::{join, try_join_all};
 use recadero_core::batching::fitting_prefix;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::decide::route::Routing;
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::routing::route::Routing;
 use recadero_core::sha256;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,

@@ -2,7 +2,7 @@
 //! into it.
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::format::FORMAT_COMPACT;
 use recadero_core::store::queued_event::QueuedEvent;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 use tokio::time::Instant;

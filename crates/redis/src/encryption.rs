@@ -14,8 +14,8 @@ mod stored_keys;
 use std::sync::Arc;
 
 use rand::RngExt as _;
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::reporting::notice::Channel;
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::{Result, StoreError};

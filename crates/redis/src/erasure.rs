@@ -1,7 +1,7 @@
 //! Erases the data of a contact.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};

@@ -4,7 +4,7 @@ use std::num::ParseIntError;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{ContactHash, EventId, EventType};
+use recadero_core::ids::{ContactHash, EventId, EventType};
 use recadero_core::store::Result;
 use recadero_core::store::append::Append;
 use recadero_core::store::queued_event::QueuedEvent;

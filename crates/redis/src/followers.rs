@@ -5,8 +5,8 @@
 
 use std::sync::Arc;
 
-use recadero_core::decide::batch::{BatchLimits, BatchVerdict};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::attempts::batch::{BatchLimits, BatchVerdict};
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{Commit, Follower, Lease};
 use redis::Value;

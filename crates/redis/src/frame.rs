@@ -3,7 +3,7 @@
 //! `lua/include/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 
 use crate::keys::{KEY_BYTES, Keys};
 use crate::schema::constants::{Count, ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};

@@ -6,7 +6,7 @@
 
 use std::future::Future;
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::Result;
 use recadero_core::store::identity::{Found, Known, Loss, Stamp, UNKNOWN_IDENTITY, Verdict, judge};

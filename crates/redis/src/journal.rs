@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use async_trait::async_trait;
 use futures_util::future::join_all;
-use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::journal::{
     ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore, PART_BYTES_MAX,

@@ -6,7 +6,7 @@
 use std::fmt::Write as _;
 use std::sync::Arc;
 
-use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::store::ephemeral::EphemeralKey;
 
 use crate::schema::SEEN_SETS;
@@ -133,7 +133,7 @@ impl Keys {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::ids::EndpointId;
+    use recadero_core::ids::EndpointId;
 
     use super::*;
 

@@ -6,9 +6,9 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
+use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::clock::millis;
-use recadero_core::decide::batch::BatchLimits;
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{

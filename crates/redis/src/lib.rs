@@ -74,11 +74,11 @@ use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
 use recadero_core::clock::Clock;
-use recadero_core::decide::clock_steps::ClockWatch;
-use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
-use recadero_core::decide::policy::Policy;
+use recadero_core::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::leases::clock_steps::ClockWatch;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{AppendStore, Result};
 use redis::{Cmd, Value};

@@ -7,11 +7,11 @@ use std::borrow::Cow;
 use std::fmt::Write as _;
 
 use base64::prelude::*;
+use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
+use recadero_core::attempts::batch::{BatchId, BatchLabel};
 use recadero_core::attempts::remark::Remark;
-use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-use recadero_core::decide::batch::{BatchId, BatchLabel};
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::decide::signing::SignedBy;
+use recadero_core::credentials::signing::SignedBy;
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::records::{Attempt, AttemptRow};
 use serde::{Deserialize, Deserializer, Serialize};
@@ -229,7 +229,7 @@ fn parse(
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::ids::ContactHash;
+    use recadero_core::ids::ContactHash;
 
     use super::*;
 

@@ -1,7 +1,7 @@
 //! The deliverers that are alive, and notifications between processes.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::roles::Census;
 use recadero_core::store::Result;

@@ -3,9 +3,9 @@
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
-use recadero_core::decide::memory_pressure::usage_permille;
+use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
+use recadero_core::memory_pressure::usage_permille;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};

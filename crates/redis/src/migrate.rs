@@ -21,7 +21,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::store::{Result, StoreError};
 

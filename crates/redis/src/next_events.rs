@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{Commit, ReadAhead};
 use recadero_core::store::queued_event::QueuedEvent;

@@ -5,10 +5,10 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::policy::Policy;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::security::renewal::Renewal;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{Result, StoreError};
 

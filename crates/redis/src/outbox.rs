@@ -2,9 +2,9 @@
 
 use async_trait::async_trait;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::decide::notice::{Channel, Notice, NoticeKind};
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
 use recadero_core::store::{OutboxStore, Result};

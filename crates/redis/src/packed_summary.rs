@@ -1,9 +1,9 @@
 //! Reads the summaries that `lua/include/packed_summary.lua` writes: the record [`SummaryRecord`], and the event's id.
 
-use recadero_core::decide::attempt::{ConnectTimes, Outcome};
-use recadero_core::decide::batch::{BatchId, BatchLabel};
-use recadero_core::decide::ids::{ContactHash, EventId, EventType};
-use recadero_core::decide::signing::SignedBy;
+use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
+use recadero_core::attempts::batch::{BatchId, BatchLabel};
+use recadero_core::credentials::signing::SignedBy;
+use recadero_core::ids::{ContactHash, EventId, EventType};
 use recadero_core::store::records::{Attempt, AttemptRow};
 use uuid::Uuid;
 

@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
+use recadero_core::attempts::health::outage::{LastFailure, Trials};
+use recadero_core::attempts::health::{Health, LaneNumber, Probe};
 use recadero_core::clock::HOUR_MS;
-use recadero_core::decide::health::outage::{LastFailure, Trials};
-use recadero_core::decide::health::{Health, LaneNumber, Probe};
-use recadero_core::decide::ids::{EventId, EventType, LaneId};
-use recadero_core::decide::notice::{DisableReason, DropReason};
-use recadero_core::decide::pace::{GentleStart, Pace};
-use recadero_core::decide::policy::{OnExhausted, Policy};
+use recadero_core::ids::{EventId, EventType, LaneId};
+use recadero_core::reporting::notice::{DisableReason, DropReason};
+use recadero_core::settings::pace::{GentleStart, Pace};
+use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::store::Result;
 use recadero_core::store::format::FORMAT_HOLDING;
 use recadero_core::store::history::{EventState, PastEvent};

@@ -4,8 +4,8 @@
 //! was moved is found by another pass over its endpoint. Nothing is recorded about the progress: after an interruption, the
 //! next run skips what the previous one has done.
 
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::reporting::notice::Channel;
 use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 

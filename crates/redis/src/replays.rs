@@ -1,7 +1,7 @@
 //! Replays: their records, and the events that can be resent.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
 use recadero_core::store::{PAGE_ROWS_MAX, Result};

@@ -9,7 +9,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use recadero_core::decide::route::Route;
+use recadero_core::routing::route::Route;
 use recadero_core::store::Result;
 use serde_json::value::RawValue;
 
@@ -39,7 +39,7 @@ pub(super) fn with_added_routes(stored: &str) -> Result<Cow<'_, str>> {
     String::from_utf8(routing.into_json()).map(Cow::Owned).map_err(|_| corrupt("a routing"))
 }
 
-/// A stored [`Routing`](recadero_core::decide::route::Routing).
+/// A stored [`Routing`](recadero_core::routing::route::Routing).
 #[derive(serde::Serialize, serde::Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Known<'a> {

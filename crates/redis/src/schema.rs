@@ -29,8 +29,8 @@ pub(super) mod texts;
 
 use bytes::Bytes;
 use recadero_core::clock::millis;
-use recadero_core::decide::drop_warnings::expiry_warning_after_ms;
-use recadero_core::decide::policy::{Policy, QuotaScope};
+use recadero_core::reporting::drop_warnings::expiry_warning_after_ms;
+use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST, FORMAT_ORIGINAL_SEQUENCES};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
@@ -199,7 +199,7 @@ record! {
 }
 
 record! {
-    /// The health of an endpoint. See `decide::health` and `decide::pace`.
+    /// The health of an endpoint. See `attempts::health` and `settings::pace`.
     pub(super) struct HealthRecord as "health" {
         /// 1 while only one lane may make attempts.
         is_probing: u8,

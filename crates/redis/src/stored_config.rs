@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use base64::prelude::*;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::records::Config;
 use serde_json::value::RawValue;

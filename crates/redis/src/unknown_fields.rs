@@ -78,7 +78,7 @@ fn elements(list: &RawValue) -> Option<Vec<&RawValue>> {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::route::Routing;
+    use recadero_core::routing::route::Routing;
     use recadero_core::store::records::Workspace;
     use serde_json::{Value, json};
 

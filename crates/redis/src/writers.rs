@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rand::RngExt as _;
-use recadero_core::decide::ids::{WorkspaceId, fnv1a};
+use recadero_core::ids::{WorkspaceId, fnv1a};
 use recadero_core::store::Result;
 use tokio::sync::Mutex;
 

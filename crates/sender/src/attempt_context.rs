@@ -5,8 +5,8 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use recadero_core::decide::attempt::{ConnectTimes, Shortage};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::attempts::attempt::{ConnectTimes, Shortage};
+use recadero_core::ids::WorkspaceId;
 use tokio::time::Instant;
 
 use crate::connection::ConnectionState;

@@ -11,9 +11,9 @@ use std::fmt::Display;
 use std::io;
 
 use hyper_util::client::legacy;
+use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::attempts::remark::{CertificateFault, Remark};
 use recadero_core::clock::millis;
-use recadero_core::decide::attempt::FailureReason;
 use recadero_core::webhook::guard::ResolveError;
 use rustls::{AlertDescription, CertificateError};
 

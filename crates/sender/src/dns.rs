@@ -33,7 +33,7 @@ use hickory_resolver::net::udp::UdpClientStream;
 use hickory_resolver::proto::op::Query;
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Hosts, PoolContext, Resolver};
-use recadero_core::decide::attempt::Shortage;
+use recadero_core::attempts::attempt::Shortage;
 use tokio::time::{Instant, timeout};
 
 use self::answers::{AnswerCache, CachedAnswer};

@@ -10,7 +10,7 @@ use http::Response;
 use http_body::Body;
 use http_body_util::BodyExt as _;
 use readable::{Format, Size};
-use recadero_core::decide::text::is_invisible;
+use recadero_core::parsing::text::is_invisible;
 use tokio::time::Sleep;
 
 mod readable;
@@ -80,7 +80,7 @@ mod tests {
     use std::time::Duration;
 
     use http_body_util::{Full, StreamBody};
-    use recadero_core::decide::text::all_invisible;
+    use recadero_core::parsing::text::all_invisible;
 
     use super::*;
 

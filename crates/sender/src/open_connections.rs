@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use lru::LruCache;
 use recadero_core::clock::Clock;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use tokio::net::TcpStream;
 use tokio::time::sleep;
 use url::Url;

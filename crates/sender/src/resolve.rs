@@ -10,8 +10,8 @@ use std::net::IpAddr;
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use recadero_core::decide::attempt::Shortage;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::attempts::attempt::Shortage;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::webhook::guard::{Guard, ResolveError};
 use tokio::time::Instant;
 

@@ -3,7 +3,7 @@
 
 use std::io;
 
-use recadero_core::decide::attempt::Shortage;
+use recadero_core::attempts::attempt::Shortage;
 use rustix::io::Errno;
 
 /// The resource that was exhausted. `None` if the error has another cause.

@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::client_certificate::ClientCertificate;
+use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::webhook::client_certificate;
 use recadero_core::webhook::client_certificate::CertificateProblem;

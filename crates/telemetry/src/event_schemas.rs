@@ -16,9 +16,9 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use jsonschema::Validator;
-use recadero_core::decide::event::Event;
-use recadero_core::decide::event_types::{Description, EventTypes};
-use recadero_core::decide::ids::EventType;
+use recadero_core::events::event::Event;
+use recadero_core::events::event_types::{Description, EventTypes};
+use recadero_core::ids::EventType;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use serde_json::Value;
 
@@ -133,8 +133,8 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
-    use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
-    use recadero_core::decide::ids::{EventId, WorkspaceId};
+    use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+    use recadero_core::ids::{EventId, WorkspaceId};
     use serde_json::json;
 
     use super::*;

@@ -5,8 +5,8 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
-use recadero_core::decide::text::one_line;
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
+use recadero_core::parsing::text::one_line;
 use recadero_core::store::Store;
 use recadero_core::store::ignored_types::{self, IgnoredType, TYPES_MAX};
 use tokio::time::Instant;

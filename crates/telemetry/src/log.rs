@@ -21,13 +21,13 @@ use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::sync::{Mutex, PoisonError};
 
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::clock::{micros, millis};
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::event::ID_CONFLICT_ADVICE;
-use recadero_core::decide::ids::{EndpointId, EventType, Partition};
-use recadero_core::decide::notice::{DisableReason, DropReason};
-use recadero_core::decide::trace::Traceparent;
+use recadero_core::events::event::ID_CONFLICT_ADVICE;
+use recadero_core::events::trace::Traceparent;
+use recadero_core::ids::{EndpointId, EventType, Partition};
 use recadero_core::observe::telemetry::{IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
 use recadero_core::store::format::FORMAT_NEWEST;

@@ -19,15 +19,15 @@ use prometheus::{
     Encoder, Gauge, GaugeVec, Histogram, HistogramVec, IntCounter, IntCounterVec, IntGauge, IntGaugeVec, Registry,
     TextEncoder,
 };
+use recadero_core::attempts::attempt::{FailureReason, Outcome, Shortage};
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::Clock;
-use recadero_core::decide::attempt::{FailureReason, Outcome, Shortage};
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::event::RejectReason;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::notice::{Channel, DisableReason, DropReason};
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::events::event::RejectReason;
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::observe::telemetry::{InflightPool, IntakeStop, NoticeOutcome, Sink, TelemetryEvent};
+use recadero_core::reporting::notice::{Channel, DisableReason, DropReason};
+use recadero_core::settings::subscription::SkipReason;
 
 use self::archive::ArchiveMetrics;
 use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};

@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use opentelemetry_sdk::trace::{BatchSpanProcessor, SpanProcessor};
 use recadero_core::clock::Clock;
-use recadero_core::decide::trace::Traceparent;
+use recadero_core::events::trace::Traceparent;
 use recadero_core::observe::trace::StartedSpan;
 
 pub use self::export::ExportError;

@@ -1,7 +1,7 @@
 //! All groups of texts, and the choice of a language.
 
 use recadero_core::attempts::remark::Remark;
-use recadero_core::decide::policy::MenuPath;
+use recadero_core::settings::policy::MenuPath;
 use recadero_core::store::records::Endpoint;
 
 use crate::console::audit::Audit;

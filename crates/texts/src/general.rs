@@ -3,7 +3,7 @@
 //! It replaces the texts that speak of contacts and conversations. What the API calls a contact is a *subject*: the person
 //! or thing that an event is about.
 
-use recadero_core::decide::audit::AuditAction;
+use recadero_core::reporting::audit::AuditAction;
 
 use crate::Texts;
 use crate::console::audit::Audit;

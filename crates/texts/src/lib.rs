@@ -24,7 +24,7 @@
 //! Spanish uses *tú*, as in Spain. Only words that differ have other texts for Latin America, so sentences avoid such
 //! words.
 //!
-//! The names of event types are in [`EventTypes`](recadero_core::decide::event_types::EventTypes), because operators add
+//! The names of event types are in [`EventTypes`](recadero_core::events::event_types::EventTypes), because operators add
 //! their own.
 //!
 //! Rejected: message files, such as those of Fluent or gettext. The compiler would check neither the types of values nor

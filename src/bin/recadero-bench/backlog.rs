@@ -9,10 +9,10 @@ use anyhow::ensure;
 use super::endpoint_config::configuration;
 use super::plan::{Event, Plan};
 use super::receiver::Receivers;
-use recadero::decide::ids::{ContactHash, EndpointId, EventType, LaneId};
 use recadero::store::append::{Append, AppendOutcome, Part, ReservedPermits};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, QueryStore};
+use recadero_core::ids::{ContactHash, EndpointId, EventType, LaneId};
 
 /// The number of disabled endpoints. Each has one lane.
 const ENDPOINTS: u64 = 100;

@@ -5,7 +5,7 @@ use std::fmt::Write as _;
 use rand::rngs::SmallRng;
 use rand::seq::IndexedRandom as _;
 use rand::{RngExt as _, SeedableRng as _};
-use recadero::decide::ids::EventId;
+use recadero_core::ids::EventId;
 use serde::Serialize;
 use uuid::Uuid;
 

@@ -9,14 +9,14 @@ use super::plan::Plan;
 use super::platform;
 use super::usage::Redis;
 use recadero::config::Settings;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::{LaneId, Partition};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::ReservedPermits;
 use recadero::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AppendStore, LeaseStore, QueryStore};
 use recadero::webhook::attempt_row;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{LaneId, Partition};
 
 /// Old rows and payloads are removed in groups. Copies are made at several stages, so that endpoints do not do that all at once.
 const STAGES: u64 = 16;

@@ -57,8 +57,8 @@ use self::plan::Plan;
 use self::run::Run;
 use self::subject::Subject;
 use recadero::config::ServeOptions;
-use recadero::decide::batch::BatchLimits;
 use recadero::store::format::FORMAT_NEWEST;
+use recadero_core::attempts::batch::BatchLimits;
 
 /// The same allocator as in `recadero`, for a fair comparison with the forwarder.
 #[global_allocator]

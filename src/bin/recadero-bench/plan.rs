@@ -12,10 +12,10 @@ use bytes::Bytes;
 
 use super::content::{self, Content};
 use super::platform;
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::conditions::{Conditions, Pattern};
-use recadero::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero::store::format::FORMAT_BATCHES;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::routing::conditions::{Conditions, Pattern};
 
 /// The number of contacts per lane. With several, the lanes of an endpoint get about the same number of events.
 const CONTACTS_PER_LANE: u64 = 8;
@@ -295,7 +295,7 @@ fn event_type(group: u64) -> EventType {
 
 #[cfg(test)]
 mod tests {
-    use recadero::decide::conditions::Content;
+    use recadero_core::routing::conditions::Content;
 
     use super::*;
     use crate::Load;

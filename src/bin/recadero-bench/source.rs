@@ -10,9 +10,9 @@ use serde_json::json;
 
 use recadero::config::Settings;
 use recadero::consume::amqp;
-use recadero::decide::ids::WorkspaceId;
 use recadero::message::WORKSPACE_HEADER;
 use recadero::publisher::OutgoingMessage;
+use recadero_core::ids::WorkspaceId;
 
 /// The source of a run. Dropping it deletes its file.
 pub struct Source {

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use bytesize::ByteSize;
-use recadero::decide::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
+use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 use serde::Serializer;
 
 /// Parses `default`, `max`, `EVENTS` or `EVENTS,SIZE`.

@@ -7,8 +7,8 @@ use recadero_api::attempts::AttemptView;
 use recadero_api::time;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::policy::Policy;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 
 use crate::cli::block_on;

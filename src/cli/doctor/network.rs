@@ -6,9 +6,9 @@ use std::time::Duration;
 
 use bytes::Bytes;
 use http::HeaderMap;
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
 use recadero_core::clock::Clock;
-use recadero_core::decide::attempt::{AttemptResult, FailureReason, Postponed, Shortage};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::webhook::{BEGIN_WITHIN, Request, Sender};
 use recadero_sender::dns::system::SystemLookup;

@@ -6,12 +6,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
-use recadero_core::decide::batch::BatchLimits;
-use recadero_core::decide::conditions::PatternJson;
-use recadero_core::decide::ids::{WORKSPACE_RULE, WorkspaceId};
-use recadero_core::decide::input::typed::{clean, trim};
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{WORKSPACE_RULE, WorkspaceId};
+use recadero_core::parsing::input::typed::{clean, trim};
+use recadero_core::routing::conditions::PatternJson;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::success::SuccessRule;
 use serde::de::value::{MapAccessDeserializer, SeqAccessDeserializer};
 use serde::de::{self, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde::{Deserialize, Deserializer, Serialize};

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap, HashSet, VecDeque};
 use std::fmt;
 
-use recadero_core::decide::input::typed::{choice, clean};
+use recadero_core::parsing::input::typed::{choice, clean};
 use serde_json::{Map, Value, json};
 use url::Url;
 

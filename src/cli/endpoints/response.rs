@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::conditions::PatternJson;
+use recadero_core::routing::conditions::PatternJson;
 use serde::de::value::MapDeserializer;
 use serde::de::{Deserializer, IntoDeserializer, Visitor};
 use serde::{Deserialize, forward_to_deserialize_any};

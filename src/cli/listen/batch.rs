@@ -1,7 +1,7 @@
 //! Reads the members of a batch (contract, section 3, *Batches*).
 
 use axum::http::HeaderMap;
-use recadero_core::decide::batch::BATCH_EVENTS_MAX;
+use recadero_core::attempts::batch::BATCH_EVENTS_MAX;
 use recadero_core::webhook::header_names::X_WEBHOOK_BATCH;
 use serde::Deserialize;
 use serde_json::value::RawValue;

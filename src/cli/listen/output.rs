@@ -6,9 +6,9 @@ use std::time::Duration;
 use axum::http::{HeaderMap, HeaderName, StatusCode};
 use recadero_api::verify::SignatureCheck;
 use recadero_core::clock::{millis, rfc3339};
-use recadero_core::decide::custom_signature::{Content, CustomSignature};
-use recadero_core::decide::json::compact;
-use recadero_core::decide::text::escape_invisible;
+use recadero_core::credentials::custom_signature::{Content, CustomSignature};
+use recadero_core::json::compact;
+use recadero_core::parsing::text::escape_invisible;
 use recadero_core::webhook::header_names::{
     WEBHOOK_ID, X_WEBHOOK_ATTEMPT, X_WEBHOOK_EVENT, X_WEBHOOK_EVENT_ID, X_WEBHOOK_SEQUENCE,
 };
@@ -191,7 +191,7 @@ fn printable(body: &[u8]) -> String {
 #[cfg(test)]
 mod tests {
     use axum::http::HeaderValue;
-    use recadero_core::decide::text::{all_invisible, is_invisible};
+    use recadero_core::parsing::text::{all_invisible, is_invisible};
     use recadero_core::webhook::sign::Mistake;
 
     use super::*;

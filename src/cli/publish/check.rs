@@ -1,8 +1,8 @@
 //! `recadero publish --check`: finds values that change if a receiver parses the body and writes it again.
 
 use anyhow::{Context, bail};
-use recadero_core::decide::json::{compact, find_changes};
-use recadero_core::decide::text::one_line;
+use recadero_core::json::{compact, find_changes};
+use recadero_core::parsing::text::one_line;
 
 use super::Options;
 use super::source::Source;

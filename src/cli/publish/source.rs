@@ -4,12 +4,12 @@ use std::path::Path;
 
 use anyhow::{Context, bail};
 use bytes::Bytes;
-use recadero_core::decide::event::reject_non_object;
-use recadero_core::decide::event_types::KNOWN_EVENT_TYPES;
-use recadero_core::decide::ids::{EventId, EventType};
-use recadero_core::decide::input::file::Decoder;
-use recadero_core::decide::json;
-use recadero_core::decide::json::Field;
+use recadero_core::events::event::reject_non_object;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::ids::{EventId, EventType};
+use recadero_core::json;
+use recadero_core::json::Field;
+use recadero_core::parsing::input::file::Decoder;
 use tokio::io::{AsyncRead, AsyncReadExt};
 use uuid::Uuid;
 

@@ -2,7 +2,7 @@
 
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
-use recadero_core::decide::text::all_invisible;
+use recadero_core::parsing::text::all_invisible;
 
 use super::*;
 

@@ -1,6 +1,6 @@
 //! What a value without quotes means.
 
-use recadero_core::decide::input::typed::{choice, clean};
+use recadero_core::parsing::input::typed::{choice, clean};
 use serde_json::Number;
 use serde_json::value::RawValue;
 

@@ -6,7 +6,7 @@ use serde_saphyr::granit_parser::ErrorKind;
 
 pub const QUOTE: &str = "put the text in single quotes";
 pub const TOO_DEEP: &str = "more than 128 levels";
-const _: () = assert!(recadero_core::decide::json::NESTING_MAX == 128);
+const _: () = assert!(recadero_core::json::NESTING_MAX == 128);
 
 /// Web pages and word processors indent with it.
 const NO_BREAK_SPACE: char = '\u{a0}';

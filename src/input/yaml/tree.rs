@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, HashSet};
 use std::rc::Rc;
 
-use recadero_core::decide::input::mistake::Mistake;
-use recadero_core::decide::json::NESTING_MAX;
+use recadero_core::json::NESTING_MAX;
+use recadero_core::parsing::input::mistake::Mistake;
 use serde_saphyr::granit_parser::{Event, Parser, ScalarStyle, StrInput, Tag};
 
 use super::syntax::{self, QUOTE, TOO_DEEP};

@@ -8,12 +8,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use object_store::memory::InMemory;
 use recadero::archive::{Archive, Exported, Parts, Selection};
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::{Partition, WorkspaceId};
-use recadero::decide::policy::{ArchivePolicy, Limits, Policy};
-use recadero::decide::retry::AfterFailure;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::history::EventState;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
 use serde_json::Value;
 
 use crate::service::{PARTITIONS, Service, StoreKind, lane};

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use recadero::archive::Owner;
-use recadero::decide::ids::{LaneId, Partition};
-use recadero::decide::policy::Limits;
+use recadero_core::ids::{LaneId, Partition};
+use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 

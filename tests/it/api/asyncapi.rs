@@ -3,7 +3,7 @@
 use std::io::Write;
 use std::process::{Command, Stdio};
 
-use recadero::decide::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use serde_json::{Value, json};
 
 use crate::event_catalogue::EXAMPLE;

@@ -8,13 +8,13 @@ use async_trait::async_trait;
 use object_store::memory::InMemory;
 use recadero::archive::{Archive, Owner, Parts};
 use recadero::clock::Clock;
-use recadero::decide::ids::{LaneId, Partition};
-use recadero::decide::policy::{ArchivePolicy, Policy};
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::Store;
 use recadero::store::journal::{Erased, JournalStore};
 use recadero::store::memory::MemoryStore;
 use recadero::store::{AppendStore, QueryStore};
+use recadero_core::ids::{LaneId, Partition};
+use recadero_core::settings::policy::{ArchivePolicy, Policy};
 use tokio_util::sync::CancellationToken;
 
 use crate::in_process_service::{InProcessService, PARTITIONS, Reply, advance};

@@ -9,11 +9,6 @@ use recadero::consume::amqp::topology::Topology;
 use recadero::consume::amqp::{AmqpBroker, AmqpPublisher, AmqpUrl};
 use recadero::consume::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 use recadero::consume::{Broker, ReadyNotifier};
-use recadero::decide::attempt::Outcome;
-use recadero::decide::event_types::EventTypes;
-use recadero::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::observe::telemetry::Telemetry;
 use recadero::publisher::DEFAULT_EXCHANGE;
 use recadero::store::append::{Append, Appended, Appender, MemoryUsage, PermitReservation, ReservedPermits};
@@ -21,6 +16,11 @@ use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token
 use recadero::store::memory::MemoryStore;
 use recadero::store::records::PutResult;
 use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore, Result, StoreError};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::settings::policy::Policy;
 use tokio::task::JoinHandle;
 use tokio_util::sync::CancellationToken;
 

@@ -7,8 +7,8 @@ use lapin::Confirmation;
 use lapin::options::QueueDeclareOptions;
 use lapin::types::FieldTable;
 use recadero::consume::amqp::topology::Topology;
-use recadero::decide::event_types::KNOWN_EVENT_TYPES;
 use recadero::publisher::DEFAULT_EXCHANGE;
+use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 
 use super::router_fixture::{FaultyStore, RunningRouter, broker};
 use crate::rig::publish::{self, EXCHANGE, Publisher};

@@ -6,8 +6,8 @@ use lapin::types::{AMQPValue, FieldTable};
 use recadero::cli::{publish, topology};
 use recadero::consume::amqp::topology::Topology;
 use recadero::consume::amqp::{AmqpPublisher, AmqpUrl, prepare};
-use recadero::decide::ids::{EventType, WorkspaceId};
 use recadero::publisher::{BrokerError, DEFAULT_EXCHANGE, OutgoingMessage, Publisher};
+use recadero_core::ids::{EventType, WorkspaceId};
 
 use super::router_fixture::{FaultyStore, RunningRouter};
 use crate::rig::rabbit::Rabbit;

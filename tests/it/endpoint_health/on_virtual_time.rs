@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use rand::rngs::StdRng;
 use rand::{RngExt as _, SeedableRng as _};
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::ids::{EndpointId, WorkspaceId};
-use recadero::decide::pace::Rate;
-use recadero::decide::policy::Policy;
 use recadero::store::records::{Config, PutResult};
 use recadero::store::seek::Seek;
 use recadero::store::{AdminStore, QueryStore};
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Policy;
 
 use crate::faults::sized;
 use crate::in_process_service::{InProcessService, ReceivedRequest, Reply, advance, event_ids};

@@ -5,7 +5,7 @@ use std::time::Instant;
 use lapin::options::{BasicGetOptions, QueueBindOptions, QueueDeclareOptions};
 use lapin::types::FieldTable;
 use lapin::{Channel, Connection};
-use recadero::decide::ids::{Partition, WorkspaceId};
+use recadero_core::ids::{Partition, WorkspaceId};
 use serde_json::json;
 
 use crate::rig::rabbit::Rabbit;

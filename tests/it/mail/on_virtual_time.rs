@@ -4,15 +4,15 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::decide::ids::{EndpointId, WorkspaceId};
-use recadero::decide::notice::{Channel, Notice, NoticeKind};
-use recadero::decide::policy::Policy;
 use recadero::notify::mail::{EmailBody, EmailWriter};
 use recadero::notify::{self, NotificationChannel, NotificationChannels, SendFailure, SendResult};
 use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::store::memory::MemoryStore;
 use recadero::store::records::Workspace;
 use recadero::store::{AdminStore, QueryStore};
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::reporting::notice::{Channel, Notice, NoticeKind};
+use recadero_core::settings::policy::Policy;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::ids::WorkspaceId;
-use recadero::decide::policy::Policy;
 use recadero::store::QueryStore;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::settings::policy::Policy;
 
 use crate::in_process_service::{InProcessService, Reply, advance};
 

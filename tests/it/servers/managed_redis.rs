@@ -4,9 +4,9 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use recadero::clock::Clock;
-use recadero::decide::policy::Policy;
 use recadero::observe::finding::Severity;
 use recadero::store::redis::{Access, Durability, Encryption, Options, inspect};
+use recadero_core::settings::policy::Policy;
 use serde_json::{Value, json};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};

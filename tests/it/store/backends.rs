@@ -8,12 +8,12 @@ use std::time::Duration;
 
 use base64::prelude::*;
 use recadero::clock::{Clock, TimeSource, millis};
-use recadero::decide::ids::Partition;
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::Store;
 use recadero::store::memory::MemoryStore;
 use recadero::store::redis::{Access, Durability, Encryption, EncryptionKey, Options, RedisStore};
+use recadero_core::ids::Partition;
+use recadero_core::settings::policy::Policy;
 use sha2::{Digest, Sha256};
 
 use crate::rig::redis::Redis;

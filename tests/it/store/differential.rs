@@ -18,7 +18,7 @@ mod lua_bugs;
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use recadero::decide::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
+use recadero_core::settings::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
 use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator, VISITS_SEEDS};

@@ -7,16 +7,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::{EventType, LaneId, Partition};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
-use recadero::decide::route;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::append::{Append, Appender, Part, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, Lease, NextStep, Token};
 use recadero::store::redis::RedisStore;
 use recadero::store::{AdminStore, AppendStore, LeaseStore, QueryStore};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{EventType, LaneId, Partition};
+use recadero_core::routing::route;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{PARTITIONS, redis_options};
 use super::store_fixture::{contact, ep, ev, partition_of, ws};

@@ -1,9 +1,9 @@
 //! Damaged data in Redis is passed over, and everything else is still maintained and found.
 
-use recadero::decide::notice::DropReason;
-use recadero::decide::search_text::SearchText;
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
+use recadero_core::parsing::search_text::SearchText;
+use recadero_core::reporting::notice::DropReason;
 
 use super::backends::open_redis;
 use super::redis_data::key;

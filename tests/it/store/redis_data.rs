@@ -5,17 +5,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use recadero::clock::Clock;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::ids::Partition;
-use recadero::decide::notice::DropReason;
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::AdminStore;
 use recadero::store::append::{AppendOutcome, ReservedPermits};
 use recadero::store::lease::{Claim, NextStep, Pool};
 use recadero::store::records::{PutResult, ResendFrom};
 use recadero::store::redis::RedisStore;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::Partition;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{PARTITIONS, open_redis, redis_options};
 use super::store_fixture::{

@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::append::ReservedPermits;
 use recadero::store::redis::{Access, Durability, Encryption, Options, RedisStore};
 use recadero::store::{AppendStore, StoreError};
+use recadero_core::settings::policy::Policy;
 
 use super::backends::PARTITIONS;
 use super::redis_open::{expect_refused, open};

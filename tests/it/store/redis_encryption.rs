@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::lease::Commit;
 use recadero::store::records::ResendFrom;
 use recadero::store::redis::{Encryption, RedisStore, Rotation};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{encryption_key, encryption_key_of};
 use super::redis_open::{expect_refused, open};

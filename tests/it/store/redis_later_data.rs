@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::audit::{Actor, ActorKind, AuditAction, AuditEntry};
-use recadero::decide::notice::{Channel, DisableReason};
-use recadero::decide::policy::Policy;
 use recadero::store::lease::Commit;
 use recadero::store::records::{PutResult, ResendFrom};
 use recadero::store::redis::Encryption;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::reporting::audit::{Actor, ActorKind, AuditAction, AuditEntry};
+use recadero_core::reporting::notice::{Channel, DisableReason};
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{encryption_key, open_redis};
 use super::redis_data::key;

@@ -1,10 +1,10 @@
 //! Long lists: a script must not pass more arguments to one command than Lua's stack can hold, whatever the options.
 
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::{AppendOutcome, ReservedPermits};
 use recadero::store::lease::{Commit, Lease};
 use recadero::store::records::{PutResult, ResendFrom};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::open_redis;
 use super::redis_data::key;

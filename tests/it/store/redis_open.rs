@@ -4,9 +4,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::policy::Policy;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::append::{Appender, MemoryUsage, ReservedPermits};
 use recadero::store::ephemeral::EphemeralKey;
@@ -15,6 +12,9 @@ use recadero::store::records::PutResult;
 use recadero::store::redis::{Durability, Options, RedisStore};
 use recadero::store::seek::Seek;
 use recadero::store::{AppendStore, MembershipStore, StoreError};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{ALL_PARTITIONS, START_MS, redis_options};
 use super::redis_data::key;

@@ -7,15 +7,15 @@ use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
 use recadero::clock::Clock;
-use recadero::decide::attempt::Outcome;
-use recadero::decide::notice::DropReason;
-use recadero::decide::policy::{Limits, Policy};
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::MaintenanceStore;
 use recadero::store::append::ReservedPermits;
 use recadero::store::lease::NextStep;
 use recadero::store::records::{Retention, Workspace};
 use recadero::store::redis::{Options, RedisStore};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::{Limits, Policy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 

@@ -3,10 +3,10 @@
 use std::time::Instant;
 
 use futures_util::{StreamExt, stream};
-use recadero::decide::policy::Policy;
-use recadero::decide::search_text::SearchText;
 use recadero::store::records::{Config, Workspace};
 use recadero::store::search::Search;
+use recadero_core::parsing::search_text::SearchText;
+use recadero_core::settings::policy::Policy;
 
 use super::backends::open_redis;
 use super::store_fixture::{ep, ws};

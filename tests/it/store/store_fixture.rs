@@ -5,12 +5,6 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::event::Event;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
-use recadero::decide::notice::{DropReason, NoticeKind};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry;
 use recadero::store::Store;
 use recadero::store::append::{Append, Appended, Appender, Part, ReservedPermits};
 use recadero::store::dropped_events::DroppedEvents;
@@ -20,6 +14,12 @@ use recadero::store::maintenance::{MaintenanceStep, PartitionStats};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{AttemptRow, DroppedEvent, Endpoint, PutResult};
 use recadero::store::seek::Seek;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry;
+use recadero_core::events::event::Event;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
+use recadero_core::reporting::notice::{DropReason, NoticeKind};
+use recadero_core::settings::policy::Policy;
 
 use super::backends::{ALL_PARTITIONS, EmptyStore, ManualClock, Open, PARTITIONS};
 use crate::fixtures::{attempt_row, endpoint_config, workspace_on};

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
-use recadero::decide::ids::Partition;
+use recadero_core::ids::Partition;
 
 use super::{Action, Generator, Scenario};
 use crate::process::LostReply;

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use axum::middleware::from_fn;
 use axum::routing::post;
 use futures_util::stream;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use tower::ServiceExt;
 
 use super::*;

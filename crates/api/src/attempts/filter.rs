@@ -1,10 +1,10 @@
 //! Selects rows of an endpoint's log.
 
-use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::batch::BatchId;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::ContactHash;
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::attempts::attempt::FailureReason;
+use recadero_core::attempts::batch::BatchId;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::ContactHash;
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::records::{Attempt, Config};
 
 use crate::page::Params;

@@ -8,8 +8,8 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::input::typed;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::parsing::input::typed;
 use recadero_core::store::records::{Config, PutResult, WORKSPACE_CONDITIONS_BYTES_MAX, Workspace};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::value::RawValue;

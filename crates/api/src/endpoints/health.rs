@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::endpoint_status::EndpointStatus;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_texts::Locale;
 use serde::Serialize;

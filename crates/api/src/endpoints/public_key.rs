@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::State;
-use recadero_core::decide::signing::SigningKey;
+use recadero_core::credentials::signing::SigningKey;
 use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::sign::{KeyPair, private_key};
 use serde::Serialize;

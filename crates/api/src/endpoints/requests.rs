@@ -8,9 +8,9 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::conditions::PatternJson;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::routing::conditions::PatternJson;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::success::SuccessRule;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 

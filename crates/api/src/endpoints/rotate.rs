@@ -4,8 +4,8 @@ use std::sync::{Arc, OnceLock};
 
 use axum::Extension;
 use axum::extract::State;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::signing::{OVERLAP_HOURS, SECRETS_MAX, TooManySecrets};
+use recadero_core::credentials::signing::{OVERLAP_HOURS, SECRETS_MAX, TooManySecrets};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Deserialize;
 use utoipa::ToSchema;

@@ -2,12 +2,12 @@
 //!
 //! Patches and configurations are taken apart without `..`, so a new setting does not compile until it is handled here.
 
-use recadero_core::decide::conditions::Conditions;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::receiver_auth::ReceiverAuth;
-use recadero_core::decide::signing::SigningSecret;
-use recadero_core::decide::subscription::wildcard_prefix;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::credentials::receiver_auth::ReceiverAuth;
+use recadero_core::credentials::signing::SigningSecret;
+use recadero_core::routing::conditions::Conditions;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::subscription::wildcard_prefix;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::format::{
     FORMAT_BATCHES, FORMAT_HOLDING, FORMAT_IMPORTS, FORMAT_TIMEOUTS, FORMAT_WILDCARD_CONDITIONS, FORMAT_WILDCARDS,
 };

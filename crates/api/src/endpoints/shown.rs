@@ -1,13 +1,13 @@
 //! The JSON representation of an endpoint.
 
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::conditions::Conditions;
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::{EndpointId, EventType};
-use recadero_core::decide::notice::DisableReason;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{EndpointId, EventType};
+use recadero_core::reporting::notice::DisableReason;
+use recadero_core::routing::conditions::Conditions;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::records::{Config, Endpoint};
 use serde::Serialize;
 use utoipa::ToSchema;

@@ -2,10 +2,10 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::ids::{EndpointId, EventId, WorkspaceId};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::rate_limiter::Rate;
+use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::hand_over::try_hand_over;
 use recadero_core::store::records::{StatusChange, Switch};

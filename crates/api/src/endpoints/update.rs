@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use axum::Extension;
 use axum::extract::State;
-use recadero_core::decide::ids::{EndpointId, EventType, WorkspaceId};
+use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::store::records::{Config, Endpoint};
 
 pub use super::requests::Patch;

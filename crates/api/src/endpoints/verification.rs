@@ -7,8 +7,8 @@
 //! A challenge belongs to one request and is stored nowhere. If the process ends before the answer is recorded, the endpoint
 //! is as it was.
 
-use recadero_core::decide::ids::{LaneId, WorkspaceId};
 use recadero_core::failures::FailureCause;
+use recadero_core::ids::{LaneId, WorkspaceId};
 use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::challenge::Unconfirmed;
 use recadero_core::webhook::{BEGIN_WITHIN, challenge};

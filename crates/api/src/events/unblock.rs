@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use axum::extract::State;
 use axum::{Extension, Json};
-use recadero_core::decide::ids::EventId;
-use recadero_core::decide::notice::{DisableReason, DropReason};
-use recadero_core::decide::policy::OnExhausted;
+use recadero_core::ids::EventId;
+use recadero_core::reporting::notice::{DisableReason, DropReason};
+use recadero_core::settings::policy::OnExhausted;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::queue_place::QueuePlace;
 use recadero_core::store::records::{Endpoint, Unblock};

@@ -1,7 +1,7 @@
 //! The webhooks of the OpenAPI document: the requests that endpoints receive, one for each event type of the catalogue, a
 //! batch, and the one that verifies a URL.
 
-use recadero_core::decide::event_types::{Description, relocate_references};
+use recadero_core::events::event_types::{Description, relocate_references};
 use recadero_core::webhook::{batch, challenge};
 use serde_json::{Value, json};
 use utoipa::openapi::extensions::Extensions;

@@ -9,10 +9,10 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use lru::LruCache;
-use recadero_core::decide::event_types::PlansByType;
-use recadero_core::decide::ids::{EventType, WorkspaceId};
-use recadero_core::decide::route::RoutingTable;
+use recadero_core::events::event_types::PlansByType;
+use recadero_core::ids::{EventType, WorkspaceId};
 use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::routing::route::RoutingTable;
 
 use crate::{Code, Problem, Service};
 

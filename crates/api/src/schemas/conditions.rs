@@ -1,4 +1,4 @@
-//! JSON schemas of conditions. `decide::conditions` has the rules.
+//! JSON schemas of conditions. `routing::conditions` has the rules.
 
 use serde_json::json;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType};

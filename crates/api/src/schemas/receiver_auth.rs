@@ -1,6 +1,6 @@
 //! The JSON schema of the credentials for a receiver.
 
-use recadero_core::decide::receiver_auth::{CREDENTIAL_CHARS_MAX, OWN_TOKEN_PARAMS, TOKEN_PARAMS_MAX};
+use recadero_core::credentials::receiver_auth::{CREDENTIAL_CHARS_MAX, OWN_TOKEN_PARAMS, TOKEN_PARAMS_MAX};
 use serde_json::json;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder, SchemaType};
 use utoipa::openapi::{Object, Schema, Type};

@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
+use recadero_core::attempts::batch::{BatchId, BatchLabel};
 use recadero_core::attempts::remark::Remark;
-use recadero_core::decide::attempt::{ConnectTimes, Outcome};
-use recadero_core::decide::batch::{BatchId, BatchLabel};
-use recadero_core::decide::ids::{ContactHash, EventId, EventType};
-use recadero_core::decide::notice::DropReason;
-use recadero_core::decide::signing::SignedBy;
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::credentials::signing::SignedBy;
+use recadero_core::ids::{ContactHash, EventId, EventType};
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow};

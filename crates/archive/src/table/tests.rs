@@ -3,8 +3,8 @@ use std::sync::Arc;
 
 use object_store::ObjectStoreExt;
 use recadero_core::clock::Clock;
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::policy::{ArchivePolicy, Limits, Policy};
+use recadero_core::ids::Partition;
+use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
 use recadero_memory::store::MemoryStore;
 
 use super::*;

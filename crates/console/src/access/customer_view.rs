@@ -5,7 +5,7 @@
 use recadero_api::console_session::Session;
 use recadero_api::scopes::Scopes;
 use recadero_api::{Caller, Grant};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 pub const COOKIE: &str = "recadero_view";
 

@@ -8,7 +8,7 @@ use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
 use recadero_api::body::FORM_BYTES_MAX;
 use recadero_api::{Code, Problem, ProblemReason};
-use recadero_core::decide::input::typed;
+use recadero_core::parsing::input::typed;
 use url::Url;
 
 use crate::frame::problem;

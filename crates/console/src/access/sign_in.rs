@@ -18,7 +18,7 @@ use recadero_api::page::Params;
 use recadero_api::scopes::Scopes;
 use recadero_api::tokens::SignedGrant;
 use recadero_api::{Caller, Code, Problem, ProblemReason, Service};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use url::Url;
 
 use super::form::{self, FormData};

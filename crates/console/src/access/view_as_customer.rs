@@ -9,7 +9,7 @@ use axum::http::HeaderMap;
 use axum::response::Response;
 use axum::routing::post;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 use super::customer_view;
 use super::form::{self, FormData};

@@ -2,8 +2,8 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Service;
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::store::records::{Attempt, Endpoint};
 
 use crate::texts::{Text, Texts};

@@ -17,10 +17,10 @@ use recadero_api::attempts::Filter;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::clock::millis;
-use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::ids::EventId;
 use recadero_core::failures::FailureCause;
+use recadero_core::ids::EventId;
 use recadero_core::store::seek::Seek;
 
 use self::query::LogQuery;

@@ -14,8 +14,8 @@ use axum::routing::{get, post};
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::EventId;
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::EventId;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::replays::ResendableEvent;
 use recadero_core::store::seek::Seek;
 

@@ -12,7 +12,7 @@ use axum::routing::{get, post};
 use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, EventPath};
 use recadero_api::{Code, Problem, ProblemReason, Service, audit};
-use recadero_core::decide::ids::EventId;
+use recadero_core::ids::EventId;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 use recadero_core::webhook::batch::body_of_one;

@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::EventId;
+use recadero_core::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
@@ -236,9 +236,9 @@ fn matches(filter: &Filter<'_>, attempt: &Attempt) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-    use recadero_core::decide::ids::EventType;
-    use recadero_core::decide::signing::SignedBy;
+    use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
+    use recadero_core::credentials::signing::SignedBy;
+    use recadero_core::ids::EventType;
     use recadero_core::store::records::AttemptRow;
 
     use super::*;

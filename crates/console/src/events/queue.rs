@@ -10,7 +10,7 @@ use axum::routing::get;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::EventId;
+use recadero_core::ids::EventId;
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::records::Endpoint;
 

@@ -1,7 +1,7 @@
 //! Lanes whose first event has failed and waits for a retry.
 
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::ids::{LaneId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::retrying_lane::RetryingLane;
 

@@ -8,8 +8,8 @@ use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use recadero_api::console_session::Session;
 use recadero_api::{Caller, Problem, Service, WorkspaceState};
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::text::{escape_invisible, is_invisible};
+use recadero_core::ids::WorkspaceId;
+use recadero_core::parsing::text::{escape_invisible, is_invisible};
 use recadero_texts::Locale;
 
 use super::assets;

@@ -11,7 +11,7 @@ use cookie::{Cookie, SameSite};
 use recadero_api::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Caller, ConsoleOptions, Problem, Service};
-use recadero_core::decide::input::typed;
+use recadero_core::parsing::input::typed;
 use recadero_texts::Locale;
 use url::Url;
 

@@ -9,7 +9,7 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::demo::{CaughtEmail, Receiver};
 use recadero_api::{Code, Problem, ProblemReason, Service};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;

@@ -12,8 +12,8 @@ use recadero_api::auth::Admin;
 use recadero_api::page::{Params, encode_cursor};
 use recadero_api::rejected::RejectedView;
 use recadero_api::{Code, Problem, ProblemReason, Service};
-use recadero_core::decide::event::RejectReason;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::events::event::RejectReason;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::rejects::LIST_MAX;
 
 use super::workspace_link::WorkspaceLink;

@@ -3,7 +3,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Workspace;
 

@@ -12,7 +12,7 @@ use recadero_api::auth::{Admin, Staff};
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
 use recadero_api::{Problem, Service, WorkspaceState};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::StoreError;
 use recadero_core::store::damage::StorePart;
 

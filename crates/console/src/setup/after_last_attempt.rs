@@ -3,7 +3,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Service;
-use recadero_core::decide::policy::{OnExhausted, Policy};
+use recadero_core::settings::policy::{OnExhausted, Policy};
 
 use crate::access::form::FormData;
 use crate::texts::{Text, Texts};

@@ -1,7 +1,7 @@
 //! The setting `batch` in the form of a webhook.
 
 use recadero_api::batch::BatchChange;
-use recadero_core::decide::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
+use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 
 use crate::access::form::FormData;
 use crate::texts::{Text, Texts};

@@ -1,7 +1,7 @@
 //! Warns about conditions on paths that events are not known to have, and about wildcards without types.
 
 use recadero_api::Service;
-use recadero_core::decide::no_effect::{self, NoEffect};
+use recadero_core::routing::no_effect::{self, NoEffect};
 use recadero_core::store::records::Endpoint;
 
 use crate::texts::Texts;

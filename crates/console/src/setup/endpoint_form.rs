@@ -16,10 +16,10 @@ use recadero_api::fields::LANES_MAX;
 use recadero_api::idempotency::IdempotencyKey;
 use recadero_api::path::{EndpointPath, WorkspacePath};
 use recadero_api::{Errors, Problem, ProblemReason, Service};
-use recadero_core::decide::conditions::Conditions;
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::subscription::ALL_EVENTS;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::routing::conditions::Conditions;
+use recadero_core::settings::subscription::ALL_EVENTS;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::webhook::custom_headers::CUSTOM_HEADERS_MAX;
 use uuid::Uuid;
 

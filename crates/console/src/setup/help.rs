@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use recadero_api::Service;
-use recadero_core::decide::policy::OnExhausted;
+use recadero_core::settings::policy::OnExhausted;
 
 use super::secret::Snippets;
 use crate::frame::page::{Page, show};

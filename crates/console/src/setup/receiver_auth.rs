@@ -8,8 +8,8 @@ use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
 use recadero_api::receiver_auth::AuthChange;
 use recadero_api::{Code, Problem, ProblemReason};
-use recadero_core::decide::input::typed::trim;
-use recadero_core::decide::receiver_auth::{ClientAuth, OAuth2Client, ReceiverAuth, TOKEN_PARAMS_MAX};
+use recadero_core::credentials::receiver_auth::{ClientAuth, OAuth2Client, ReceiverAuth, TOKEN_PARAMS_MAX};
+use recadero_core::parsing::input::typed::trim;
 
 use crate::access::form::FormData;
 use crate::frame::page::Page;

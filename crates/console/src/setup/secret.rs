@@ -5,8 +5,8 @@ use askama::Template;
 use askama::filters::HtmlSafe;
 use axum::response::Response;
 use recadero_api::Service;
-use recadero_core::decide::custom_signature::CustomSignature;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
 

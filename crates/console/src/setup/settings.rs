@@ -9,10 +9,10 @@ use axum::response::Response;
 use axum::routing::get;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::conditions::Pattern;
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::receiver_auth::ReceiverAuth;
-use recadero_core::decide::subscription::{ALL_EVENTS, overlaps};
+use recadero_core::credentials::receiver_auth::ReceiverAuth;
+use recadero_core::ids::EventType;
+use recadero_core::routing::conditions::Pattern;
+use recadero_core::settings::subscription::{ALL_EVENTS, overlaps};
 use recadero_core::store::records::{Config, Endpoint};
 
 use super::after_last_attempt::Rule;

@@ -11,7 +11,7 @@ use recadero_api::conditional::IfMatch;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::signing::OVERLAP_HOURS;
+use recadero_core::credentials::signing::OVERLAP_HOURS;
 
 use super::questions;
 use crate::access::form::FormData;

@@ -1,7 +1,7 @@
 //! Finds out whether events pile up only because each request takes long. Batches or more lanes help then.
 
 use recadero_api::endpoints::health::{Health, HealthState};
-use recadero_core::decide::attempt::Outcome;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::store::records::{Attempt, Endpoint};
 
 /// The number of latest attempts that are looked at. All of them must be deliveries.

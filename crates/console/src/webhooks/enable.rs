@@ -15,7 +15,7 @@ use recadero_api::endpoints::{Backlog, Enabled};
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Code, Problem, Service, audit};
-use recadero_core::decide::attempt::Outcome;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};

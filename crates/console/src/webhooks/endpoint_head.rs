@@ -4,7 +4,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use super::state::State;

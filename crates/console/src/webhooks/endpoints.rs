@@ -12,8 +12,8 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::page::Params;
 use recadero_api::path::WorkspacePath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use super::endpoint_head::EndpointActions;

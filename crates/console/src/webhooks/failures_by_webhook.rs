@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 
 use crate::frame::page::Page;

@@ -17,7 +17,7 @@ use recadero_api::endpoints::health::Health;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use recadero_api::path::EndpointPath;
-use recadero_core::decide::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
+use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 
 use crate::frame::page::{Breadcrumb, Page};

@@ -8,8 +8,8 @@ use std::cmp::Reverse;
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::policy::QuotaScope;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::settings::policy::QuotaScope;
 use recadero_core::store::records::{Endpoint, QuotaUse};
 
 use crate::frame::page::Page;

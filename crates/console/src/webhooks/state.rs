@@ -6,10 +6,10 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::notice::DisableReason;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::Endpoint;
 
 use crate::texts::{Text, Texts};

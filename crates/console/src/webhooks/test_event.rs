@@ -12,9 +12,9 @@ use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::sample::EditedSample;
 use recadero_api::{Problem, Service, audit};
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::{EventId, EventType};
-use recadero_core::decide::subscription::is_subscribed;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::{EventId, EventType};
+use recadero_core::settings::subscription::is_subscribed;
 use recadero_core::store::records::{AttemptRow, Endpoint};
 use serde::de::IgnoredAny;
 

@@ -3,7 +3,7 @@
 //! Templates escape HTML. This module also makes invisible characters visible, in the notation of JSON, and truncates
 //! text that would make the page too large.
 
-use recadero_core::decide::text::{is_invisible, unicode_escape};
+use recadero_core::parsing::text::{is_invisible, unicode_escape};
 
 /// The longest text on a page, in bytes of HTML.
 const HTML_BYTES_MAX: usize = 96 << 10;
@@ -105,7 +105,7 @@ impl Writer {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::decide::text::all_invisible;
+    use recadero_core::parsing::text::all_invisible;
 
     use super::*;
 

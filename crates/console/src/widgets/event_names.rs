@@ -1,8 +1,8 @@
 //! Event types with their names for people.
 
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::subscription::ALL_EVENTS;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
+use recadero_core::settings::subscription::ALL_EVENTS;
 
 use super::body::format_json;
 use crate::texts::{Text, Texts};

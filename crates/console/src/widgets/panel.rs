@@ -6,7 +6,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::page::Params;
-use recadero_core::decide::ids::EventId;
+use recadero_core::ids::EventId;
 
 use crate::events::attempt_summary::path_segment;
 use crate::texts::Texts;

@@ -3,7 +3,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::{Problem, fields};
-use recadero_core::decide::pace::Rate;
+use recadero_core::settings::pace::Rate;
 
 use crate::access::form::FormData;
 use crate::frame::problem::explain;

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::failures::FailureCause;
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::records::AttemptRow;
 
 use super::timestamp::duration;

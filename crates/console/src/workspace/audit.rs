@@ -15,8 +15,8 @@ use recadero_api::page::Params;
 use recadero_api::path::{EndpointPath, WorkspacePath};
 use recadero_api::{Problem, Service};
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::audit::{ActorKind, AuditAction};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::reporting::audit::{ActorKind, AuditAction};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AuditRow};
 
 use crate::frame::page::{Breadcrumb, Page, show};

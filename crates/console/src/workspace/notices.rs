@@ -10,8 +10,8 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::path::{NoticePath, WorkspacePath};
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::notice::Channel;
 
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;

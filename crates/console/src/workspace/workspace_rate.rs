@@ -12,7 +12,7 @@ use axum::routing::get;
 use recadero_api::auth::Admin;
 use recadero_api::path::WorkspacePath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;

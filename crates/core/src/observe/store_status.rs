@@ -3,7 +3,7 @@
 //! Telemetry events contain these types, and the store emits such events. So they are defined here, and `store` exports them.
 
 use super::telemetry::IntakeStop;
-use crate::decide::ids::{EndpointId, Partition, WorkspaceId};
+use crate::ids::{EndpointId, Partition, WorkspaceId};
 
 /// Why an operation failed. The operation may still have taken effect, so repeat it.
 #[derive(Debug, Clone, thiserror::Error)]

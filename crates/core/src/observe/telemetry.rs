@@ -9,15 +9,15 @@ use std::time::Duration;
 use super::operation::StoreOperation;
 use super::store_status::{MigrationStep, StoreError, StorePart};
 use super::trace::{NoTraces, Traces};
-use crate::decide::attempt::{FailureReason, Outcome, Shortage};
-use crate::decide::batch::BatchLabel;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::event::Event;
-use crate::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
-use crate::decide::memory_pressure::report::Footprint;
-use crate::decide::notice::{Channel, DisableReason, DropReason, EnableReason};
-use crate::decide::subscription::SkipReason;
+use crate::attempts::attempt::{FailureReason, Outcome, Shortage};
+use crate::attempts::batch::BatchLabel;
+use crate::attempts::endpoint_status::EndpointStatus;
+use crate::events::event::Event;
+use crate::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
+use crate::memory_pressure::report::Footprint;
 use crate::process::roles::Census;
+use crate::reporting::notice::{Channel, DisableReason, DropReason, EnableReason};
+use crate::settings::subscription::SkipReason;
 
 /// Why the intake of events is stopped. Labels `recadero_intake_stopped` (contract, section 6).
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

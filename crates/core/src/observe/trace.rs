@@ -5,10 +5,10 @@
 
 use std::time::Duration;
 
-use crate::decide::attempt::{FinishedAttempt, Outcome};
-use crate::decide::event::Event;
-use crate::decide::ids::{EventId, EventType, LaneId, WorkspaceId};
-use crate::decide::trace::Traceparent;
+use crate::attempts::attempt::{FinishedAttempt, Outcome};
+use crate::events::event::Event;
+use crate::events::trace::Traceparent;
+use crate::ids::{EventId, EventType, LaneId, WorkspaceId};
 
 /// Records spans. No method may block. The default methods record nothing.
 pub trait Traces: Send + Sync {

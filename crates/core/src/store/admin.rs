@@ -8,7 +8,7 @@ use super::records::{
 };
 use super::restore::{RestoreRequest, RestoreStep};
 use super::{Result, StoreError};
-use crate::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use crate::ids::{EndpointId, EventId, LaneId, WorkspaceId};
 
 /// Changes workspaces and endpoints.
 #[async_trait]
@@ -37,7 +37,7 @@ pub trait AdminStore: Send + Sync {
     ///
     /// - **Versions.** A new endpoint has `config.version` 1 and an id that was never used. A change has the current
     ///   version plus one. Repeating the current configuration succeeds and changes nothing.
-    /// - **Routing.** The routing version [increases](crate::decide::route::next_routing_version), whatever has changed.
+    /// - **Routing.** The routing version [increases](crate::routing::route::next_routing_version), whatever has changed.
     /// - **Lanes.** A change of `lanes` starts a new lane generation with the next number. If the newest generation was
     ///   never used and is not the only one, it is replaced and keeps its number. An older generation ends as soon as
     ///   its lanes are empty.
@@ -141,6 +141,6 @@ pub trait AdminStore: Send + Sync {
     ///   receiver has asked for, even if the event has not failed or its lane waits for the prober. Rates and a failing
     ///   endpoint can still delay the event.
     /// - [`Unblock::Skip`] drops an event that has failed, with the reason
-    ///   [`Discarded`](crate::decide::notice::DropReason::Discarded).
+    ///   [`Discarded`](crate::reporting::notice::DropReason::Discarded).
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool>;
 }

@@ -12,10 +12,10 @@ use super::Result;
 use super::condition_counts::EndpointCounts;
 use super::dropped_events::DroppedEvents;
 use super::queued_event::QueuedEvent;
-use crate::decide::event::Event;
-use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
-use crate::decide::policy::Plans;
-use crate::decide::route::{Routing, RoutingTable};
+use crate::events::event::Event;
+use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
+use crate::routing::route::{Routing, RoutingTable};
+use crate::settings::policy::Plans;
 use crate::sha256;
 
 /// Appends events to lanes.

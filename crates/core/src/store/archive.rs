@@ -12,7 +12,7 @@ use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
 use super::records::Attempt;
 use super::replays::ReplayFilter;
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
+use crate::ids::{EndpointId, EventId, WorkspaceId};
 
 /// Erased data has left the files this long after its erasure.
 pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);

@@ -12,8 +12,8 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::seek::Seek;
-use crate::decide::audit::AuditEntry;
-use crate::decide::ids::WorkspaceId;
+use crate::ids::WorkspaceId;
+use crate::reporting::audit::AuditEntry;
 
 /// How long an entry is kept.
 pub const AUDIT_AGE_MAX: Duration = Duration::from_secs(90 * 24 * 60 * 60);

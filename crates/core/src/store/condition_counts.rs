@@ -2,7 +2,7 @@
 
 use std::ops::AddAssign;
 
-use crate::decide::ids::{EndpointId, WorkspaceId};
+use crate::ids::{EndpointId, WorkspaceId};
 
 /// Events of the types for which an endpoint has a condition.
 #[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]

@@ -1,8 +1,8 @@
 //! Events that an operation dropped to enforce limits.
 
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::notice::DropReason;
+use crate::ids::{EndpointId, WorkspaceId};
 use crate::observe::telemetry::TelemetryEvent;
+use crate::reporting::notice::DropReason;
 
 /// Events of one endpoint that were dropped for the same reason.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -5,7 +5,7 @@ use std::ops::{Add, AddAssign};
 use async_trait::async_trait;
 
 use super::Result;
-use crate::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use crate::ids::{ContactHash, EndpointId, WorkspaceId};
 
 /// Erases the data of a contact.
 #[async_trait]

@@ -1,10 +1,10 @@
 //! What became of an endpoint's events, by their numbers (contract, section 3, *Sequence numbers*).
 
 use super::{PAGE_ROWS_MAX, QueryStore, Result};
-use crate::decide::attempt::Outcome;
-use crate::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use crate::decide::notice::DropReason;
-use crate::decide::subscription::SkipReason;
+use crate::attempts::attempt::Outcome;
+use crate::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use crate::reporting::notice::DropReason;
+use crate::settings::subscription::SkipReason;
 use crate::store::records::Attempt;
 
 /// An event that an endpoint has or had.

@@ -16,10 +16,10 @@ use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
 use super::records::{Attempt, Retention};
 use super::replays::Replay;
-use crate::decide::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
-use crate::decide::memory_pressure::relief::lower_largest;
-use crate::decide::policy::Limits;
+use crate::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
+use crate::memory_pressure::relief::lower_largest;
 use crate::observe::telemetry::{Telemetry, TelemetryEvent};
+use crate::settings::policy::Limits;
 
 /// A part of a journal ends with the record that brings it to this size.
 pub const PART_BYTES_MAX: usize = 8 << 20;

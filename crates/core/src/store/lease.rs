@@ -16,9 +16,9 @@ pub use self::read_ahead::ReadAhead;
 use super::queued_event::QueuedEvent;
 use super::records::Config;
 use super::{Result, StoreError};
-use crate::decide::batch::BatchLimits;
-use crate::decide::ids::{LaneId, Partition};
-pub use crate::decide::takeover::LEASE_MARGIN;
+use crate::attempts::batch::BatchLimits;
+use crate::ids::{LaneId, Partition};
+pub use crate::leases::takeover::LEASE_MARGIN;
 
 /// How often a request that waits for attempts in progress asks whether they have ended.
 pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
@@ -46,7 +46,7 @@ pub trait LeaseStore: Send + Sync {
     ///   unless it [ends later](Self::renew). A token holds its lease past the end, until another token takes the lane over.
     /// - **Another token holds the lease past its end, and the request may not take over.** Nothing changes.
     /// - **The endpoint is disabled, the workspace's plan has no webhooks, or the endpoint is failing and the lane
-    ///   is neither its prober nor its [witness](crate::decide::health::outage).** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
+    ///   is neither its prober nor its [witness](crate::attempts::health::outage).** The lane becomes *held* and is no longer due, even if the token holds the lease. The lane is not
     ///   taken over, so the holder can still commit.
     /// - **The lane is the prober or the witness, and it is too early.** The lane becomes *waiting*. The reason is
     ///   `Retry-After`, the wait between two trials, or the wait before a disabled endpoint is probed.
@@ -73,7 +73,7 @@ pub trait LeaseStore: Send + Sync {
     /// dropped or discarded while the token holds the lease for this attempt. A repeated call never releases any.
     ///
     /// Together with the head, their number and their payloads are within `limits`, and within what the lane has
-    /// [learned](crate::decide::batch::BatchSize). They are resent events if, and only if, the head is one.
+    /// [learned](crate::attempts::batch::BatchSize). They are resent events if, and only if, the head is one.
     ///
     /// There are none if the lease has ended or the endpoint is disabled. There are none either if the configuration has
     /// changed since the lease, or if events of the lane were erased since. A store that does not implement this has
@@ -153,7 +153,7 @@ pub struct ClaimRequest {
     /// changed.
     pub config: Option<Arc<Config>>,
     /// The lane may be taken from another token only if its lease had ended by this time of the store. See
-    /// [`crate::decide::takeover`].
+    /// [`crate::leases::takeover`].
     pub takeover_until_ms: u64,
 }
 

@@ -7,11 +7,11 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::dropped_events::DroppedEvents;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use crate::decide::memory_pressure::EvictionCandidate;
-use crate::decide::memory_pressure::history::HistoryKind;
-use crate::decide::memory_pressure::report::{EndpointMemory, Footprint, MemoryReport, NodeMemory};
+use crate::attempts::endpoint_status::EndpointStatus;
+use crate::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use crate::memory_pressure::EvictionCandidate;
+use crate::memory_pressure::history::HistoryKind;
+use crate::memory_pressure::report::{EndpointMemory, Footprint, MemoryReport, NodeMemory};
 
 /// Enforces limits and retention, and reports the state of partitions.
 #[async_trait]
@@ -24,14 +24,14 @@ pub trait MaintenanceStore: Send + Sync {
     /// - Whatever has exceeded its retention is deleted, according to the operator's limits and the workspace's
     ///   [`Retention`](super::records::Retention). Until then it is still there.
     /// - The owners of client certificates are warned before these expire
-    ///   ([`warn_at_ms`](crate::decide::client_certificate::ClientCertificate::warn_at_ms)).
+    ///   ([`warn_at_ms`](crate::credentials::client_certificate::ClientCertificate::warn_at_ms)).
     /// - Held lanes that may send again become ready, because the plans that include webhooks may have changed.
     /// - Event ids beyond the dedupe window are forgotten.
     /// - Releases and purges that were interrupted are completed.
     /// - The lanes of a lane generation that has ended are deleted, once their last commits can no longer be repeated
     ///   and newer lanes keep enough payloads.
     ///
-    /// It also follows [steps of the store's clock](crate::decide::clock_steps):
+    /// It also follows [steps of the store's clock](crate::leases::clock_steps):
     ///
     /// - Nothing expires while expiry is suspended, except event ids, and no owner is warned of an expiry. An automatic
     ///   recovery that the jump has ended is scheduled again.
@@ -57,26 +57,26 @@ pub trait MaintenanceStore: Send + Sync {
     /// - The oldest events of the dropped list go first, then the oldest waiting events. Current events are never
     ///   evicted.
     /// - Evicted waiting events are reported as dropped with the reason `backlog_bytes`, and are not kept for resending.
-    /// - The owner is [warned](crate::decide::drop_warnings::DropWarnings::warns_of_eviction), also that of a disabled
+    /// - The owner is [warned](crate::reporting::drop_warnings::DropWarnings::warns_of_eviction), also that of a disabled
     ///   endpoint.
     /// - Nothing is evicted unless the endpoint is inactive. If the store has several nodes or a memory limit, the
     ///   endpoint's node must be under memory pressure.
     async fn evict(&self, candidate: &EvictionCandidate, bytes: u64) -> Result<Evicted>;
 
-    /// The same for an endpoint that is inactive or [behind](crate::decide::memory_pressure::behind). Its node must have
-    /// [`critical_bytes`](crate::decide::memory_pressure::critical_bytes).
+    /// The same for an endpoint that is inactive or [behind](crate::memory_pressure::behind). Its node must have
+    /// [`critical_bytes`](crate::memory_pressure::critical_bytes).
     async fn evict_behind(&self, _candidate: &EvictionCandidate, _bytes: u64) -> Result<Evicted> {
         Ok(Evicted::default())
     }
 
-    /// [Warns](crate::decide::drop_warnings::DropWarnings::warns_of_being_behind) the owner of an endpoint that it may lose
+    /// [Warns](crate::reporting::drop_warnings::DropWarnings::warns_of_being_behind) the owner of an endpoint that it may lose
     /// events, if it is behind. Returns whether it did.
     async fn warn_behind(&self, _candidate: &EvictionCandidate) -> Result<bool> {
         Ok(false)
     }
 
     /// Deletes the older half of one kind of an endpoint's history, down to the
-    /// [floor](crate::decide::memory_pressure::history).
+    /// [floor](crate::memory_pressure::history).
     ///
     /// - With deliveries, each lane also loses the older half of its kept payloads, rounded up. Failed attempts among the
     ///   recent rows that go become older failures, even beyond the limit for those.

@@ -6,7 +6,7 @@ use tokio::sync::mpsc;
 use super::Result;
 use super::format::FORMAT_NEWEST;
 use super::journal::JournalStore;
-use crate::decide::ids::LaneId;
+use crate::ids::LaneId;
 use crate::process::roles::Census;
 
 /// Knows the deliverers that are alive.

@@ -6,8 +6,8 @@
 use std::time::Duration;
 
 use super::{EphemeralStore, Result};
-use crate::decide::ids::EndpointId;
-use crate::decide::notice::{Channel, Notice, NoticeKind};
+use crate::ids::EndpointId;
+use crate::reporting::notice::{Channel, Notice, NoticeKind};
 use crate::store::ephemeral::EphemeralKey;
 
 /// How long a result is kept.

@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use crate::decide::notice::Channel;
+use crate::reporting::notice::Channel;
 
 /// A URL that gets the notices of a workspace. Anyone who knows it can post there, so it is never logged.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]

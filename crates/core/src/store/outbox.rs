@@ -44,8 +44,8 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::notice_urls::{NoticeUrl, NoticeUrls};
-use crate::decide::ids::{Partition, WorkspaceId};
-use crate::decide::notice::{Channel, Notice};
+use crate::ids::{Partition, WorkspaceId};
+use crate::reporting::notice::{Channel, Notice};
 
 /// How long a notifier has a notice to itself.
 pub const NOTICE_LEASE: Duration = Duration::from_secs(60);

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::ids::{EndpointId, WorkspaceId};
+use crate::attempts::endpoint_status::EndpointStatus;
+use crate::ids::{EndpointId, WorkspaceId};
 use crate::store::PAGE_ROWS_MAX;
 
 /// The number of suspect lanes that are examined in each partition.

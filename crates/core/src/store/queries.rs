@@ -17,8 +17,8 @@ use super::retrying_lane::RetryingLane;
 use super::search::{Found, Search};
 use super::seek::Seek;
 use super::{Result, StoreError};
-use crate::decide::ids::{EndpointId, EventId, WorkspaceId};
-use crate::decide::route::Routing;
+use crate::ids::{EndpointId, EventId, WorkspaceId};
+use crate::routing::route::Routing;
 
 /// Reads workspaces, endpoints and their history.
 #[async_trait]

@@ -1,6 +1,6 @@
 //! Where an event waits. It shows the owner of an endpoint when an event will be sent.
 
-use crate::decide::ids::LaneId;
+use crate::ids::LaneId;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::retrying_lane::RetryingLane;
 

@@ -4,8 +4,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::decide::ids::{ContactHash, EventId, EventType};
-use crate::decide::subscription::{self, SkipReason};
+use crate::ids::{ContactHash, EventId, EventType};
+use crate::settings::subscription::{self, SkipReason};
 use crate::store::records::Config;
 
 /// An event in a lane.

@@ -8,20 +8,20 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use crate::attempts::attempt::{ConnectTimes, Outcome, SuccessRule};
+use crate::attempts::batch::{BatchLabel, BatchLimits, BatchVerdict};
+use crate::attempts::endpoint_status::EndpointStatus;
+use crate::attempts::health::Health;
 use crate::attempts::remark::Remark;
 use crate::clock::millis;
-use crate::decide::attempt::{ConnectTimes, Outcome, SuccessRule};
-use crate::decide::batch::{BatchLabel, BatchLimits, BatchVerdict};
-use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::conditions::Conditions;
-use crate::decide::endpoint_status::EndpointStatus;
-use crate::decide::health::Health;
-use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
-use crate::decide::notice::{DisableReason, DropReason};
-use crate::decide::pace::Rate;
-use crate::decide::policy::{OnExhausted, Policy};
-use crate::decide::receiver_auth::ReceiverAuth;
-use crate::decide::signing::{Secrets, SignedBy, SigningKey};
+use crate::credentials::client_certificate::ClientCertificate;
+use crate::credentials::receiver_auth::ReceiverAuth;
+use crate::credentials::signing::{Secrets, SignedBy, SigningKey};
+use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId};
+use crate::reporting::notice::{DisableReason, DropReason};
+use crate::routing::conditions::Conditions;
+use crate::settings::pace::Rate;
+use crate::settings::policy::{OnExhausted, Policy};
 use crate::store::queued_event::QueuedEvent;
 
 /// The maximum number of lane generations that an endpoint can have at once. A further change of `lanes` is refused
@@ -421,7 +421,7 @@ impl AttemptRow {
         if self.kept_whole { BatchVerdict::Unrelated } else { BatchVerdict::of(self.outcome, self.status) }
     }
 
-    /// Whether the request was a batch that was [split](crate::decide::batch), which uses no attempt of the event.
+    /// Whether the request was a batch that was [split](crate::attempts::batch), which uses no attempt of the event.
     pub fn is_split(&self) -> bool {
         self.batch.is_some_and(|batch| self.verdict().splits(batch.events))
     }

@@ -9,8 +9,8 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::Result;
-use crate::decide::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
-use crate::decide::notice::DropReason;
+use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
+use crate::reporting::notice::DropReason;
 
 /// Keeps the last replay of each endpoint, and knows the events that can be resent.
 #[async_trait]

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use super::lease::{LEASE_MARGIN, LEASE_POLL_INTERVAL};
 use super::{AdminStore, Result, StoreError};
-use crate::decide::ids::{EndpointId, WorkspaceId};
+use crate::ids::{EndpointId, WorkspaceId};
 
 /// The number of dropped events that one step examines.
 pub const RESTORE_STEP_EVENTS: usize = 250;

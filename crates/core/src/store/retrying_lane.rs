@@ -3,7 +3,7 @@
 
 use std::cmp::Reverse;
 
-use crate::decide::ids::{EventId, LaneId};
+use crate::ids::{EventId, LaneId};
 
 /// A lane whose first event has failed and will be retried before the others are sent.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -9,8 +9,8 @@ use std::ops::ControlFlow;
 use std::sync::Arc;
 
 use super::records::{Config, Workspace};
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::search_text::SearchText;
+use crate::ids::{EndpointId, WorkspaceId};
+use crate::parsing::search_text::SearchText;
 
 /// The number of workspaces and endpoints after which a step ends by default.
 pub const STEP_RECORDS: usize = 100_000;

@@ -12,10 +12,10 @@ use url::form_urlencoded::{Serializer, byte_serialize};
 use url::{ParseError, Url};
 
 use super::authorization;
+use crate::attempts::attempt::Shortage;
 use crate::attempts::remark::Remark;
 pub use crate::attempts::remark::TOKEN_SERVER;
-use crate::decide::attempt::Shortage;
-use crate::decide::receiver_auth::{ClientAuth, OAuth2Client};
+use crate::credentials::receiver_auth::{ClientAuth, OAuth2Client};
 
 /// Where the tokens of an endpoint come from, and the last one. [`Sender`](super::Sender) fetches them.
 ///

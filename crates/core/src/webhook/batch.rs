@@ -1,11 +1,11 @@
-//! Builds the body of a [batch](crate::decide::batch) (contract, section 3, *Batches*).
+//! Builds the body of a [batch](crate::attempts::batch) (contract, section 3, *Batches*).
 
 use std::io::{self, Write as _};
 use std::sync::Arc;
 
 use bytes::Bytes;
 
-use crate::decide::batch::{BatchId, BatchLabel};
+use crate::attempts::batch::{BatchId, BatchLabel};
 use crate::store::lease::{Follower, Lease};
 use crate::store::queued_event::QueuedEvent;
 
@@ -87,7 +87,7 @@ fn write_member(body: &mut Vec<u8>, seq: u64, event: &QueuedEvent) -> io::Result
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decide::ids::{EventId, EventType, LaneId};
+    use crate::ids::{EventId, EventType, LaneId};
     use crate::store::append::PreLease;
     use crate::store::lease::Token;
     use crate::store::records::Config;

@@ -18,9 +18,9 @@ use subtle::ConstantTimeEq as _;
 
 use super::sign::{KeyPair, Secret};
 use super::{PreparedEndpoints, Sender, for_owner, probe};
+use crate::attempts::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
 use crate::clock::millis;
-use crate::decide::attempt::{FailureReason, FinishedAttempt, Outcome, Postponed, SuccessRule};
-use crate::decide::ids::{EventId, EventType, LaneId};
+use crate::ids::{EventId, EventType, LaneId};
 use crate::store::lease::Lease;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::Endpoint;
@@ -156,7 +156,7 @@ fn is_equal(challenge: &str, answer: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decide::attempt::AttemptResult;
+    use crate::attempts::attempt::AttemptResult;
 
     fn response(status: u16, body: &str, header: Option<&str>) -> FinishedAttempt {
         let response = AttemptResult::Response { status, excerpt: body.to_owned() };

@@ -11,8 +11,8 @@ use x509_cert::der::Decode as _;
 use x509_cert::spki::SubjectPublicKeyInfoRef;
 
 use crate::clock::{millis, rfc3339};
-use crate::decide::client_certificate::ClientCertificate;
-use crate::decide::text::one_line;
+use crate::credentials::client_certificate::ClientCertificate;
+use crate::parsing::text::one_line;
 use crate::sha256;
 
 /// The longest chain and the longest private key, in characters. The largest keys that are supported have 3,300.

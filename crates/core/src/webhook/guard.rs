@@ -22,7 +22,7 @@ mod registry;
 
 use registry::Verdict;
 
-use crate::decide::attempt::Shortage;
+use crate::attempts::attempt::Shortage;
 
 /// The longest URL of an endpoint, in bytes, both as entered and in its normal form.
 pub const URL_BYTES_MAX: usize = 2048;

@@ -16,10 +16,10 @@ use super::header_names::{
     X_WEBHOOK_SIGNATURE,
 };
 use super::sign::{KeyPair, SIGNATURE_BYTES, Secret};
-use crate::decide::batch::BatchLabel;
-use crate::decide::custom_signature::CustomSignature;
-use crate::decide::ids::{EventId, EventType, WorkspaceId};
-pub use crate::decide::trace::Traceparent;
+use crate::attempts::batch::BatchLabel;
+use crate::credentials::custom_signature::CustomSignature;
+pub use crate::events::trace::Traceparent;
+use crate::ids::{EventId, EventType, WorkspaceId};
 
 const AGENT: HeaderValue = HeaderValue::from_static(concat!("Recadero/", env!("CARGO_PKG_VERSION")));
 const JSON: HeaderValue = HeaderValue::from_static("application/json");

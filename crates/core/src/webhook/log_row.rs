@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use super::owner_view::for_owner;
+use crate::attempts::attempt::{FinishedAttempt, Outcome};
 use crate::clock::millis;
-use crate::decide::attempt::{FinishedAttempt, Outcome};
 use crate::store::lease::Lease;
 use crate::store::records::AttemptRow;
 

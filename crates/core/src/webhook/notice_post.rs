@@ -14,11 +14,11 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{HeaderInput, build};
 use super::sign::Secret;
 use super::{BEGIN_WITHIN, Request, Sender, for_owner, status_with_code};
+use crate::attempts::attempt::{FinishedAttempt, Postponed, SuccessRule};
 use crate::attempts::remark::Remark;
 use crate::clock::Clock;
-use crate::decide::attempt::{FinishedAttempt, Postponed, SuccessRule};
-use crate::decide::ids::{EventId, EventType, WorkspaceId};
-use crate::decide::notice::Channel;
+use crate::ids::{EventId, EventType, WorkspaceId};
+use crate::reporting::notice::Channel;
 use crate::store::notice_urls::NoticeUrl;
 
 /// The longest title and text that Slack accepts in a block.

@@ -18,13 +18,13 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::sign::{KeyPair, Secret};
 use super::{Request, Sender, authorization};
+use crate::attempts::attempt::{FailureReason, FinishedAttempt, Postponed};
 use crate::attempts::remark::Remark;
 use crate::clock::millis;
-use crate::decide::attempt::{FailureReason, FinishedAttempt, Postponed};
-use crate::decide::custom_signature::CustomSignature;
-use crate::decide::ids::EndpointId;
-use crate::decide::policy::Policy;
-use crate::decide::receiver_auth::ReceiverAuth;
+use crate::credentials::custom_signature::CustomSignature;
+use crate::credentials::receiver_auth::ReceiverAuth;
+use crate::ids::EndpointId;
+use crate::settings::policy::Policy;
 use crate::store::lease::Lease;
 use crate::store::records::Config;
 

@@ -19,9 +19,9 @@ use super::custom_headers::CustomHeaders;
 use super::headers::{self, HeaderInput, Traceparent};
 use super::probe::test_header;
 use super::sign::{KeyPair, Secret};
-use crate::decide::custom_signature::CustomSignature;
-use crate::decide::ids::{EndpointId, WorkspaceId};
-use crate::decide::signing::SigningSecret;
+use crate::credentials::custom_signature::CustomSignature;
+use crate::credentials::signing::SigningSecret;
+use crate::ids::{EndpointId, WorkspaceId};
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{Attempt, AttemptRow, Config};
 
@@ -91,9 +91,9 @@ pub fn headers_with(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::decide::attempt::{ConnectTimes, Outcome};
-    use crate::decide::ids::{EventId, EventType};
-    use crate::decide::signing::{SECRETS_MAX, Secrets, SignedBy};
+    use crate::attempts::attempt::{ConnectTimes, Outcome};
+    use crate::credentials::signing::{SECRETS_MAX, Secrets, SignedBy};
+    use crate::ids::{EventId, EventType};
     use crate::webhook::header_names;
 
     const BODY: &[u8] = b"{}";

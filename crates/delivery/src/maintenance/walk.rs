@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::store::maintenance::MaintenanceStep;
 
 pub struct Walk {

@@ -7,10 +7,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::relief::{Relief, share};
-use recadero_core::decide::memory_pressure::report::NodeMemory;
-use recadero_core::decide::memory_pressure::{history_to_free, usage_permille};
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::relief::{Relief, share};
+use recadero_core::memory_pressure::report::NodeMemory;
+use recadero_core::memory_pressure::{history_to_free, usage_permille};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Notify;

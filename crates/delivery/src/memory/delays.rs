@@ -7,9 +7,9 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use recadero_core::attempts::attempt::Shortage;
 use recadero_core::clock::{Clock, millis};
-use recadero_core::decide::attempt::Shortage;
-use recadero_core::decide::memory_pressure::drain_time::DrainTime;
+use recadero_core::memory_pressure::drain_time::DrainTime;
 
 /// A shorter time without a poll is no delay.
 const ABSENCE_MIN: Duration = Duration::from_secs(3);

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::memory_pressure::EvictionCandidate;
-use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport};
+use recadero_core::ids::WorkspaceId;
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::report::{EndpointMemory, MemoryReport};
 use recadero_core::store::maintenance::MaintenanceStep;
 
 #[derive(Default)]

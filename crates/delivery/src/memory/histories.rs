@@ -7,10 +7,10 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::report::{Footprint, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, EvictionCandidates};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::report::{Footprint, NodeMemory};
+use recadero_core::memory_pressure::{EvictionCandidate, EvictionCandidates};
 use recadero_core::store::lease::Commit;
 
 /// What a row takes without the response.

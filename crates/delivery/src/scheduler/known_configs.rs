@@ -8,8 +8,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
 use recadero_core::flow::sized_cache::SizedCache;
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::append::Append;
 use recadero_core::store::records::Config;
 

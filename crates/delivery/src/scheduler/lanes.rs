@@ -13,7 +13,7 @@ use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::Arc;
 
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use recadero_core::store::lease::{Pool, Token};
 
 use crate::permits::AttemptSlot;

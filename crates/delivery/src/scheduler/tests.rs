@@ -9,13 +9,13 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Postponed};
 use recadero_core::clock::{Clock, TimeSource};
-use recadero_core::decide::attempt::{AttemptResult, FinishedAttempt, Postponed};
-use recadero_core::decide::client_certificate::ClientCertificate;
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
-use recadero_core::decide::pace::Rate;
-use recadero_core::decide::policy::Policy;
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
 use recadero_core::store::lease::{DueQuery, Pool};
 use recadero_core::store::records::{Config, Workspace};

@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BinaryHeap;
 use std::time::Duration;
 
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use recadero_core::store::lease::Pool;
 use tokio::time::Instant;
 

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use rand::Rng;
 use rand::rngs::StdRng;
-use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::Store;
 use recadero_core::store::append::{Append, PermitReservation, PreLease, ReservedPermits};
 use recadero_core::store::lease::Token;

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::attempt::{FailureReason, FinishedAttempt, Outcome};
-use recadero_core::decide::health::{FailureScope, failure_scope};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::attempts::attempt::{FailureReason, FinishedAttempt, Outcome};
+use recadero_core::attempts::health::{FailureScope, failure_scope};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::observe::trace::{AttemptAttributes, EventAttributes};
+use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
+use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::lease::{CommitResult, Follower, Lease, NextStep, Pool};
 use recadero_core::store::queued_event::QueuedEvent;
 

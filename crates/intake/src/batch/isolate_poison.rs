@@ -28,8 +28,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use recadero_core::decide::event::RejectReason;
-use recadero_core::decide::ids::{EventId, WorkspaceId};
+use recadero_core::events::event::RejectReason;
+use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::store::append::Appender;
 use recadero_core::store::{Result, StoreError};
 

@@ -4,10 +4,10 @@
 //! Parts follow the order of the endpoints' ids, which stays the same when endpoints are created or deleted. Only the store
 //! knows for certain which parts it has. If the router is wrong, the store ignores the part and says where to continue.
 
-use recadero_core::decide::event::Event;
-use recadero_core::decide::ids::{EndpointId, LaneId};
-use recadero_core::decide::policy::Plans;
-use recadero_core::decide::route::RoutingTable;
+use recadero_core::events::event::Event;
+use recadero_core::ids::{EndpointId, LaneId};
+use recadero_core::routing::route::RoutingTable;
+use recadero_core::settings::policy::Plans;
 use recadero_core::store::append::{Append, Part};
 
 /// The lanes of an event, and how many of them have it.

@@ -1,9 +1,9 @@
 //! Changes workspaces and endpoints.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
-use recadero_core::decide::quota::ErrorWindow;
+use recadero_core::attempts::quota::ErrorWindow;
+use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero_core::store::journal::Erased;
 use recadero_core::store::records::{

@@ -4,8 +4,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{LaneId, Partition, WorkspaceId};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{LaneId, Partition, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };

@@ -1,8 +1,8 @@
 //! Records and returns entries of the audit log.
 
 use async_trait::async_trait;
-use recadero_core::decide::audit::AuditEntry;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::audit::AuditEntry;
 use recadero_core::store::audit::{AuditRow, AuditStore};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
 use recadero_core::store::queued_event::QueuedEvent;

@@ -1,7 +1,7 @@
 //! Keeps the journals.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
     ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore,

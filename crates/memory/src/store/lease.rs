@@ -8,8 +8,8 @@ mod followers;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::decide::batch::BatchLimits;
-use recadero_core::decide::ids::LaneId;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::LaneId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep, Token,

@@ -3,14 +3,14 @@
 use std::collections::BTreeSet;
 
 use async_trait::async_trait;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::millis;
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::history::HistoryKind;
-use recadero_core::decide::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
-use recadero_core::decide::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
-use recadero_core::decide::notice::{DropReason, EVICTION_WARNING_PREFIX, NoticeKind, WarningReason};
-use recadero_core::decide::policy::Policy;
+use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::report::{EndpointMemory, MemoryReport, NodeMemory};
+use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
+use recadero_core::reporting::notice::{DropReason, EVICTION_WARNING_PREFIX, NoticeKind, WarningReason};
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use recadero_core::store::queued_event::QueuedEvent;

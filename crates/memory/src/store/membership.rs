@@ -1,7 +1,7 @@
 //! Knows the deliverers that are alive.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use recadero_core::store::Result;
 use recadero_core::store::journal::JournalStore;
 use recadero_core::store::membership::MembershipStore;

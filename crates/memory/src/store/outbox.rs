@@ -2,8 +2,8 @@
 
 use async_trait::async_trait;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{Partition, WorkspaceId};
-use recadero_core::decide::notice::Channel;
+use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::reporting::notice::Channel;
 use recadero_core::store::Result;
 use recadero_core::store::notice_urls::{NoticeUrl, NoticeUrls};
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OutboxStore};

@@ -4,10 +4,10 @@ use std::cmp::Reverse;
 use std::ops::Range;
 
 use async_trait::async_trait;
+use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::decide::quota::ErrorWindow;
-use recadero_core::decide::route::Routing;
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::history::{EventState, History, LogReach, PastEvent, first_seq};
 use recadero_core::store::lease::Pool;

@@ -1,8 +1,8 @@
 //! Keeps the last replay of each endpoint.
 
 use async_trait::async_trait;
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, ResendableEvent};
 use recadero_core::store::seek::Seek;

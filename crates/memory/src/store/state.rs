@@ -21,12 +21,12 @@ mod workspace;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::clock::millis;
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero_core::decide::memory_pressure::report::MemoryReport;
-use recadero_core::decide::notice::DropReason;
-use recadero_core::decide::policy::Policy;
+use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::report::MemoryReport;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::journal::Record;

@@ -6,10 +6,10 @@
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
 
 use askama::Template;
-use recadero_core::decide::notice::Notice;
-use recadero_core::decide::policy::{Policy, QuotaScope};
-use recadero_core::decide::text::{escape_invisible, one_line};
 use recadero_core::failures::FailureCause;
+use recadero_core::parsing::text::{escape_invisible, one_line};
+use recadero_core::reporting::notice::Notice;
+use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::Endpoint;
 use recadero_texts::Explanation;
 use recadero_texts::{Locale, Mail, Occasion, Texts, fill};

@@ -6,10 +6,10 @@
 //! The log has more failures than the quota counts, because overlapping ones count once. An e-mail therefore lists only as
 //! many of the newest as the quota has counted, so that its numbers add up.
 
-use recadero_core::decide::ids::EndpointId;
-use recadero_core::decide::notice::Notice;
-use recadero_core::decide::policy::{Policy, QuotaScope};
 use recadero_core::failures::{FailureCause, count_causes, recent_failures};
+use recadero_core::ids::EndpointId;
+use recadero_core::reporting::notice::Notice;
+use recadero_core::settings::policy::{Policy, QuotaScope};
 use recadero_core::store::records::{Attempt, Endpoint, QuotaUse, Workspace};
 use recadero_core::store::{Result, Store};
 use recadero_texts::Occasion;

@@ -8,7 +8,7 @@ use std::time::{Duration, UNIX_EPOCH};
 use lettre::Address;
 use lettre::message::header::{HeaderName, HeaderValue};
 use lettre::message::{Mailbox, Message, MultiPart};
-use recadero_core::decide::notice::Notice;
+use recadero_core::reporting::notice::Notice;
 
 use crate::mail::EmailBody;
 

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use lettre::Address;
-use recadero_core::decide::notice::Notice;
+use recadero_core::reporting::notice::Notice;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::{Result, Store};
 

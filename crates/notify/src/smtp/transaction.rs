@@ -5,7 +5,7 @@ use lettre::transport::smtp::Error;
 use lettre::transport::smtp::client::AsyncSmtpConnection;
 use lettre::transport::smtp::commands::{Data, Mail, Rcpt};
 use lettre::transport::smtp::extension::{Extension, MailBodyParameter, MailParameter};
-use recadero_core::decide::text;
+use recadero_core::parsing::text;
 
 use crate::SendFailure;
 

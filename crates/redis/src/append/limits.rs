@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::append::{Append, Appended};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::{Result, StoreError};

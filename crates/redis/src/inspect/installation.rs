@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::roles::{Census, Performers, Role};
 use recadero_core::store::Result;

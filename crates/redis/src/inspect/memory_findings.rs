@@ -1,7 +1,7 @@
 //! What `recadero doctor` says about the memory of Redis.
 
-use recadero_core::decide::memory_pressure::report::{Footprint, NodeMemory, rank};
-use recadero_core::decide::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
+use recadero_core::memory_pressure::report::{Footprint, NodeMemory, rank};
+use recadero_core::memory_pressure::{bytes_to_free, history_to_free, usage_permille};
 use recadero_core::observe::finding::{Finding, Severity};
 
 use super::finding;

@@ -1,7 +1,7 @@
 //! Reads the elements of a journal.
 
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Record;
 

@@ -1,5 +1,5 @@
 -- Begins a round of a partition's maintenance. It forgets old event ids, which a full store needs: it refuses the appends
--- that otherwise do so. It also repairs the partition's own times after a step of the clock; see `decide::clock_steps`.
+-- that otherwise do so. It also repairs the partition's own times after a step of the clock; see `leases::clock_steps`.
 --
 -- KEYS[1]  the partition's hash
 -- KEYS[2]  its key `releasing`

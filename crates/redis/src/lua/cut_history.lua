@@ -1,4 +1,4 @@
--- Deletes the older half of an endpoint's history, by the rules of `decide::memory_pressure::history`.
+-- Deletes the older half of an endpoint's history, by the rules of `memory_pressure::history`.
 --
 -- ARGV[4]  the version of the lane generations by which the lanes were named
 -- ARGV[5]  `1` for failures, `0` for deliveries

@@ -3,8 +3,8 @@
 use std::sync::{MutexGuard, PoisonError};
 use std::time::Duration;
 
-use recadero_core::decide::clock_steps::{ClockReading, ClockWatch};
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::leases::clock_steps::{ClockReading, ClockWatch};
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};

@@ -3,11 +3,11 @@
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::clock_steps::WaitLimits;
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::memory_pressure::EvictionCandidate;
-use recadero_core::decide::memory_pressure::report::EndpointMemory;
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::leases::clock_steps::WaitLimits;
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::report::EndpointMemory;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::lease::LEASE_MARGIN;

@@ -3,7 +3,7 @@
 
 use std::ops::Add;
 
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 

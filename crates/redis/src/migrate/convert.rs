@@ -10,7 +10,7 @@ mod notices;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use recadero_core::decide::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use redis::{Pipeline, Value};
 

@@ -20,8 +20,8 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::{EventId, EventType, Partition};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::{EventId, EventType, Partition};
 use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Pipeline, Value};
 use serde::Deserialize;

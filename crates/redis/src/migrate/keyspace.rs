@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::memory_pressure::PRESSURE_PERCENT;
+use recadero_core::ids::Partition;
+use recadero_core::memory_pressure::PRESSURE_PERCENT;
 use recadero_core::store::Result;
 use redis::{Pipeline, RedisResult, Value};
 

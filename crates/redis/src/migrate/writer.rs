@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::Partition;
+use recadero_core::ids::Partition;
 use recadero_core::store::{Result, StoreError};
 
 use super::Migration;

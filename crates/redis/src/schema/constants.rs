@@ -1,16 +1,16 @@
 //! The values that scripts share with Rust. A script requests them with `--@constants <NAME> …`.
 
+use recadero_core::attempts::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
+use recadero_core::attempts::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
+use recadero_core::attempts::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
+use recadero_core::attempts::quota::TOKEN_FAILURE_INTERVAL_MS;
 use recadero_core::clock::{HOUR_MS, millis};
-use recadero_core::decide::batch::{BATCH_ID_PREFIX, CEILING_MS, SPLITS_MAX};
-use recadero_core::decide::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
-use recadero_core::decide::drop_warnings::DROP_WARNING_INTERVAL_MS;
-use recadero_core::decide::health::outage::{CLOSE_MS, TRIAL_WAIT_MS, TRIAL_WAIT_MS_MAX};
-use recadero_core::decide::health::{LANES_PER_SECOND, RECOVERY_TIME_MAX};
-use recadero_core::decide::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
-use recadero_core::decide::memory_pressure::history::ROWS_FLOOR;
-use recadero_core::decide::notice::{Channel, EVICTION_WARNING_PREFIX};
-use recadero_core::decide::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
-use recadero_core::decide::quota::TOKEN_FAILURE_INTERVAL_MS;
+use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_MS};
+use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
+use recadero_core::memory_pressure::history::ROWS_FLOOR;
+use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
+use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
+use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, POSITIONS_PER_MS};

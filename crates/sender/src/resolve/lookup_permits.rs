@@ -2,7 +2,7 @@
 //!
 //! Customers choose the names, and a lookup that no name server answers holds its permit for seconds.
 
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::keyed_permits::{KeyedPermits, Permit};
 
 use crate::descriptors;

@@ -2,10 +2,10 @@ use std::io::Write;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use recadero_core::decide::attempt::{FailureReason, Shortage};
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::attempts::attempt::{FailureReason, Shortage};
+use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::settings::subscription::SkipReason;
 
 use super::*;
 

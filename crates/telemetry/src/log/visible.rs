@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use recadero_core::decide::text::escape_invisible;
+use recadero_core::parsing::text::escape_invisible;
 
 /// Replaces invisible characters with JSON escapes. In JSON lines, this does not change the values.
 pub(super) struct EscapeInvisible<W>(pub W);

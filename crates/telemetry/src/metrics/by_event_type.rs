@@ -1,8 +1,8 @@
 //! Counters with the label `event_type`, which are looked up once.
 
 use prometheus::IntCounter;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
 
 use super::factory::Factory;
 

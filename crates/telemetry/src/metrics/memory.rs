@@ -1,8 +1,8 @@
 //! Metrics of the store's memory, and of what was deleted to free some.
 
 use prometheus::{Gauge, IntCounterVec, IntGaugeVec};
-use recadero_core::decide::memory_pressure::forecast::FORECAST_MAX;
-use recadero_core::decide::memory_pressure::report::Footprint;
+use recadero_core::memory_pressure::forecast::FORECAST_MAX;
+use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::observe::telemetry::TelemetryEvent;
 
 use super::clamp;

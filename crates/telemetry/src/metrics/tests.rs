@@ -1,9 +1,9 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero_core::decide::event::Event;
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero_core::decide::subscription::SkipReason;
+use recadero_core::events::event::Event;
+use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
+use recadero_core::settings::subscription::SkipReason;
 
 use super::*;
 

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::trace::Traceparent;
+use recadero_core::events::trace::Traceparent;
 use recadero_core::sensitive::Sensitive;
 
 /// The settings for tracing.

@@ -9,9 +9,9 @@ use std::time::{Duration, UNIX_EPOCH};
 use opentelemetry::trace::{SpanContext, SpanId, SpanKind, Status, TraceFlags, TraceId, TraceState};
 use opentelemetry::{InstrumentationScope, KeyValue};
 use opentelemetry_sdk::trace::{SpanData, SpanEvents, SpanLinks, SpanProcessor};
-use recadero_core::decide::attempt::{AttemptResult, FinishedAttempt, Outcome};
-use recadero_core::decide::ids::{EventId, WorkspaceId};
-use recadero_core::decide::trace::Traceparent;
+use recadero_core::attempts::attempt::{AttemptResult, FinishedAttempt, Outcome};
+use recadero_core::events::trace::Traceparent;
+use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::observe::trace::{AttemptAttributes, EventAttributes, StartedSpan, Traces};
 use url::Url;
 

@@ -1,6 +1,6 @@
 //! The texts of the audit log.
 
-use recadero_core::decide::audit::{ActorKind, AuditAction};
+use recadero_core::reporting::audit::{ActorKind, AuditAction};
 
 use crate::Text;
 

@@ -1,6 +1,6 @@
 //! Why a signature is not valid. The English sentences are those of the API, which [`Mistake`] displays.
 
-use recadero_core::decide::custom_signature::Encoding;
+use recadero_core::credentials::custom_signature::Encoding;
 use recadero_core::webhook::sign::{KeyPart, Mistake};
 
 use crate::sentence_case;

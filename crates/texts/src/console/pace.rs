@@ -1,6 +1,6 @@
 //! The texts about the pace of deliveries: the rate that people set, and what else delays events.
 
-use recadero_core::decide::pace;
+use recadero_core::settings::pace;
 
 use crate::Locale::{En, Es};
 

@@ -1,7 +1,7 @@
 //! What can go wrong.
 
-use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::event::RejectReason;
+use recadero_core::attempts::attempt::FailureReason;
+use recadero_core::events::event::RejectReason;
 use recadero_core::failures::FailureCause;
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::custom_headers::{

@@ -1,6 +1,6 @@
 //! The texts about a webhook: its state, its settings, and what is asked before it changes.
 
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::settings::success::SuccessRule;
 
 use crate::Locale::En;
 use crate::{Text, count, plan_names};

@@ -1,6 +1,6 @@
 //! What an e-mail is about.
 
-use recadero_core::decide::notice::{DisableReason, Notice, NoticeKind, WarningReason};
+use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningReason};
 
 /// The kind of a notice together with its reason.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

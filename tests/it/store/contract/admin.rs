@@ -1,12 +1,12 @@
 //! Administration: workspaces, plans, endpoints and tokens. Also the heartbeats and notifications of deliverers.
 
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::notice::{DisableReason, DropReason};
-use recadero::decide::policy::Policy;
 use recadero::store::append::AppendOutcome;
 use recadero::store::lease::{Claim, NextStep, Pool};
 use recadero::store::records::{Config, Disabled, PutResult, Retention, Workspace};
 use recadero::store::seek::Seek;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::reporting::notice::{DisableReason, DropReason};
+use recadero_core::settings::policy::Policy;
 
 use crate::fixtures::{endpoint_config, workspace_on};
 use crate::store::backends::Open;

@@ -1,8 +1,8 @@
 //! Appending events: order, duplicates and routing versions.
 
-use recadero::decide::ids::LaneId;
 use recadero::store::append::{Append, AppendOutcome, ReservedPermits};
 use recadero::store::lease::Pool;
+use recadero_core::ids::LaneId;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;
@@ -64,7 +64,7 @@ async fn an_id_keeps_the_content_of_its_first_event(open: &Open) {
     let first = fixture.event("w", "1", None).await;
     let (mut other_body, mut other_type, mut other_trace) = (first.clone(), first.clone(), first.clone());
     (other_body.body, other_trace.traceparent) = ("{}".into(), None);
-    other_type.event_type = recadero::decide::ids::EventType::trusted("comment.created");
+    other_type.event_type = recadero_core::ids::EventType::trusted("comment.created");
     assert_eq!(fixture.append(&[first.clone(), other_body.clone(), first]).await.conflicts, [1]);
     for _ in 0..3 {
         fixture.advance(HOUR);

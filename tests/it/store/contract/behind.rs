@@ -2,14 +2,14 @@
 
 use std::sync::Arc;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::memory_pressure::report::Footprint;
-use recadero::decide::notice::{Channel, NoticeKind};
-use recadero::decide::pace::Rate;
-use recadero::decide::policy::Policy;
 use recadero::store::lease::Commit;
 use recadero::store::records::{AttemptRow, Config};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, lane, lane_of, ws};

@@ -2,12 +2,12 @@
 
 use std::time::Duration;
 
-use recadero::decide::notice::DropReason;
-use recadero::decide::pace::Rate;
-use recadero::decide::policy::{Limits, Policy, Quota};
 use recadero::store::append::AppendOutcome;
 use recadero::store::lease::{Claim, Pool};
 use recadero::store::records::Config;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::{Limits, Policy, Quota};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

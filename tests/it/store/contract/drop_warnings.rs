@@ -1,8 +1,8 @@
 //! The warnings that an endpoint drops events, and that dropped events expire.
 
-use recadero::decide::notice::{Channel, NoticeKind};
 use recadero::store::records::ResendFrom;
 use recadero::store::seek::Seek;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ws};

@@ -1,13 +1,13 @@
 //! Erasing the data of a contact, and the retention of a workspace.
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::ContactHash;
-use recadero::decide::retry::AfterFailure;
-use recadero::decide::subscription::SkipReason;
 use recadero::store::erasure::ErasedData;
 use recadero::store::history::EventState;
 use recadero::store::lease::{Claim, Commit, Lease, NextStep, Pool};
 use recadero::store::records::{Attempt, AttemptRow, ResendFrom, Retention, Workspace};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::ContactHash;
+use recadero_core::settings::subscription::SkipReason;
 
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;

@@ -1,11 +1,11 @@
 //! Events that are held after their last attempt.
 
-use recadero::decide::ids::EventType;
-use recadero::decide::notice::{DisableReason, NoticeKind};
-use recadero::decide::policy::{Policy, Quota};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::lease::{Claim, Commit, CommitResult, Lease, NextStep};
 use recadero::store::records::{AttemptRow, Config, Unblock};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::EventType;
+use recadero_core::reporting::notice::{DisableReason, NoticeKind};
+use recadero_core::settings::policy::{Policy, Quota};
 
 use crate::fixtures::{attempt_row, endpoint_config};
 use crate::store::backends::Open;

@@ -1,9 +1,9 @@
 //! An endpoint that is taken over from another sender.
 
-use recadero::decide::notice::NoticeKind;
-use recadero::decide::policy::{Limits, Policy};
 use recadero::store::hand_over::{HandoverRequest, HandoverStep, hand_over};
 use recadero::store::records::{DroppedSummary, ResendFrom};
+use recadero_core::reporting::notice::NoticeKind;
+use recadero_core::settings::policy::{Limits, Policy};
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, StoreFixture, ep, ev, lane, ws};

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::ids::LaneId;
-use recadero::decide::notice::{DisableReason, EnableReason, NoticeKind};
-use recadero::decide::policy::{GoneRule, Policy, Quota};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::ReservedPermits;
 use recadero::store::lease::{Claim, Commit, CommitResult, Lease, NextStep, Pool};
 use recadero::store::records::{AttemptRow, Config, Disabled, PutResult};
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::LaneId;
+use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
+use recadero_core::settings::policy::{GoneRule, Policy, Quota};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

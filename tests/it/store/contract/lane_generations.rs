@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use recadero::decide::policy::Policy;
 use recadero::store::lease::{Claim, Lease, NextStep, Pool};
 use recadero::store::records::{LANE_GENERATIONS_MAX, PutResult};
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, MINUTE, StoreFixture, ep, ev, expect_next, lane_of, ws};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use recadero::decide::policy::Policy;
 use recadero::store::lease::{Claim, ClaimRequest, LEASE_RENEWAL, Lease, NextStep, Pool, Token};
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, SECOND, StoreFixture, expect_leased, expect_next, lane, lane_of, ws};

@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use bytes::Bytes;
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::ids::EventId;
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::notice::DropReason;
-use recadero::decide::policy::Policy;
 use recadero::store::append::{Append, AppendOutcome, Appended};
 use recadero::store::lease::{Claim, NextStep};
 use recadero::store::maintenance::Evicted;
 use recadero::store::records::{ResendFrom, ResendResult};
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::ids::EventId;
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{
@@ -46,7 +46,10 @@ promises! {
     eviction_takes_nothing_from_an_active_endpoint,
 }
 
-async fn fixture_with_limits(open: &Open, change: impl FnOnce(&mut recadero::decide::policy::Limits)) -> StoreFixture {
+async fn fixture_with_limits(
+    open: &Open,
+    change: impl FnOnce(&mut recadero_core::settings::policy::Limits),
+) -> StoreFixture {
     let mut policy = Policy::default();
     change(&mut policy.limits);
     let fixture = StoreFixture::open_with(open, policy).await;

@@ -2,17 +2,17 @@
 
 use std::sync::Arc;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::{EventType, Partition};
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::memory_pressure::history::HistoryKind;
-use recadero::decide::memory_pressure::report::{Footprint, MemoryReport};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::Append;
 use recadero::store::history::LogReach;
 use recadero::store::lease::Commit;
 use recadero::store::records::{Attempt, AttemptRow};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{EventType, Partition};
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::report::{Footprint, MemoryReport};
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, contact, ep, ev, failed, lane, partition_of, ws};

@@ -1,14 +1,14 @@
 //! The outbox: notices are recorded once, leased, and sent again until they are settled.
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::notice::{Channel, DropReason, NoticeKind};
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::Append;
 use recadero::store::lease::{Commit, NextStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero::store::records::{Config, PutResult};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::reporting::notice::{Channel, DropReason, NoticeKind};
+use recadero_core::settings::policy::Policy;
 
 use crate::fixtures::{client_certificate, endpoint_config};
 use crate::store::backends::Open;

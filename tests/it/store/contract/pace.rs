@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::LaneId;
-use recadero::decide::pace::Rate;
-use recadero::decide::policy::Policy;
-use recadero::decide::subscription::SkipReason;
 use recadero::store::append::ReservedPermits;
 use recadero::store::lease::{Claim, CommitResult, NextStep, Pool};
 use recadero::store::records::{Config, PutResult, Workspace};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::LaneId;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Policy;
+use recadero_core::settings::subscription::SkipReason;
 
 use crate::fixtures::workspace_on;
 use crate::store::backends::Open;

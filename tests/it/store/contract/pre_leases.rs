@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use recadero::decide::notice::DropReason;
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::{Append, AppendOutcome, Appended, ReservedPermits};
 use recadero::store::lease::{Claim, Commit, Lease, NextStep, Pool};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::policy::Policy;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

@@ -3,19 +3,19 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::ids::EndpointId;
-use recadero::decide::policy::Policy;
-use recadero::decide::retry::AfterFailure;
-use recadero::decide::subscription::SkipReason;
 use recadero::store::append::{Append, AppendOutcome};
 use recadero::store::history::PastEvent;
 use recadero::store::lease::Commit;
 use recadero::store::records::{AttemptRow, HourStats, PutResult, ResendFrom};
 use recadero::store::retrying_lane::RetryingLane;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::remark::{Address, CertificateFault, DialFailure, Dials, Remark};
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::EndpointId;
+use recadero_core::settings::policy::Policy;
+use recadero_core::settings::subscription::SkipReason;
 
 use super::health::fail_with;
 use crate::store::backends::{Open, START_MS};

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use recadero::decide::notice::{DisableReason, NoticeKind};
-use recadero::decide::policy::{Policy, Quota, QuotaScope};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::lease::{Claim, Commit, NextStep, Pool};
 use recadero::store::records::Disabled;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::reporting::notice::{DisableReason, NoticeKind};
+use recadero_core::settings::policy::{Policy, Quota, QuotaScope};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::Open;

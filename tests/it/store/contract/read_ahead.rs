@@ -1,12 +1,12 @@
 //! A worker gets the events of a lane in order, whatever the store has read ahead and how the lane has changed since.
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::ids::{EventType, LaneId};
-use recadero::decide::policy::Policy;
-use recadero::decide::subscription::SkipReason;
 use recadero::store::append::Append;
 use recadero::store::lease::{Commit, Lease, NextStep};
 use recadero::store::records::{Config, PutResult, ResendFrom};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::{EventType, LaneId};
+use recadero_core::settings::policy::Policy;
+use recadero_core::settings::subscription::SkipReason;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{LEASE, StoreFixture, ep, ev, expect_next, lane, ws};

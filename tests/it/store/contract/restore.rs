@@ -1,13 +1,13 @@
 //! Dropped events that are put back at their places.
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::policy::{Limits, Policy};
-use recadero::decide::retry::AfterFailure;
-use recadero::decide::subscription::SkipReason;
 use recadero::store::history::EventState;
 use recadero::store::lease::Commit;
 use recadero::store::records::{Config, DroppedSummary, Unblock};
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep, Restored, count_restorable, restore};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::settings::policy::{Limits, Policy};
+use recadero_core::settings::subscription::SkipReason;
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::{Open, open_redis};

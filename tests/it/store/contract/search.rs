@@ -1,8 +1,8 @@
 //! The search for workspaces and endpoints.
 
-use recadero::decide::search_text::SearchText;
 use recadero::store::records::{Config, Workspace};
 use recadero::store::search::Search;
+use recadero_core::parsing::search_text::SearchText;
 
 use crate::store::backends::Open;
 use crate::store::store_fixture::{StoreFixture, ep, ws};

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use recadero::decide::attempt::Outcome;
-use recadero::decide::endpoint_status::EndpointStatus;
-use recadero::decide::ids::{LaneId, WorkspaceId};
-use recadero::decide::retry::AfterFailure;
 use recadero::store::append::{AppendOutcome, ReservedPermits};
 use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Lease, NextStep, Pool};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::ids::{LaneId, WorkspaceId};
 
 use crate::fixtures::endpoint_config;
 use crate::store::backends::{ALL_PARTITIONS, Open};

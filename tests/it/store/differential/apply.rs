@@ -3,14 +3,6 @@
 use std::fmt::Debug;
 use std::time::Duration;
 
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
-use recadero::decide::memory_pressure::EvictionCandidate;
-use recadero::decide::memory_pressure::history::HistoryKind;
-use recadero::decide::memory_pressure::report::Footprint;
-use recadero::decide::notice::{Channel, NoticeKind};
-use recadero::decide::route::Routing;
-use recadero::decide::search_text::SearchText;
 use recadero::store::Store;
 use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
@@ -24,6 +16,14 @@ use recadero::store::records::{AttemptRow, Config, ResendFrom, Switch, Unblock, 
 use recadero::store::restore::{RestoreProgress, RestoreRequest, RestoreStep};
 use recadero::store::search::Search;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::memory_pressure::EvictionCandidate;
+use recadero_core::memory_pressure::history::HistoryKind;
+use recadero_core::memory_pressure::report::Footprint;
+use recadero_core::parsing::search_text::SearchText;
+use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::routing::route::Routing;
 
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};

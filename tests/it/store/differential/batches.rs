@@ -6,12 +6,12 @@ use std::sync::Arc;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom as _;
-use recadero::decide::attempt::{FailureReason, Outcome};
-use recadero::decide::batch::BatchLimits;
-use recadero::decide::ids::LaneId;
 use recadero::store::lease::{Commit, Follower, Lease, Token};
 use recadero::store::records::AttemptRow;
 use recadero::webhook::batch::Batch;
+use recadero_core::attempts::attempt::{FailureReason, Outcome};
+use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::ids::LaneId;
 
 use super::apply::{Observed, Op};
 

@@ -5,11 +5,11 @@ use std::sync::Mutex;
 
 use rand::RngExt as _;
 use rand::rngs::StdRng;
-use recadero::decide::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use recadero::store::Store;
 use recadero::store::journal::{ArchivedResend, Erased, JournalPart, JournalStatus};
 use recadero::store::queued_event::QueuedEvent;
 use recadero::store::replays::{Replay, ReplayState};
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 
 use crate::store::backends::PARTITIONS;
 use crate::store::contract::replays::new_replay;

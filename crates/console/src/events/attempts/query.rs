@@ -5,9 +5,9 @@ use std::ops::Range;
 use recadero_api::Problem;
 use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
 use recadero_api::page::Params;
+use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::ids::ContactHash;
+use recadero_core::ids::ContactHash;
 use recadero_core::store::records::Config;
 
 use crate::events::event_log::Column;

@@ -4,8 +4,8 @@ use recadero_api::Problem;
 use recadero_api::dropped::DroppedFilter;
 use recadero_api::page::Params;
 use recadero_core::clock::rfc3339;
-use recadero_core::decide::ids::ContactHash;
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::ContactHash;
+use recadero_core::reporting::notice::DropReason;
 
 use crate::texts::{Text, Texts};
 use crate::widgets::time_field;

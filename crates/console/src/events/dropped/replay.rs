@@ -10,7 +10,7 @@ use recadero_api::idempotency::IdempotencyKey;
 use recadero_api::page::Params;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service, audit, fields};
-use recadero_core::decide::ids::ContactHash;
+use recadero_core::ids::ContactHash;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use uuid::Uuid;
 

@@ -3,8 +3,8 @@
 use recadero_api::attempts::Filter;
 use recadero_api::path::EndpointPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::batch::BATCH_EVENTS_MAX;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::batch::BATCH_EVENTS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow};
 
 use crate::events::attempt_summary::path_segment;

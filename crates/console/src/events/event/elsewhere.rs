@@ -8,7 +8,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::attempts::Filter;
 use recadero_api::path::EventPath;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::{EndpointId, EventType};
+use recadero_core::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;
 
 use crate::events::attempt_summary::AttemptSummary;

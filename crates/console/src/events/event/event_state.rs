@@ -1,6 +1,6 @@
 //! What has become of an event at an endpoint.
 
-use recadero_core::decide::attempt::Outcome;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, Endpoint};
 

@@ -2,7 +2,7 @@
 
 use recadero_api::Service;
 use recadero_api::events::visible_headers;
-use recadero_core::decide::text::is_invisible;
+use recadero_core::parsing::text::is_invisible;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use recadero_core::webhook::reconstructed_headers;

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use recadero_api::{Problem, Service};
 use recadero_core::clock::millis;
-use recadero_core::decide::ids::WorkspaceId;
-use recadero_core::decide::notice::DisableReason;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::notice::DisableReason;
 use recadero_core::store::records::Endpoint;
 
 use crate::texts::Texts;

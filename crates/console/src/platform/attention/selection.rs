@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 
 use recadero_api::Service;
 use recadero_api::page::Params;
-use recadero_core::decide::attempt::FailureReason;
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::failures::FailureCause;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::records::Endpoint;
 
 use crate::texts::{Text, Texts};

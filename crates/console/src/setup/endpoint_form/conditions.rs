@@ -6,10 +6,10 @@
 use std::collections::BTreeMap;
 
 use recadero_api::{Code, Errors, Problem, ProblemReason};
-use recadero_core::decide::conditions::{Conditions, PatternJson};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
-use recadero_core::decide::subscription::includes;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
+use recadero_core::routing::conditions::{Conditions, PatternJson};
+use recadero_core::settings::subscription::includes;
 use serde_json::{Map, Value, json};
 
 use crate::access::form::FormData;

@@ -1,8 +1,8 @@
 //! What is wrong with the form. All errors are listed above it, with links to their fields, and each is shown at its field.
 
 use recadero_api::Problem;
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::EventType;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::EventType;
 
 use super::conditions::field_name;
 use crate::frame::problem::{Explanation, explain};

@@ -6,10 +6,10 @@ use recadero_api::body::Integer;
 use recadero_api::endpoints::update::Patch;
 use recadero_api::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::policy::OnExhausted;
-use recadero_core::decide::subscription::ALL_EVENTS;
-use recadero_core::decide::success::SuccessRule;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::subscription::ALL_EVENTS;
+use recadero_core::settings::success::SuccessRule;
 use recadero_core::store::records::Config;
 
 use super::conditions::ConditionForm;

@@ -3,7 +3,7 @@
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::page::Params;
 use recadero_api::{Problem, Service};
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::seek::Seek;
 

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use crate::decide::ids::LaneId;
+use crate::ids::LaneId;
 use crate::store::lease::{Lease, Pool, ReadAhead, Token};
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::Config;

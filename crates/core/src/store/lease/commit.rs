@@ -4,12 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::{Follower, Lease, Pool, ReadAhead, Token};
-use crate::decide::attempt::Outcome;
-use crate::decide::batch::{BatchVerdict, SentBatch};
-use crate::decide::health::outage::Evidence;
-use crate::decide::ids::LaneId;
-use crate::decide::policy::Policy;
-use crate::decide::retry::AfterFailure;
+use crate::attempts::attempt::Outcome;
+use crate::attempts::batch::{BatchVerdict, SentBatch};
+use crate::attempts::health::outage::Evidence;
+use crate::attempts::retry::AfterFailure;
+use crate::ids::LaneId;
+use crate::settings::policy::Policy;
 use crate::store::records::{AttemptRow, Config};
 
 /// The outcome of one attempt, or the skipping of an event.
@@ -33,7 +33,7 @@ use crate::store::records::{AttemptRow, Config};
 /// - **Delivered.** The event moves to the kept payloads, and the lane continues with its next event. This happens even
 ///   if the endpoint was disabled or enabled in the meantime.
 /// - **Skipped.** As for a delivered event, but the lane stays in its pool, and its token is returned.
-/// - **Failed, and [excused](crate::decide::health::outage) by an outage.** The event keeps its attempt, and makes it
+/// - **Failed, and [excused](crate::attempts::health::outage) by an outage.** The event keeps its attempt, and makes it
 ///   again after [`Self::repeat_delay`], once the outage is over or its lane is the prober.
 /// - **Failed otherwise, in the enable epoch of the lease.** The failure counts in the window of the
 ///   error quota, at the time when the attempt ended. It does not count if another failure of the endpoint has counted
@@ -59,11 +59,11 @@ use crate::store::records::{AttemptRow, Config};
 ///   endpoint if that is the scope of the quota.
 /// - **The endpoint no longer wants the event**, because its configuration has changed since the lease (`config`). The
 ///   event is not retried. The lane becomes *ready*, and the event will be skipped
-///   ([`decide::subscription`](crate::decide::subscription)).
+///   ([`settings::subscription`](crate::settings::subscription)).
 ///
 /// # Batches
 ///
-/// If the row names a batch, the lane [learns](crate::decide::batch::BatchSize) from the outcome. A commit with more
+/// If the row names a batch, the lane [learns](crate::attempts::batch::BatchSize) from the outcome. A commit with more
 /// `followers` than its lease covers is not accepted.
 ///
 /// - **Delivered.** The followers move to the kept payloads too, and each gets its [row](Follower::row). Those that were

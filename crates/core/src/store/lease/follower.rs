@@ -2,12 +2,12 @@
 
 use std::sync::Arc;
 
-use crate::decide::attempt::Outcome;
-use crate::decide::subscription::SkipReason;
+use crate::attempts::attempt::Outcome;
+use crate::settings::subscription::SkipReason;
 use crate::store::queued_event::QueuedEvent;
 use crate::store::records::{AttemptRow, Config};
 
-/// An event behind the head in a [batch](crate::decide::batch).
+/// An event behind the head in a [batch](crate::attempts::batch).
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
 pub struct Follower {

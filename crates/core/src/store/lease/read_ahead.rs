@@ -54,7 +54,7 @@ mod tests {
     use bytes::Bytes;
 
     use super::*;
-    use crate::decide::ids::{EventId, EventType};
+    use crate::ids::{EventId, EventType};
 
     fn event(id: u64) -> (u64, Arc<QueuedEvent>) {
         let event = QueuedEvent {

@@ -1,8 +1,8 @@
 //! Records for tests. A test sets the fields that matter to it with struct update syntax.
 
 use super::Config;
-use crate::decide::ids::EventType;
-use crate::decide::subscription::ALL_EVENTS;
+use crate::ids::EventType;
+use crate::settings::subscription::ALL_EVENTS;
 
 impl Config {
     /// The first version of an endpoint with one lane that subscribes to all events. It has no secret.

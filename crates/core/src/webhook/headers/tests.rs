@@ -1,5 +1,5 @@
 use super::*;
-use crate::decide::ids::EndpointId;
+use crate::ids::EndpointId;
 use crate::webhook::sign::Received;
 
 const BODY: &[u8] = br#"{"event_type":"message.sent"}"#;

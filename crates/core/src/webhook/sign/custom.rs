@@ -1,4 +1,4 @@
-//! Computes the [signature of another sender](crate::decide::custom_signature), and adds its headers to a request.
+//! Computes the [signature of another sender](crate::credentials::custom_signature), and adds its headers to a request.
 //!
 //! The key is prepared for each request. That costs two blocks of the hash, and keeps the cache of endpoints as it is for
 //! installations without such a signature.
@@ -12,8 +12,8 @@ use ring::hmac;
 
 use super::{IGNORING_THE_END, PREFIX, Received, Secret};
 use crate::clock::millis;
-use crate::decide::custom_signature::{Content, CustomSignature, Encoding, Hash, Key, Placeholder};
-use crate::decide::ids::WorkspaceId;
+use crate::credentials::custom_signature::{Content, CustomSignature, Encoding, Hash, Key, Placeholder};
+use crate::ids::WorkspaceId;
 use crate::sha256;
 use crate::webhook::header_names::WEBHOOK_ID;
 use crate::webhook::headers::HeaderInput;

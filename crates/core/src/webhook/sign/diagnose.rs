@@ -15,9 +15,9 @@ use http::{HeaderMap, HeaderName};
 use subtle::ConstantTimeEq as _;
 
 use super::{Received, Secret};
-use crate::decide::custom_signature::{self, Content, CustomSignature, Key, Name, Placeholder};
-use crate::decide::ids::EndpointId;
-use crate::decide::json::{self, JsonWriter};
+use crate::credentials::custom_signature::{self, Content, CustomSignature, Key, Name, Placeholder};
+use crate::ids::EndpointId;
+use crate::json::{self, JsonWriter};
 use crate::sha256::HmacKey;
 use crate::webhook::header_names::{
     WEBHOOK_ID, WEBHOOK_SIGNATURE, WEBHOOK_TIMESTAMP, X_WEBHOOK_EVENT, X_WEBHOOK_SIGNATURE,

@@ -12,7 +12,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use ring::signature::{Ed25519KeyPair, KeyPair as _};
 
-use crate::decide::ids::EndpointId;
+use crate::ids::EndpointId;
 use crate::sha256;
 
 /// The number of random bytes of a private key.

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_core::decide::ids::LaneId;
+use recadero_core::ids::LaneId;
 use tokio::time::{Instant, sleep};
 
 use super::{SchedulerFixture, event, lane, until_delivered};

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use recadero_core::decide::ids::{LaneId, WorkspaceId};
+use recadero_core::ids::{LaneId, WorkspaceId};
 use recadero_core::store::lease::{Lease, Pool};
 
 use super::{SchedulerFixture, append, endpoint_config, home, lane, until_delivered};

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::broker::{Broker, Subscription};
-use recadero_core::decide::ids::{LaneId, Partition};
+use recadero_core::ids::{LaneId, Partition};
 use recadero_core::message::{Message, Tag};
 use recadero_core::observe::telemetry::{Sink, TelemetryEvent};
 use recadero_core::publisher::{BrokerError, OutgoingMessage};

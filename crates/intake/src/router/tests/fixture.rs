@@ -3,16 +3,16 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::clock::Clock;
-use recadero_core::decide::attempt::{ConnectTimes, Outcome};
-use recadero_core::decide::event_types::EventTypes;
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
-use recadero_core::decide::policy::Policy;
-use recadero_core::decide::retry::AfterFailure;
-use recadero_core::decide::signing::SignedBy;
+use recadero_core::credentials::signing::SignedBy;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry};
 use recadero_core::publisher::{OutgoingMessage, Publisher};
 use recadero_core::rejects::REASON_HEADER;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::lease::{Claim, ClaimRequest, Commit, NextStep, Token};
 use recadero_core::store::records::{AttemptRow, Config, PutResult, Workspace};
 use recadero_core::store::{AdminStore, LeaseStore};

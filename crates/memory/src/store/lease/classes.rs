@@ -1,12 +1,12 @@
 //! The classes of outcomes, and what each does to its lane and endpoint. The scripts of the Redis store have the same
 //! classes and functions.
 
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::health::outage::Evidence;
+use recadero_core::attempts::health::{FailureScope, Probe, failure_scope};
+use recadero_core::attempts::retry::AfterFailure;
 use recadero_core::clock::millis;
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::health::outage::Evidence;
-use recadero_core::decide::health::{FailureScope, Probe, failure_scope};
-use recadero_core::decide::notice::{DisableReason, DropReason, EnableReason};
-use recadero_core::decide::retry::AfterFailure;
+use recadero_core::reporting::notice::{DisableReason, DropReason, EnableReason};
 use recadero_core::store::lease::Commit;
 
 use super::followers;

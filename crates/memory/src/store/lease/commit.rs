@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
+use recadero_core::attempts::health::Turn;
 use recadero_core::clock::millis;
-use recadero_core::decide::health::Turn;
 use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Token};
 use recadero_core::store::records::{Attempt, AttemptRow};
 

@@ -1,10 +1,10 @@
 //! Counts failures in the window of the error quota.
 
+use recadero_core::attempts::health::FailureScope;
+use recadero_core::attempts::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
 use recadero_core::clock::millis;
-use recadero_core::decide::health::FailureScope;
-use recadero_core::decide::notice::{Notice, NoticeKind, WarningReason};
-use recadero_core::decide::policy::QuotaScope;
-use recadero_core::decide::quota::{TOKEN_FAILURE_INTERVAL_MS, crosses_half, exceeds};
+use recadero_core::reporting::notice::{Notice, NoticeKind, WarningReason};
+use recadero_core::settings::policy::QuotaScope;
 
 use super::classes::Recorder;
 

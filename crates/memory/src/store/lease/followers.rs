@@ -1,6 +1,6 @@
 //! Leases the followers of a batch, and records their delivery.
 
-use recadero_core::decide::batch::BatchLimits;
+use recadero_core::attempts::batch::BatchLimits;
 use recadero_core::store::lease::{Commit, Follower, Lease};
 use recadero_core::store::records::AttemptRow;
 

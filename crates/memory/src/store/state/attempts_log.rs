@@ -2,11 +2,11 @@
 
 use std::collections::VecDeque;
 
-use recadero_core::decide::attempt::Outcome;
-use recadero_core::decide::ids::ContactHash;
-use recadero_core::decide::memory_pressure::behind::{BEHIND_ROWS, Delivery};
-use recadero_core::decide::memory_pressure::history::{failures_after_cut, rows_after_cut};
-use recadero_core::decide::policy::Limits;
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::ContactHash;
+use recadero_core::memory_pressure::behind::{BEHIND_ROWS, Delivery};
+use recadero_core::memory_pressure::history::{failures_after_cut, rows_after_cut};
+use recadero_core::settings::policy::Limits;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::records::{Attempt, AttemptRow, TEST_REPEAT_ROWS};
 

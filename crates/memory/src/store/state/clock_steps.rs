@@ -1,14 +1,14 @@
-//! Applies the rules of [`decide::clock_steps`](recadero_core::decide::clock_steps).
+//! Applies the rules of [`leases::clock_steps`](recadero_core::leases::clock_steps).
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::decide::clock_steps::{
+use recadero_core::ids::Partition;
+use recadero_core::leases::clock_steps::{
     CLOCK_TOLERANCE_MS, ClockReading, ClockWatch, EXPIRY_SUSPENSION_MS, WaitLimits,
 };
-use recadero_core::decide::ids::Partition;
-use recadero_core::decide::pace::STEADY_MS_MAX;
+use recadero_core::settings::pace::STEADY_MS_MAX;
 use recadero_core::store::outbox::{NOTICE_LEASE, NOTICE_PAUSE_MAX};
 
 use super::{EndpointState, ErrorQuota, Operation, Outbox};

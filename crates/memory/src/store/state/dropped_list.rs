@@ -4,9 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use recadero_core::decide::drop_warnings::DropWarnings;
-use recadero_core::decide::ids::{ContactHash, EventId};
-use recadero_core::decide::notice::DropReason;
+use recadero_core::ids::{ContactHash, EventId};
+use recadero_core::reporting::drop_warnings::DropWarnings;
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{self, DroppedSummary};
 use recadero_core::store::seek::Seek;

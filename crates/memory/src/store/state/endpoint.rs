@@ -3,12 +3,12 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use recadero_core::decide::endpoint_status::EndpointStatus;
-use recadero_core::decide::health::Health;
-use recadero_core::decide::ids::{EndpointId, EventId, LaneId, WorkspaceId};
-use recadero_core::decide::notice::{DropReason, Notice, NoticeKind, WarningReason};
-use recadero_core::decide::policy::Policy;
-use recadero_core::decide::route::Route;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::attempts::health::Health;
+use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
+use recadero_core::routing::route::Route;
+use recadero_core::settings::policy::Policy;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Record;
 use recadero_core::store::queued_event::QueuedEvent;

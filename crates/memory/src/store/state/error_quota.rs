@@ -1,6 +1,6 @@
 //! The use of an error quota.
 
-use recadero_core::decide::quota::ErrorWindow;
+use recadero_core::attempts::quota::ErrorWindow;
 
 /// The use of an error quota. Either each workspace has one or each endpoint, depending on the scope in the policy.
 #[derive(Default)]

@@ -1,6 +1,6 @@
 //! Removes the events that another sender has delivered. The rules are in the documentation of [`HandoverRequest`].
 
-use recadero_core::decide::notice::EnableReason;
+use recadero_core::reporting::notice::EnableReason;
 use recadero_core::store::hand_over::{HandoverRequest, HandoverStep};
 
 use super::Operation;

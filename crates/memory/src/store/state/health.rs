@@ -1,12 +1,12 @@
-//! Applies the rules of [`decide::health`](recadero_core::decide::health) to the lanes of an endpoint.
+//! Applies the rules of [`attempts::health`](recadero_core::attempts::health) to the lanes of an endpoint.
 
 use std::sync::Arc;
 
-use recadero_core::decide::audit::{ActorKind, AuditAction, AuditEntry};
-use recadero_core::decide::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
-use recadero_core::decide::ids::LaneId;
-use recadero_core::decide::notice::{DisableReason, EnableReason, NoticeKind};
-use recadero_core::decide::pace::{Pace, Rate};
+use recadero_core::attempts::health::{LaneNumber, Probe, Turn, recovery_ms, resume_ms};
+use recadero_core::ids::LaneId;
+use recadero_core::reporting::audit::{ActorKind, AuditAction, AuditEntry};
+use recadero_core::reporting::notice::{DisableReason, EnableReason, NoticeKind};
+use recadero_core::settings::pace::{Pace, Rate};
 use recadero_core::store::records::{Config, Disabled};
 
 use super::endpoint::EndpointState;

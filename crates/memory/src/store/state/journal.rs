@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use recadero_core::decide::ids::WorkspaceId;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::store::journal::{Erased, Erasure, Gap, Record};
 
 /// A journal, with what waits beside it. The fields are those of `JournalPart` and `JournalStatus`.

@@ -3,9 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use recadero_core::decide::batch::BatchSize;
-use recadero_core::decide::health::{Health, LaneNumber};
-use recadero_core::decide::ids::LaneId;
+use recadero_core::attempts::batch::BatchSize;
+use recadero_core::attempts::health::{Health, LaneNumber};
+use recadero_core::ids::LaneId;
 use recadero_core::store::lease::{Commit, CommitResult, Lease, Pool, ReadAhead, Token};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
@@ -31,7 +31,7 @@ pub struct Lane {
     pub is_ready: bool,
     /// Since when the lane is held, if it is.
     held_since_ms: u64,
-    /// Whether the next attempt already has its token. See [`decide::pace`](recadero_core::decide::pace).
+    /// Whether the next attempt already has its token. See [`settings::pace`](recadero_core::settings::pace).
     pub has_token: bool,
     /// The event that was leased, until it is delivered, skipped or dropped.
     pub current: Option<CurrentEvent>,

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, VecDeque};
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::notice::{Channel, DropReason, Notice, NoticeKind};
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::reporting::notice::{Channel, DropReason, Notice, NoticeKind};
 use recadero_core::store::notice_urls::NoticeUrls;
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, OUTBOX_ENTRIES_MAX, OUTBOX_ENTRIES_SUPPRESS};
 

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use recadero_core::decide::ids::LaneId;
-use recadero_core::decide::route::Route;
+use recadero_core::ids::LaneId;
+use recadero_core::routing::route::Route;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::restore::{RESTORE_STEP_BYTES, RestoreProgress, RestoreRequest, RestoreStep};
 

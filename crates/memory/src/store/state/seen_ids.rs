@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::clock_steps::CLOCK_TOLERANCE_MS;
-use recadero_core::decide::ids::EventId;
+use recadero_core::ids::EventId;
+use recadero_core::leases::clock_steps::CLOCK_TOLERANCE_MS;
 
 /// The number of buckets in a dedupe window.
 const BUCKETS_PER_WINDOW: u64 = 4;

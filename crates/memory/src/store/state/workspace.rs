@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::ids::{EndpointId, EventId};
-use recadero_core::decide::route::{Routing, next_routing_version};
+use recadero_core::ids::{EndpointId, EventId};
+use recadero_core::routing::route::{Routing, next_routing_version};
 use recadero_core::store::records::Workspace;
 
 use super::endpoint::EndpointState;

@@ -1,12 +1,12 @@
 use std::time::Duration;
 
-use recadero_core::decide::attempt::{ConnectTimes, FailureReason, Outcome};
-use recadero_core::decide::client_certificate::ClientCertificate;
-use recadero_core::decide::health::Health;
-use recadero_core::decide::ids::{EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::decide::notice::{DisableReason, NoticeKind};
-use recadero_core::decide::signing::{Secrets, SignedBy};
-use recadero_core::decide::text::is_invisible;
+use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
+use recadero_core::attempts::health::Health;
+use recadero_core::credentials::client_certificate::ClientCertificate;
+use recadero_core::credentials::signing::{Secrets, SignedBy};
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::parsing::text::is_invisible;
+use recadero_core::reporting::notice::{DisableReason, NoticeKind};
 use recadero_core::store::records::{Attempt, AttemptRow, Config, Disabled, DroppedSummary, Workspace};
 
 use super::*;

@@ -1,4 +1,4 @@
--- What a lane has learned about the size of its batches. The rules are those of `BatchSize` in `decide::batch`.
+-- What a lane has learned about the size of its batches. The rules are those of `BatchSize` in `attempts::batch`.
 --
 -- The record `batch_size` is in the field `batch_size.<lane>` of the endpoint's hash, once a batch of the lane has failed.
 --@include time policy

@@ -1,4 +1,4 @@
--- Whether an endpoint is behind because of its own rate or receiver. The rule is that of `decide::memory_pressure::behind`.
+-- Whether an endpoint is behind because of its own rate or receiver. The rule is that of `memory_pressure::behind`.
 --@include backlog attempts_log
 --@constants BEHIND_AFTER_US BEHIND_ROWS ROW_DURATION_MS
 

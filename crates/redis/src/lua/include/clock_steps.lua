@@ -1,4 +1,4 @@
--- Repairs the times of an endpoint after the clock has stepped. The rules are those of `decide::clock_steps`.
+-- Repairs the times of an endpoint after the clock has stepped. The rules are those of `leases::clock_steps`.
 --@include endpoint_state dropped_list
 --@records commit_result
 --@constants CLOCK_TOLERANCE_MS STEADY_MS_MAX

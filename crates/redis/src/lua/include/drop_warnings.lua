@@ -1,4 +1,4 @@
--- Warns the owner of an endpoint of dropped events. The rules are those of `decide::drop_warnings`.
+-- Warns the owner of an endpoint of dropped events. The rules are those of `reporting::drop_warnings`.
 --@include outbox dropped_list
 --@constants DROP_WARNING_INTERVAL_MS
 

@@ -1,4 +1,4 @@
--- Estimates the memory of an endpoint. `Footprint` in `decide::memory_pressure` explains the figures.
+-- Estimates the memory of an endpoint. `Footprint` in `memory_pressure` explains the figures.
 --@include behind memory_usage
 --@constants ROWS_FLOOR METADATA_BODY_ID
 local EVENT_BYTES, ROW_BYTES, SUMMARY_BYTES, ENTRY_BYTES = 500, 250, 50, 100

@@ -1,5 +1,5 @@
 -- The health of an endpoint: whether only one lane may make attempts, and how fast events are sent. The rules are those of
--- `decide::health` and `decide::pace`, which explain them.
+-- `attempts::health` and `settings::pace`, which explain them.
 --
 -- The record `health` is in the field of that name of the endpoint's hash. `is_restricted` in the endpoint's record is 1 if
 -- the health restricts its attempts or awaits a delivery. Most calls need not read it.

@@ -1,4 +1,4 @@
--- Chooses the lane of an event that is already stored, as `decide::route` does for a new one.
+-- Chooses the lane of an event that is already stored, as `routing::route` does for a new one.
 --@include generations
 --@constants ABSENT
 

@@ -1,4 +1,4 @@
--- Tells an outage of an endpoint from the trouble of one lane. The rules are those of `decide::health::outage`, which
+-- Tells an outage of an endpoint from the trouble of one lane. The rules are those of `attempts::health::outage`, which
 -- explains them.
 --@include health
 --@records scope evidence

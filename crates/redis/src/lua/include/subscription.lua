@@ -1,4 +1,4 @@
--- Subscriptions of waiting events, as `decide::subscription` decides them.
+-- Subscriptions of waiting events, as `settings::subscription` decides them.
 --@include queue
 
 -- Returns an endpoint's configuration as JSON.

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use recadero_core::decide::ids::{EndpointId, WorkspaceId};
-use recadero_core::decide::signing::{Secrets, SigningSecret};
+use recadero_core::credentials::signing::{Secrets, SigningSecret};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::sha256;
 use recadero_core::store::Result;
 use recadero_core::store::records::{Config, STATS_HOURS};

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use bytes::Bytes;
-use recadero_core::decide::ids::{ContactHash, EventId};
+use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::store::Result;
 
 use super::PartitionCopy;

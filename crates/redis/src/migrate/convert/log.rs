@@ -3,8 +3,8 @@
 //! The rows of format 1 have neither the number of their event nor its contact. They get both if the event is still
 //! stored, and otherwise the number 0.
 
-use recadero_core::decide::attempt::ConnectTimes;
-use recadero_core::decide::signing::{Secrets, SignedBy};
+use recadero_core::attempts::attempt::ConnectTimes;
+use recadero_core::credentials::signing::{Secrets, SignedBy};
 use recadero_core::store::Result;
 use recadero_core::store::records::AttemptRow;
 

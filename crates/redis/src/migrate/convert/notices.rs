@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use recadero_core::decide::notice::{Channel, NoticeKind};
+use recadero_core::reporting::notice::{Channel, NoticeKind};
 use recadero_core::store::Result;
 
 use super::PartitionCopy;

@@ -3,7 +3,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::decide::ids::{EventId, EventType};
+use crate::ids::{EventId, EventType};
 use crate::webhook::custom_headers::CustomHeaders;
 use crate::webhook::headers::build;
 use crate::webhook::sign::{Context, Diagnosis, KeyPart, Mistake, TOLERANCE, Verdict, diagnose_with};

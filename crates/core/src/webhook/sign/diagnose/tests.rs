@@ -4,7 +4,7 @@ use http::{HeaderMap, HeaderValue};
 use proptest::prelude::*;
 
 use super::*;
-use crate::decide::json::compact;
+use crate::json::compact;
 use crate::webhook::sign::Signature;
 
 const NOW: Duration = Duration::from_secs(1_769_850_000);

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::Mistake;
-use crate::decide::custom_signature::Encoding;
+use crate::credentials::custom_signature::Encoding;
 
 impl Mistake {
     /// All values of [`Mistake::code`].
