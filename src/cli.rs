@@ -25,7 +25,7 @@ mod unreachable;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
-use recadero_api::swagger_ui;
+use recadero_api::document::swagger_ui;
 use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;

@@ -38,10 +38,14 @@ pub use recadero_sender::dns;
 
 /// The [HTTP API](recadero_api).
 pub mod api {
+    pub use recadero_api::access::{operations, scopes};
+    pub use recadero_api::console::demo;
+    pub use recadero_api::document::openapi;
     pub use recadero_api::library::Api;
+    pub use recadero_api::setup::verify;
     pub use recadero_api::{
         AccentColor, AdminTokens, CODE_TTL, Caller, Code, ConsoleOptions, Grant, INVALID_TOKENS_MAX, Problem,
-        SignedGrant, Spanish, StaffGrant, Theme, WorkspaceTokens, demo, openapi, operations, scopes, serve, verify,
+        SignedGrant, Spanish, StaffGrant, Theme, WorkspaceTokens, serve,
     };
 }
 

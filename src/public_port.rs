@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use axum::{Router, middleware};
 use recadero_api::library::Api;
-use recadero_api::{Service, admit, problem, request_metrics};
+use recadero_api::serve::{admit, request_metrics};
+use recadero_api::{Service, problem};
 use recadero_archive::Archive;
 
 /// The routes of the API, its OpenAPI document and the console. `explorer` serves the page `/docs`, where people can

@@ -1,7 +1,7 @@
 //! `recadero adopt`: continues with the data that Redis has now. It only needs Redis.
 
 use anyhow::anyhow;
-use recadero_api::console_session::end_platform_access;
+use recadero_api::console::console_session::end_platform_access;
 use recadero_core::clock::rfc3339;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::publisher::OUTCOMES;

@@ -1,6 +1,6 @@
 //! `recadero openapi`: prints the OpenAPI document for generators and gateways.
 
-use recadero_api::openapi::document;
+use recadero_api::document::openapi::document;
 
 use crate::config::CatalogueOptions;
 

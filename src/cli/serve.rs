@@ -10,9 +10,10 @@ use std::time::Duration;
 
 use anyhow::Context;
 use recadero_amqp::{AmqpBroker, AmqpPublisher, AmqpRejectedMessages};
+use recadero_api::document::swagger_ui;
 use recadero_api::library::Api;
 use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
-use recadero_api::{AdminTokens, WorkspaceTokens, serve, swagger_ui};
+use recadero_api::{AdminTokens, WorkspaceTokens, serve};
 use recadero_core::backoff::Backoff;
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};

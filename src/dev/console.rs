@@ -1,6 +1,6 @@
 //! The demo's implementation of [`Demo`], through which its console shows and changes the receivers.
 
-use recadero_api::demo::{CaughtEmail, Demo, Receiver};
+use recadero_api::console::demo::{CaughtEmail, Demo, Receiver};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::sensitive::Sensitive;
 

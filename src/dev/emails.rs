@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use async_trait::async_trait;
-use recadero_api::demo::CaughtEmail;
+use recadero_api::console::demo::CaughtEmail;
 use recadero_core::reporting::notice::Notice;
 use recadero_notify::mail::EmailWriter;
 use recadero_notify::{NotificationChannel, SendFailure, SendResult};

@@ -1,6 +1,6 @@
 //! Records who did what, for the API and the console.
 //!
-//! - [`record`] runs every operation, and adds the entry that [`operations`](crate::operations) names. The handler only
+//! - [`record`] runs every operation, and adds the entry that [`operations`](crate::access::operations) names. The handler only
 //!   contributes what the request does not tell, such as the fields that have changed.
 //! - The entry follows the change, so it exists only if something was done. If the client disconnects or the store fails
 //!   in between, the change may have happened, so there is an entry as well.
@@ -20,7 +20,7 @@ use recadero_core::store::records::{Config, Workspace};
 use tokio::runtime::Handle;
 use uuid::Uuid;
 
-use crate::operations::Operation;
+use crate::access::operations::Operation;
 use crate::{Caller, Code, Problem, Service};
 
 tokio::task_local! {

@@ -16,10 +16,10 @@ use serde::Deserialize;
 use utoipa::ToSchema;
 
 use self::settings::Settings;
-use crate::body::Body;
-use crate::conditional::{IfMatch, Tagged};
-use crate::page::{Page, PageParams, Params};
-use crate::path::{EndpointPath, WorkspacePath};
+use crate::request::body::Body;
+use crate::request::conditional::{IfMatch, Tagged};
+use crate::request::page::{Page, PageParams, Params};
+use crate::request::path::{EndpointPath, WorkspacePath};
 use crate::{Code, Problem, ProblemReason, Service, audit, problem};
 
 pub mod across;

@@ -1,4 +1,4 @@
-//! The HTTP API (section 5 of the contract), with one file per resource, and the server that the console uses as well.
+//! The HTTP API (section 5 of the contract), in folders by subject, and the server that the console uses as well.
 //!
 //! - Extractors check the caller (`auth`), the path (`path`) and the request body (`body`) before a handler runs. Every
 //!   error is a [`Problem`].
@@ -18,105 +18,44 @@ use axum::{Router, middleware};
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
-mod auth_rate_limiter;
-mod console_options;
-pub mod demo;
-mod event_types;
-mod grant;
+use crate::access::{auth, sessions, staff};
+use crate::document::openapi;
+use crate::history::{attempts, dropped, events, replays, sequence, stats};
+use crate::intake::{event_types, publish, rejected};
+use crate::setup::{sample, verify};
+use crate::workspace::{audit_log, erasure, notices, workspaces};
+
+pub mod access;
+pub mod console;
+pub mod document;
+pub mod history;
+pub mod intake;
 pub mod library;
-pub mod openapi;
-pub mod operations;
 mod platform;
-mod publish;
-mod queue;
-mod schemas;
-pub mod scopes;
-mod sequence;
+pub mod request;
 pub mod serve;
 mod service;
-mod sessions;
-mod staff;
-mod stats;
-pub mod swagger_ui;
-mod token_generations;
-pub mod verify;
-mod workspaces;
+pub mod setup;
+pub mod workspace;
 
 // What the console and the public port need as well. It is not part of the library's interface.
 #[doc(hidden)]
-pub mod admit;
-#[doc(hidden)]
-pub mod archived;
-#[doc(hidden)]
-pub mod attempts;
-#[doc(hidden)]
 pub mod audit;
-#[doc(hidden)]
-pub mod audit_log;
-#[doc(hidden)]
-pub mod auth;
-#[doc(hidden)]
-pub mod batch;
-#[doc(hidden)]
-pub mod body;
-#[doc(hidden)]
-pub mod client_certificate;
-#[doc(hidden)]
-pub mod conditional;
-pub mod console_page;
-#[doc(hidden)]
-pub mod console_session;
-#[doc(hidden)]
-pub mod dropped;
 #[doc(hidden)]
 pub mod endpoints;
 #[doc(hidden)]
-pub mod erasure;
-#[doc(hidden)]
-pub mod events;
-#[doc(hidden)]
-pub mod fields;
-mod format;
-#[doc(hidden)]
-pub mod idempotency;
-#[doc(hidden)]
-pub mod notices;
-#[doc(hidden)]
-pub mod page;
-#[doc(hidden)]
-pub mod path;
-mod prefer;
-#[doc(hidden)]
 pub mod problem;
-#[doc(hidden)]
-pub mod rate;
-#[doc(hidden)]
-pub mod receiver_auth;
-#[doc(hidden)]
-pub mod rejected;
-#[doc(hidden)]
-pub mod replays;
-#[doc(hidden)]
-pub mod request_metrics;
-#[doc(hidden)]
-pub mod sample;
-#[doc(hidden)]
-pub mod signing_keys;
-#[doc(hidden)]
-pub mod time;
-#[doc(hidden)]
-pub mod tokens;
 
-pub use auth::{AdminTokens, Caller};
-pub use auth_rate_limiter::INVALID_TOKENS_MAX;
-pub use console_options::{AccentColor, ConsoleOptions, Spanish, Theme, Vocabulary};
-pub use grant::Grant;
+pub use access::auth::{AdminTokens, Caller};
+pub use access::auth_rate_limiter::INVALID_TOKENS_MAX;
+pub use access::grant::Grant;
+pub use access::sessions::CODE_TTL;
+pub use access::staff::StaffGrant;
+pub use access::tokens::{SignedGrant, WorkspaceTokens};
+pub use console::console_options::{AccentColor, ConsoleOptions, Spanish, Theme, Vocabulary};
 pub use problem::{Code, Errors, Problem, ProblemReason};
 pub use service::Service;
-pub use sessions::CODE_TTL;
-pub use staff::StaffGrant;
-pub use tokens::{SignedGrant, WorkspaceTokens};
-pub use workspaces::WorkspaceState;
+pub use workspace::workspaces::WorkspaceState;
 
 /// The routes of the API and of its OpenAPI document. `explorer` is a page to try it.
 pub fn routes(service: &Arc<Service>, explorer: Router<Arc<Service>>) -> Router<Arc<Service>> {

@@ -32,23 +32,24 @@ use recadero_core::webhook::notice_post::PostFailure;
 use recadero_core::webhook::sign::Diagnosis;
 use url::Url;
 
-use crate::attempts::Filter;
-use crate::audit_log::AuditFilter;
-use crate::conditional::IfMatch;
-use crate::console_page::ConsolePage;
-use crate::dropped::DroppedFilter;
+use crate::console::console_page::ConsolePage;
+use crate::console::demo;
 use crate::endpoints::create::Create;
 use crate::endpoints::matching::TriedEvent;
 use crate::endpoints::update::{Parsed, Patch};
 use crate::endpoints::{Backlog, Enabled};
-use crate::erasure::{Cursor, ErasureReceipt};
-use crate::idempotency::{ClaimedId, IdempotencyKey};
-use crate::notices::NoticeUrlView;
-use crate::path::EventPath;
-use crate::publish::PublishLimiter;
-use crate::rejected::Replayed;
-use crate::sample::EditedSample;
-use crate::{AdminTokens, Caller, ConsoleOptions, Grant, Problem, Service, SignedGrant, WorkspaceTokens, demo};
+use crate::history::attempts::Filter;
+use crate::history::dropped::DroppedFilter;
+use crate::intake::publish::PublishLimiter;
+use crate::intake::rejected::Replayed;
+use crate::request::conditional::IfMatch;
+use crate::request::idempotency::{ClaimedId, IdempotencyKey};
+use crate::request::path::EventPath;
+use crate::setup::sample::EditedSample;
+use crate::workspace::audit_log::AuditFilter;
+use crate::workspace::erasure::{Cursor, ErasureReceipt};
+use crate::workspace::notices::NoticeUrlView;
+use crate::{AdminTokens, Caller, ConsoleOptions, Grant, Problem, Service, SignedGrant, WorkspaceTokens};
 
 /// The parts from which the API and the console are served.
 ///

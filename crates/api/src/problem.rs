@@ -9,7 +9,7 @@ use recadero_core::store::StoreError;
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::auth_rate_limiter;
+use crate::access::auth_rate_limiter;
 
 mod code;
 mod errors;

@@ -27,10 +27,14 @@ use tower::ServiceExt;
 use self::connections::{Connection, Connections, NoRoom};
 use self::observed::Observed;
 
+#[doc(hidden)]
+pub mod admit;
 mod client;
 mod connections;
 mod held;
 mod observed;
+#[doc(hidden)]
+pub mod request_metrics;
 
 pub use client::{ClientAddress, ForwardedHttps, TrustedProxies, client_prefix};
 pub use held::{CHUNK_BYTES_MAX, with_guard};

@@ -20,13 +20,13 @@ use recadero_core::webhook::Sender;
 use recadero_core::webhook::guard::Guard;
 use url::Url;
 
-use crate::admit::Admission;
-use crate::auth_rate_limiter::AuthRateLimiter;
-use crate::demo::Demo;
+use crate::access::auth_rate_limiter::AuthRateLimiter;
+use crate::console::demo::Demo;
 use crate::endpoints::SWITCHES;
+use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
-use crate::publish::PublishLimiter;
-use crate::sample::{TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX};
+use crate::serve::admit::Admission;
+use crate::setup::sample::{TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX};
 use crate::{AdminTokens, ConsoleOptions, WorkspaceTokens};
 
 /// The operations and queries of one public port, with its limits.

@@ -3,8 +3,8 @@
 use std::io::{self, BufWriter, Write};
 
 use anyhow::bail;
-use recadero_api::attempts::AttemptView;
-use recadero_api::time;
+use recadero_api::history::attempts::AttemptView;
+use recadero_api::request::time;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;

@@ -2,8 +2,8 @@
 
 use anyhow::Context;
 use futures_util::{StreamExt, stream};
-use recadero_api::body::BODY_BYTES_MAX;
 use recadero_api::endpoints::check::CHECKED_ENDPOINTS_MAX;
+use recadero_api::request::body::BODY_BYTES_MAX;
 use reqwest::Method;
 use serde_json::{Value, json};
 

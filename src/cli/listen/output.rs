@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use axum::http::{HeaderMap, HeaderName, StatusCode};
-use recadero_api::verify::SignatureCheck;
+use recadero_api::setup::verify::SignatureCheck;
 use recadero_core::clock::{millis, rfc3339};
 use recadero_core::credentials::custom_signature::{Content, CustomSignature};
 use recadero_core::json::compact;

@@ -19,8 +19,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::EndpointView;
-use crate::auth::Staff;
-use crate::page::{Page, Params};
+use crate::access::auth::Staff;
+use crate::request::page::{Page, Params};
 use crate::{Code, Problem, Service};
 
 /// The number of workspaces that are read at the same time.

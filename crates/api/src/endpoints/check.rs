@@ -18,10 +18,11 @@ use utoipa::ToSchema;
 use super::import::external_id_taken;
 use super::requests::{Create, Patch};
 use super::settings::{Settings, Target};
-use crate::body::{self, Body, integer, null_as_default};
-use crate::path::WorkspacePath;
 use crate::problem::FieldError;
-use crate::{Caller, Code, Problem, Service, workspaces};
+use crate::request::body::{self, Body, integer, null_as_default};
+use crate::request::path::WorkspacePath;
+use crate::workspace::workspaces;
+use crate::{Caller, Code, Problem, Service};
 
 /// The maximum number of endpoints in one request.
 pub const CHECKED_ENDPOINTS_MAX: usize = 100;
@@ -254,7 +255,7 @@ impl Service {
             }
         }
         *totals = Totals { endpoints, conditions_bytes };
-        let warnings = crate::fields::warnings(&self.event_types, &after.events, &after.conditions);
+        let warnings = crate::request::fields::warnings(&self.event_types, &after.events, &after.conditions);
         Ok(CheckedChange { changed: true, errors: Vec::new(), warnings })
     }
 }

@@ -14,9 +14,9 @@ use super::EndpointView;
 use super::import::InitialStatus;
 pub use super::requests::Create;
 use super::settings::{Settings, Target};
-use crate::body::Body;
-use crate::idempotency::IdempotencyKey;
-use crate::path::WorkspacePath;
+use crate::request::body::Body;
+use crate::request::idempotency::IdempotencyKey;
+use crate::request::path::WorkspacePath;
 use crate::{Caller, Problem, Service, audit, problem};
 
 /// Create an endpoint

@@ -11,8 +11,8 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::import::{InitialStatus, OlderSecret};
-use crate::client_certificate::CertificateChange;
-use crate::receiver_auth::AuthChange;
+use crate::setup::client_certificate::CertificateChange;
+use crate::setup::receiver_auth::AuthChange;
 use crate::{Problem, Service, audit};
 
 /// The secrets and the status of an endpoint, as fields of the request that creates it elsewhere. Those that the endpoint

@@ -15,8 +15,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 
 use super::create::new_secret;
 use super::requests::{Create, Patch};
-use crate::body::object;
-use crate::{Caller, Code, Errors, Problem, ProblemReason, Service, fields, time};
+use crate::request::body::object;
+use crate::request::{fields, time};
+use crate::{Caller, Code, Errors, Problem, ProblemReason, Service};
 
 /// The longest external id, in characters.
 pub const EXTERNAL_ID_CHARS_MAX: usize = 256;

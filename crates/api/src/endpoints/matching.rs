@@ -12,9 +12,11 @@ use recadero_core::store::queued_event::QueuedEvent;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::body::Body;
-use crate::path::EndpointPath;
-use crate::{Problem, Service, fields, schemas};
+use crate::document::schemas;
+use crate::request::body::Body;
+use crate::request::fields;
+use crate::request::path::EndpointPath;
+use crate::{Problem, Service};
 
 /// The number of events that a condition is tried on.
 const EVENTS_MAX: usize = 50;

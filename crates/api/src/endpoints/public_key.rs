@@ -10,7 +10,7 @@ use recadero_core::webhook::sign::{KeyPair, private_key};
 use serde::Serialize;
 use utoipa::ToSchema;
 
-use crate::path::EndpointPath;
+use crate::request::path::EndpointPath;
 use crate::{Problem, Service};
 
 /// The public key of an endpoint.

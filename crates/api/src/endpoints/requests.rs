@@ -15,12 +15,12 @@ use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
 use super::import::{InitialStatus, OlderSecret};
-use crate::batch::BatchChange;
-use crate::body::{Integer, integer_not_null, integer_or_null, not_null, null_as_default, patch_or_default};
-use crate::client_certificate::CertificateChange;
-use crate::rate::RateChange;
-use crate::receiver_auth::AuthChange;
-use crate::schemas;
+use crate::document::schemas;
+use crate::request::body::{Integer, integer_not_null, integer_or_null, not_null, null_as_default, patch_or_default};
+use crate::setup::batch::BatchChange;
+use crate::setup::client_certificate::CertificateChange;
+use crate::setup::rate::RateChange;
+use crate::setup::receiver_auth::AuthChange;
 
 /// Defines both requests. A setting has its type in [`Create`], where it has its default value if it is missing or null.
 /// In [`Patch`] it has an `Option` of that type, which is `None` if it is missing.
@@ -261,7 +261,7 @@ fn or_one<'de, D: Deserializer<'de>>(deserializer: D) -> Result<u16, D::Error> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::body::parse;
+    use crate::request::body::parse;
 
     #[test]
     fn the_fingerprint_of_a_creation_is_that_of_earlier_releases() {

@@ -12,11 +12,12 @@ use utoipa::ToSchema;
 
 use super::create::new_secret;
 use super::{EndpointView, concurrent_change};
-use crate::body::{Body, integer_or_null};
-use crate::conditional::{IfMatch, Tagged};
-use crate::page::Params;
-use crate::path::EndpointPath;
-use crate::{Caller, Code, Problem, ProblemReason, Service, fields, problem};
+use crate::request::body::{Body, integer_or_null};
+use crate::request::conditional::{IfMatch, Tagged};
+use crate::request::fields;
+use crate::request::page::Params;
+use crate::request::path::EndpointPath;
+use crate::{Caller, Code, Problem, ProblemReason, Service, problem};
 
 /// Options for rotating a secret. Other fields are ignored.
 // The first release does not read this body, so its clients may send any fields.

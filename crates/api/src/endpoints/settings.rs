@@ -18,8 +18,10 @@ use serde::Serialize;
 
 use super::public_key::set_ed25519;
 use super::requests::{Patch, without_removals};
-use crate::batch::BatchChange;
-use crate::{Code, Errors, Problem, ProblemReason, Service, client_certificate, fields, receiver_auth};
+use crate::request::fields;
+use crate::setup::batch::BatchChange;
+use crate::setup::{client_certificate, receiver_auth};
+use crate::{Code, Errors, Problem, ProblemReason, Service};
 
 /// The longest secret that the release of format 3 reads.
 const FORMAT_3_SECRET_BYTES_MAX: usize = 256;

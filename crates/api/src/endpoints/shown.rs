@@ -16,13 +16,13 @@ use super::Enabled;
 use super::export::Export;
 use super::health::{Health, HealthView};
 use crate::Service;
-use crate::attempts::AttemptView;
-use crate::batch::BatchView;
-use crate::client_certificate::CertificateView;
-use crate::conditional::Tagged;
-use crate::rate::RateView;
-use crate::receiver_auth::AuthView;
-use crate::schemas;
+use crate::document::schemas;
+use crate::history::attempts::AttemptView;
+use crate::request::conditional::Tagged;
+use crate::setup::batch::BatchView;
+use crate::setup::client_certificate::CertificateView;
+use crate::setup::rate::RateView;
+use crate::setup::receiver_auth::AuthView;
 
 /// An endpoint.
 #[derive(Serialize, ToSchema)]
@@ -251,7 +251,7 @@ impl EndpointView {
 
     /// Adds the warnings for whoever has saved the endpoint.
     pub(super) fn add_warnings(&mut self, types: &EventTypes) {
-        self.warnings.extend(crate::fields::warnings(types, &self.events, &self.conditions));
+        self.warnings.extend(crate::request::fields::warnings(types, &self.events, &self.conditions));
     }
 
     /// Shows an endpoint with its newest secret, and with the `ETag` of its version.

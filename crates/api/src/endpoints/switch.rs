@@ -12,7 +12,7 @@ use recadero_core::store::records::{StatusChange, Switch};
 use recadero_core::store::restore::{Restored, count_restorable, restore};
 
 use super::Backlog;
-use crate::conditional::IfMatch;
+use crate::request::conditional::IfMatch;
 use crate::{Code, Problem, ProblemReason, Service, audit};
 
 /// How often a workspace may enable and disable endpoints. Each change sends notices, and disabling sends an e-mail

@@ -10,9 +10,9 @@ use recadero_core::store::records::{Config, Endpoint};
 pub use super::requests::Patch;
 use super::settings::{Settings, Target};
 use super::{EndpointView, NewUrl};
-use crate::body::Body;
-use crate::conditional::{IfMatch, Tagged};
-use crate::path::EndpointPath;
+use crate::request::body::Body;
+use crate::request::conditional::{IfMatch, Tagged};
+use crate::request::path::EndpointPath;
 use crate::{Caller, Problem, Service, problem};
 
 /// Update an endpoint

@@ -13,9 +13,9 @@ use recadero_core::store::records::{Config, Endpoint};
 use recadero_core::webhook::challenge::Unconfirmed;
 use recadero_core::webhook::{BEGIN_WITHIN, challenge};
 
-use crate::conditional::IfMatch;
 use crate::endpoints::concurrent_change;
-use crate::sample::not_sent;
+use crate::request::conditional::IfMatch;
+use crate::setup::sample::not_sent;
 use crate::{Code, Problem, ProblemReason, Service};
 
 impl Service {

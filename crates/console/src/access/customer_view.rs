@@ -2,8 +2,8 @@
 //!
 //! A cookie has the workspace. It belongs to one session, and can only reduce what the session may do.
 
-use recadero_api::console_session::Session;
-use recadero_api::scopes::Scopes;
+use recadero_api::access::scopes::Scopes;
+use recadero_api::console::console_session::Session;
 use recadero_api::{Caller, Grant};
 use recadero_core::ids::WorkspaceId;
 

@@ -6,7 +6,7 @@ use axum::body::{Body, to_bytes};
 use axum::extract::FromRequestParts;
 use axum::http::header::{self, HeaderMap};
 use axum::http::request::Parts;
-use recadero_api::body::FORM_BYTES_MAX;
+use recadero_api::request::body::FORM_BYTES_MAX;
 use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::parsing::input::typed;
 use url::Url;

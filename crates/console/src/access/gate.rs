@@ -7,8 +7,8 @@ use axum::body::Body;
 use axum::extract::{MatchedPath, Request, State};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Redirect, Response};
-use recadero_api::auth::{Proof, perform};
-use recadero_api::operations::Operation;
+use recadero_api::access::auth::{Proof, perform};
+use recadero_api::access::operations::Operation;
 use recadero_api::{Code, Problem, ProblemReason, Service};
 
 use super::form::{CSRF, FormData, require_same_origin, wrong_session};

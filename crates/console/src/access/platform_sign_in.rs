@@ -5,7 +5,7 @@
 
 use axum::extract::Request;
 use axum::http::header;
-use recadero_api::console_page::ConsolePage;
+use recadero_api::console::console_page::ConsolePage;
 use url::Url;
 
 use crate::CONSOLE_PATH;

@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
-use recadero_api::path::EndpointPath;
-use recadero_api::scopes::Scopes;
+use recadero_api::access::scopes::Scopes;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::parsing::text::one_line;

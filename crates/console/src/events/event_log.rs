@@ -10,8 +10,8 @@
 
 use std::collections::HashMap;
 
-use recadero_api::attempts::Filter;
-use recadero_api::path::EndpointPath;
+use recadero_api::history::attempts::Filter;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;

@@ -5,8 +5,8 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::attempts::Filter;
-use recadero_api::path::EndpointPath;
+use recadero_api::history::attempts::Filter;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 

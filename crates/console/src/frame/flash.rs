@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use recadero_api::console_session::Session;
+use recadero_api::console::console_session::Session;
 
 pub const COOKIE: &str = "recadero_flash";
 

@@ -8,7 +8,7 @@ use axum::extract::{Request, State};
 use axum::http::header::{self, HeaderName, HeaderValue};
 use axum::middleware::Next;
 use axum::response::{IntoResponse, Response};
-use recadero_api::admit::SessionCaller;
+use recadero_api::serve::admit::SessionCaller;
 use recadero_api::{ConsoleOptions, Problem, Service};
 
 use super::request_context::{LANGUAGE, RequestContext, SESSION};

@@ -6,7 +6,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
-use recadero_api::console_session::Session;
+use recadero_api::console::console_session::Session;
 use recadero_api::{Caller, Problem, Service, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::parsing::text::{escape_invisible, is_invisible};

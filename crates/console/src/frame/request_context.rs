@@ -8,7 +8,7 @@ use axum::http::Uri;
 use axum::http::header::{self, HeaderMap, HeaderName, HeaderValue};
 use axum::response::{IntoResponse, Response};
 use cookie::{Cookie, SameSite};
-use recadero_api::console_session::{Credential, NewSession, Session};
+use recadero_api::console::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Caller, ConsoleOptions, Problem, Service};
 use recadero_core::parsing::input::typed;

@@ -7,7 +7,7 @@ use axum::Router;
 use axum::extract::{Path, State as Shared};
 use axum::response::Response;
 use axum::routing::{get, post};
-use recadero_api::demo::{CaughtEmail, Receiver};
+use recadero_api::console::demo::{CaughtEmail, Receiver};
 use recadero_api::{Code, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 

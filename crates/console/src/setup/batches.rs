@@ -1,6 +1,6 @@
 //! The setting `batch` in the form of a webhook.
 
-use recadero_api::batch::BatchChange;
+use recadero_api::setup::batch::BatchChange;
 use recadero_core::attempts::batch::{BATCH_BYTES_MAX, BATCH_EVENTS_MAX, BatchLimits};
 
 use crate::access::form::FormData;

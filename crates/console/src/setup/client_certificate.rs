@@ -3,7 +3,7 @@
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
 use recadero_api::Problem;
-use recadero_api::client_certificate::{CertificateChange, FIELD};
+use recadero_api::setup::client_certificate::{CertificateChange, FIELD};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 
 use crate::access::form::FormData;

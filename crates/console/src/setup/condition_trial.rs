@@ -7,8 +7,9 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::post;
-use recadero_api::path::WorkspacePath;
-use recadero_api::{Problem, Service, fields};
+use recadero_api::request::fields;
+use recadero_api::request::path::WorkspacePath;
+use recadero_api::{Problem, Service};
 
 use super::endpoint_form::conditions::ConditionForm;
 use crate::access::form::FormData;

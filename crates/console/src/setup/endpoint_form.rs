@@ -10,11 +10,11 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
-use recadero_api::conditional::IfMatch;
 use recadero_api::endpoints::create::Create;
-use recadero_api::fields::LANES_MAX;
-use recadero_api::idempotency::IdempotencyKey;
-use recadero_api::path::{EndpointPath, WorkspacePath};
+use recadero_api::request::conditional::IfMatch;
+use recadero_api::request::fields::LANES_MAX;
+use recadero_api::request::idempotency::IdempotencyKey;
+use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::{Errors, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::routing::conditions::Conditions;
@@ -203,7 +203,7 @@ async fn check_url(
     form: FormData,
 ) -> Response {
     let url = form.get("url");
-    let (class, text) = match recadero_api::fields::url(&service.guard, url) {
+    let (class, text) = match recadero_api::request::fields::url(&service.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
         Ok(_) => ("field-good", page.texts.endpoint_form.url_valid.to_owned()),
         Err(problem) => ("field-error", explain(page.texts, &problem).text),

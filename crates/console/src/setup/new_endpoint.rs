@@ -9,7 +9,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::path::EndpointPath;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 
 use super::secret;

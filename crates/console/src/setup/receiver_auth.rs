@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use askama::Template;
 use askama::filters::{HtmlSafe, Safe};
-use recadero_api::receiver_auth::AuthChange;
+use recadero_api::setup::receiver_auth::AuthChange;
 use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::credentials::receiver_auth::{ClientAuth, OAuth2Client, ReceiverAuth, TOKEN_PARAMS_MAX};
 use recadero_core::parsing::input::typed::trim;

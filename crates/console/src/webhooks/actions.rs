@@ -7,9 +7,9 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
-use recadero_api::conditional::IfMatch;
-use recadero_api::page::Params;
-use recadero_api::path::EndpointPath;
+use recadero_api::request::conditional::IfMatch;
+use recadero_api::request::page::Params;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::credentials::signing::OVERLAP_HOURS;
 

@@ -2,7 +2,7 @@
 //!
 //! The template of a tab extends `endpoint_tab.html`.
 
-use recadero_api::path::EndpointPath;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Endpoint;
 

@@ -1,7 +1,7 @@
 //! What is asked before an endpoint is disabled or deleted, or gets a new secret.
 
 use axum::response::Response;
-use recadero_api::path::EndpointPath;
+use recadero_api::request::path::EndpointPath;
 use recadero_core::credentials::signing::{OVERLAP_HOURS, OVERLAP_HOURS_MAX};
 use recadero_core::store::records::Endpoint;
 

@@ -2,7 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::audit_log::AuditFilter;
+use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Problem, Service};
 use recadero_core::failures::count_causes;
 use recadero_core::ids::{EventId, WorkspaceId};

@@ -6,7 +6,7 @@
 use askama::Template;
 use askama::filters::HtmlSafe;
 use recadero_api::Problem;
-use recadero_api::page::{Params, encode_cursor};
+use recadero_api::request::page::{Params, encode_cursor};
 use recadero_core::store::seek::Seek;
 
 use crate::texts::Texts;

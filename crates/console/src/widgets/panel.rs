@@ -5,7 +5,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::page::Params;
+use recadero_api::request::page::Params;
 use recadero_core::ids::EventId;
 
 use crate::events::attempt_summary::path_segment;

@@ -2,7 +2,8 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::{Problem, fields};
+use recadero_api::Problem;
+use recadero_api::request::fields;
 use recadero_core::settings::pace::Rate;
 
 use crate::access::form::FormData;

@@ -5,7 +5,7 @@ use std::cmp::Ordering;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use recadero_api::page::Params;
+use recadero_api::request::page::Params;
 
 use crate::texts::Text;
 

@@ -5,7 +5,8 @@
 
 use std::ops::Range;
 
-use recadero_api::{Code, Problem, ProblemReason, time};
+use recadero_api::request::time;
+use recadero_api::{Code, Problem, ProblemReason};
 use recadero_core::clock::{HOUR_MS, rfc3339};
 
 use crate::frame::problem;

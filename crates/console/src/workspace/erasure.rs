@@ -10,9 +10,9 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
-use recadero_api::page::Params;
-use recadero_api::path::WorkspacePath;
+use recadero_api::request::page::Params;
+use recadero_api::request::path::WorkspacePath;
+use recadero_api::workspace::erasure::{Cursor, ErasureReceipt, STEPS_MAX};
 use recadero_api::{Problem, Service};
 
 use crate::access::form::FormData;

@@ -7,7 +7,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::path::WorkspacePath;
+use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 
 use crate::frame::page::{Breadcrumb, Page, show};

@@ -8,7 +8,7 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::{get, post};
-use recadero_api::path::{NoticePath, WorkspacePath};
+use recadero_api::request::path::{NoticePath, WorkspacePath};
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::Channel;

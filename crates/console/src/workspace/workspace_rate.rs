@@ -9,8 +9,8 @@ use axum::extract::State;
 use axum::http::StatusCode;
 use axum::response::Response;
 use axum::routing::get;
-use recadero_api::auth::Admin;
-use recadero_api::path::WorkspacePath;
+use recadero_api::access::auth::Admin;
+use recadero_api::request::path::WorkspacePath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 

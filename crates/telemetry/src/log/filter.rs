@@ -15,7 +15,7 @@ const OWN_MODULES: &str = "recadero";
 const WITHOUT_LAPIN: &str = "lapin=off";
 
 /// Names that modules have in other releases, each with its name in this one. A filter may use either.
-const OTHER_NAMES: [(&str, &str); 39] = [
+const OTHER_NAMES: [(&str, &str); 43] = [
     ("recadero::command", "recadero::cli"),
     ("recadero::command::dev", "recadero::dev"),
     ("recadero::consume", "recadero_intake"),
@@ -33,6 +33,8 @@ const OTHER_NAMES: [(&str, &str); 39] = [
     ("recadero::store::redis", "recadero_redis"),
     ("recadero::store::redis::intake", "recadero_redis::append"),
     ("recadero::store::redis::server", "recadero_redis::connection"),
+    ("recadero_api::sample", "recadero_api::setup::sample"),
+    ("recadero_api::token_generations", "recadero_api::access::token_generations"),
     ("recadero_cli::cli", "recadero::cli"),
     ("recadero_cli::config", "recadero::config"),
     ("recadero_cli::dns", "recadero_sender::dns"),
@@ -54,6 +56,8 @@ const OTHER_NAMES: [(&str, &str); 39] = [
     ("recadero_dev::command", "recadero::command"),
     ("recadero_dev::dev", "recadero::dev"),
     ("recadero_web::api", "recadero_api"),
+    ("recadero_web::api::sample", "recadero_api::setup::sample"),
+    ("recadero_web::api::token_generations", "recadero_api::access::token_generations"),
     ("recadero_web::console", "recadero_console"),
 ];
 

@@ -3,8 +3,8 @@
 use std::ops::Range;
 
 use recadero_api::Problem;
-use recadero_api::attempts::{Filter, OUTCOMES, StatusFilter};
-use recadero_api::page::Params;
+use recadero_api::history::attempts::{Filter, OUTCOMES, StatusFilter};
+use recadero_api::request::page::Params;
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::ContactHash;

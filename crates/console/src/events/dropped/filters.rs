@@ -1,8 +1,8 @@
 //! Which dropped events the list shows. They are the filters of the API, and the URL of the page has them.
 
 use recadero_api::Problem;
-use recadero_api::dropped::DroppedFilter;
-use recadero_api::page::Params;
+use recadero_api::history::dropped::DroppedFilter;
+use recadero_api::request::page::Params;
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::ContactHash;
 use recadero_core::reporting::notice::DropReason;

@@ -1,7 +1,7 @@
 //! The batch in which an event was sent.
 
-use recadero_api::attempts::Filter;
-use recadero_api::path::EndpointPath;
+use recadero_api::history::attempts::Filter;
+use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::batch::BATCH_EVENTS_MAX;

@@ -5,8 +5,8 @@
 use std::collections::HashMap;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use recadero_api::attempts::Filter;
-use recadero_api::path::EventPath;
+use recadero_api::history::attempts::Filter;
+use recadero_api::request::path::EventPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;

@@ -1,7 +1,7 @@
 //! An event's body, and the request and the response of an attempt.
 
 use recadero_api::Service;
-use recadero_api::events::visible_headers;
+use recadero_api::history::events::visible_headers;
 use recadero_core::parsing::text::is_invisible;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};

@@ -6,7 +6,7 @@ use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::{get, post};
-use recadero_api::path::{EndpointPath, EventPath};
+use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
 use recadero_core::store::records::Unblock;
 

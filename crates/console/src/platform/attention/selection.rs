@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
 use recadero_api::Service;
-use recadero_api::page::Params;
+use recadero_api::request::page::Params;
 use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::failures::FailureCause;
 use recadero_core::ids::WorkspaceId;

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use recadero_api::body::Integer;
 use recadero_api::endpoints::update::Patch;
-use recadero_api::rate::RateChange;
+use recadero_api::request::body::Integer;
+use recadero_api::setup::rate::RateChange;
 use recadero_api::{Code, Errors, Problem, ProblemReason};
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::settings::policy::OnExhausted;

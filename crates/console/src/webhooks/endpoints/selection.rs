@@ -1,7 +1,7 @@
 //! Which of a workspace's webhooks are listed, and in which order.
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use recadero_api::page::Params;
+use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::Endpoint;

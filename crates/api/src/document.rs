@@ -1,0 +1,5 @@
+//! The OpenAPI document, its schemas, and the page to try the API.
+
+pub mod openapi;
+pub(crate) mod schemas;
+pub mod swagger_ui;

@@ -1,0 +1,212 @@
+//! The OpenAPI 3.1 document at `/openapi.json`, and the headers of the page to try the API at `/docs`.
+//!
+//! The document is generated from the handlers' annotations. What all operations have in common, authentication and
+//! error responses, is added here.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use axum::http::{HeaderValue, StatusCode, header};
+use axum::response::Response;
+use axum::routing::get;
+use axum::{Json, Router};
+use recadero_core::events::event_types::EventTypes;
+use utoipa::openapi::path::{Operation, ParameterIn};
+use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
+use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
+
+use crate::document::schemas;
+use crate::{Code, documented_routes};
+
+mod webhooks;
+
+/// The path of the document.
+pub const DOCUMENT: &str = "/openapi.json";
+
+const SCHEME: &str = "token";
+
+const DESCRIPTION: &str = "Manage workspaces and their endpoints, publish events, inspect deliveries and resend events.
+
+**Authentication**: send `Authorization: Bearer TOKEN` with an admin, staff or workspace token. A workspace token \
+gives access to one workspace only.
+
+**Pagination**: lists accept `limit` and `cursor`, and return `{data, next_cursor}`. To get the next page, send \
+`next_cursor` as `cursor`. On the last page it is null.
+
+**Errors**: an error response contains problem details (RFC 9457) with one of these codes:";
+
+/// The page's content security policy. It loads its own files only, and Swagger UI sets styles from its code.
+const PAGE_POLICY: &str = "default-src 'self'; style-src 'self' 'unsafe-inline'; img-src 'self' data:; \
+                           frame-ancestors 'none'; base-uri 'none'; form-action 'none'";
+
+/// The settings of an installation that change its document.
+pub struct Installation<'a> {
+    /// The event types that it accepts.
+    pub event_types: &'a EventTypes,
+    /// Whether the URL of an endpoint may begin with `http://`.
+    pub allow_http: bool,
+}
+
+/// The document of an installation that has default settings, except for its event types.
+pub fn document(event_types: &EventTypes) -> OpenApi {
+    document_of(&Installation { event_types, allow_http: false })
+}
+
+/// The document of an installation.
+pub fn document_of(installation: &Installation<'_>) -> OpenApi {
+    let mut document = documented_routes(usize::MAX).into_openapi();
+    document.info = InfoBuilder::new()
+        .title("Recadero")
+        .version(env!("CARGO_PKG_VERSION"))
+        .description(Some(format!("{DESCRIPTION}\n\n{}", codes())))
+        .license(Some(LicenseBuilder::new().name("Apache-2.0").identifier(Some("Apache-2.0")).build()))
+        .build();
+    let components = document.components.get_or_insert_default();
+    let url = schemas::endpoint_url(installation.allow_http);
+    components.schemas.insert(schemas::EVENT_TYPE.to_owned(), schemas::event_type(installation.event_types).into());
+    components.schemas.insert(schemas::WILDCARD.to_owned(), schemas::wildcard(installation.event_types).into());
+    let described = installation.event_types.descriptions();
+    let with_sample = match described {
+        [] => schemas::event_type(installation.event_types),
+        _ => schemas::event_type_with_sample(described.iter().map(|of| of.event_type.as_str())),
+    };
+    components.schemas.insert(schemas::SAMPLE_TYPE.to_owned(), with_sample.into());
+    components.schemas.extend(webhooks::event_schemas(described));
+    components.schemas.insert(schemas::ENDPOINT_URL.to_owned(), url.into());
+    components.schemas.insert(schemas::PATTERN.to_owned(), schemas::pattern_definition().into());
+    components.schemas.insert(schemas::PATTERN_TEST.to_owned(), schemas::test_definition().into());
+    if let Some(RefOr::T(Schema::Object(replay))) = components.schemas.get_mut("NewReplay") {
+        replay.extensions = Some(schemas::archive_needs_since());
+    }
+    components.add_security_scheme(SCHEME, SecurityScheme::Http(Http::new(HttpAuthScheme::Bearer)));
+    document.security = Some(vec![SecurityRequirement::new(SCHEME, [] as [String; 0])]);
+    let optional = optional_bodies(&document);
+    for item in document.paths.paths.values_mut() {
+        let operations =
+            [&mut item.get, &mut item.put, &mut item.post, &mut item.patch, &mut item.delete].into_iter().flatten();
+        operations.for_each(|operation| complete(operation, &optional));
+    }
+    document.webhooks = Some(webhooks::webhooks(described));
+    document
+}
+
+/// All error codes with their statuses and meanings, as a Markdown list.
+fn codes() -> String {
+    let row = |code: &Code| {
+        let statuses: Vec<_> = code.statuses().iter().map(StatusCode::as_str).collect();
+        format!("- `{}` ({}): {}\n", code.as_str(), statuses.join(", "), code.meaning())
+    };
+    Code::ALL.iter().map(row).collect()
+}
+
+/// References to the schemas without a required field. A request body with such a schema is optional.
+fn optional_bodies(document: &OpenApi) -> BTreeSet<String> {
+    let schemas = document.components.iter().flat_map(|components| &components.schemas);
+    let optional = schemas.filter(|(_, schema)| requires_nothing(schema));
+    optional.map(|(name, _)| Ref::from_schema_name(name).ref_location).collect()
+}
+
+fn requires_nothing(schema: &RefOr<Schema>) -> bool {
+    match schema {
+        RefOr::T(Schema::Object(object)) => object.required.is_empty(),
+        RefOr::T(Schema::AnyOf(any_of)) => any_of.items.iter().any(requires_nothing),
+        _ => false,
+    }
+}
+
+/// Adds the error responses that every operation can have, and says whether its request body is required.
+fn complete(operation: &mut Operation, optional: &BTreeSet<String>) {
+    if let Some(RefOr::T(body)) = &mut operation.request_body {
+        let has_optional_schema = |content: &RefOr<Content>| {
+            let RefOr::T(Content { schema: Some(RefOr::Ref(schema)), .. }) = content else { return false };
+            optional.contains(&schema.ref_location)
+        };
+        let is_optional = body.content.values().all(has_optional_schema);
+        body.required = Some(if is_optional { Required::False } else { Required::True });
+    }
+    let has_parameter_in = |location: ParameterIn| {
+        let mut parameters = operation.parameters.iter().flatten();
+        parameters.any(|parameter| matches!(parameter, RefOr::T(parameter) if parameter.parameter_in == location))
+    };
+    let (in_path, in_query, body) =
+        (has_parameter_in(ParameterIn::Path), has_parameter_in(ParameterIn::Query), operation.request_body.is_some());
+    let mut errors = vec![
+        StatusCode::UNAUTHORIZED,
+        StatusCode::FORBIDDEN,
+        StatusCode::TOO_MANY_REQUESTS,
+        StatusCode::SERVICE_UNAVAILABLE,
+    ];
+    if in_path {
+        errors.push(StatusCode::NOT_FOUND);
+    }
+    if in_path || in_query || body {
+        errors.push(StatusCode::UNPROCESSABLE_ENTITY);
+    }
+    if body {
+        errors.push(StatusCode::PAYLOAD_TOO_LARGE);
+    }
+    for response in operation.responses.responses.values_mut() {
+        if let RefOr::T(response) = response
+            && response.description.is_empty()
+        {
+            response.description = "Success".to_owned();
+        }
+    }
+    for status in errors {
+        let description = Code::describe(status);
+        let content = Content::new(Some(Ref::from_schema_name("Problem")));
+        let response = ResponseBuilder::new().description(description).content("application/problem+json", content);
+        operation.responses.responses.entry(status.as_str().to_owned()).or_insert_with(|| response.build().into());
+    }
+}
+
+/// Serves the document, and a page that shows it.
+pub fn pages<S: Clone + Send + Sync + 'static>(installation: &Installation<'_>, explorer: Router<S>) -> Router<S> {
+    let document = Arc::new(document_of(installation));
+    let pages = explorer.route(DOCUMENT, get(async move || Json(document)));
+    pages.layer(axum::middleware::map_response(async |mut response: Response| {
+        let headers = response.headers_mut();
+        headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PAGE_POLICY));
+        headers.insert(header::X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff"));
+        response
+    }))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::Value;
+
+    use super::*;
+
+    #[test]
+    fn the_document_lists_every_code_with_its_statuses() {
+        let document = serde_json::to_value(document(&EventTypes::new([]))).expect("a document");
+        let listed = &document["components"]["schemas"]["Code"]["enum"];
+        assert_eq!(*listed, serde_json::to_value(Code::ALL).expect("codes"));
+        let known = |word: &str| Code::ALL.iter().find(|code| code.as_str() == word).copied();
+        let mut named = BTreeSet::new();
+        let operations = document["paths"].as_object().into_iter().flatten().flat_map(|(_, item)| item.as_object());
+        for (path, operation) in operations.flatten() {
+            for (status, response) in operation["responses"].as_object().into_iter().flatten() {
+                if response["content"].get("application/problem+json").is_none() {
+                    continue;
+                }
+                let description = response["description"].as_str().unwrap_or_default();
+                let codes: Vec<_> = description.split('`').skip(1).step_by(2).filter_map(known).collect();
+                assert!(!codes.is_empty(), "{path} {status}: {description}");
+                for code in codes {
+                    let has_status = code.statuses().iter().any(|of_code| of_code.as_str() == status);
+                    assert!(has_status, "{path}: {code:?} does not have the status {status}");
+                    named.insert(code.as_str());
+                }
+            }
+        }
+        // No operation has this code: it is for methods that a path does not have.
+        named.insert(Code::MethodNotAllowed.as_str());
+        assert_eq!(named, Code::ALL.iter().map(|code| code.as_str()).collect());
+        let text = document["info"]["description"].as_str().unwrap_or_default();
+        let row = |code: &&Code| text.contains(&format!("- `{}` ({}", code.as_str(), code.status().as_str()));
+        assert_eq!(Code::ALL.iter().filter(row).count(), Code::ALL.len(), "{text}");
+        assert_ne!(document["components"]["schemas"]["Code"], Value::Null);
+    }
+}

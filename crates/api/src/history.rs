@@ -1,0 +1,15 @@
+//! What became of an endpoint's events, and sending them again.
+
+#[doc(hidden)]
+pub mod archived;
+#[doc(hidden)]
+pub mod attempts;
+#[doc(hidden)]
+pub mod dropped;
+#[doc(hidden)]
+pub mod events;
+pub(crate) mod queue;
+#[doc(hidden)]
+pub mod replays;
+pub(crate) mod sequence;
+pub(crate) mod stats;

@@ -1,0 +1,179 @@
+//! Joins what the store has of an endpoint's history with what the archive has. Callers do not learn which had a row.
+//!
+//! While the archive cannot be read, an answer has what the store has and is marked as incomplete. One that would be empty
+//! is an error instead, so that nobody takes it for the truth.
+
+use std::cmp::Reverse;
+
+use recadero_core::clock::millis;
+use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::store::archive::{Archive, AttemptQuery};
+use recadero_core::store::history::{History, LogReach};
+use recadero_core::store::journal::{Gap, JournalStatus};
+use recadero_core::store::records::{Attempt, Endpoint};
+
+use crate::history::attempts::Filter;
+use crate::{Problem, Service};
+
+/// Some rows of an endpoint's log, newest first.
+pub struct LogPart {
+    pub rows: Vec<Attempt>,
+    /// The argument `before` for the next part, if there may be one.
+    pub next: Option<u64>,
+    /// Whether rows may be missing, because the archive cannot be read.
+    pub is_incomplete: bool,
+}
+
+/// The period that the archive has of a workspace, in Unix milliseconds.
+#[derive(Clone, Copy)]
+pub struct ArchiveReach {
+    pub since_ms: u64,
+    /// Later records are on their way.
+    pub until_ms: u64,
+    /// The latest gap within the period.
+    pub gap: Option<Gap>,
+}
+
+impl Service {
+    /// The archive, unless it is off or waits for the storage format.
+    pub(crate) fn archive(&self) -> Option<&dyn Archive> {
+        self.store.journal().and(self.archive.as_deref())
+    }
+
+    /// Whether history reaches beyond the store.
+    pub fn has_archive(&self) -> bool {
+        self.archive().is_some()
+    }
+
+    /// The state of the journal that has a workspace's records. `None` without an archive.
+    pub(crate) async fn journal_status(&self, workspace: &WorkspaceId) -> Result<Option<JournalStatus>, Problem> {
+        let (Some(archive), Some(journal)) = (self.archive(), self.store.journal()) else { return Ok(None) };
+        let partition = Partition::of(workspace, archive.partition_count());
+        Ok(journal.journal_status(&[partition]).await.pop().transpose()?)
+    }
+
+    /// Returns at most `limit` matching rows with numbers below `before`, of any age. It examines a bounded number, so it
+    /// can return fewer although more follow.
+    pub async fn log_part(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &Filter<'_>,
+        before: Option<u64>,
+        limit: usize,
+    ) -> Result<LogPart, Problem> {
+        let mut rows = self.attempts(workspace, endpoint, filter, before, limit + 1).await?;
+        let mut examined_until = None;
+        let mut is_incomplete = false;
+        if let Some(archive) = self.archive()
+            && !(filter.matches_all() && is_whole(&rows, before, limit))
+        {
+            let query = AttemptQuery {
+                before,
+                period: filter.since_ms.unwrap_or(0)..filter.until_ms.unwrap_or(u64::MAX),
+                event: filter.event_id.and_then(EventId::parse),
+                matches: &|attempt| filter.matches(attempt),
+                limit: limit + 1,
+            };
+            match archive.attempts(workspace, endpoint, &query).await {
+                Ok(archived) => {
+                    examined_until = archived.examined_until;
+                    rows = merge_attempts(rows, archived.rows);
+                    rows.retain(|row| row.number >= examined_until.unwrap_or(0));
+                }
+                Err(error) if rows.is_empty() => return Err(error.into()),
+                Err(_) => {
+                    is_incomplete = true;
+                    examined_until = rows.last().map(|row| row.number).filter(|number| *number > 1);
+                }
+            }
+        }
+        if rows.len() > limit {
+            rows.truncate(limit);
+            examined_until = rows.last().map(|row| row.number);
+        }
+        Ok(LogPart { rows, next: examined_until, is_incomplete })
+    }
+
+    /// Returns the events with the `limit` numbers above `after`, of any age, and whether some may be missing.
+    pub(crate) async fn history_part(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        after: u64,
+        limit: usize,
+    ) -> Result<(History, bool), Problem> {
+        let mut history = self.store.history(workspace, endpoint, after, limit).await?;
+        let Some(archive) = self.archive().filter(|_| history.events.len() < limit) else {
+            return Ok((history, false));
+        };
+        let archived = match archive.history(workspace, endpoint, after, limit + 1).await {
+            Ok(archived) => archived,
+            Err(error) if history.events.is_empty() => return Err(error.into()),
+            Err(_) => return Ok((history, true)),
+        };
+        let last_seq = archived.last().map_or(0, |last| last.seq);
+        let archived = History::part(archived, after, limit, last_seq);
+        history.next = history.next.into_iter().chain(archived.next).min();
+        // The sort is stable, so the store's state wins. It is the later one.
+        history.events.extend(archived.events);
+        history.events.sort_by_key(|event| event.seq);
+        history.events.dedup_by_key(|event| event.seq);
+        Ok((history, false))
+    }
+
+    /// The period that the archive has of a workspace. `None` without an archive.
+    pub async fn archive_reach(&self, workspace: &WorkspaceId) -> Result<Option<ArchiveReach>, Problem> {
+        let Some(status) = self.journal_status(workspace).await? else { return Ok(None) };
+        let kept_for = self.policy.archive.unwrap_or_default().retention;
+        let kept_for = self.store.workspace(workspace).await?.unwrap_or_default().retention.log_age(kept_for);
+        let started_ms = self.store.journal().and_then(|journal| journal.archive_since_ms()).unwrap_or(status.now_ms);
+        let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for)));
+        Ok(Some(ArchiveReach {
+            since_ms,
+            until_ms: status.archived_until_ms().max(since_ms),
+            gap: status.last_gap.filter(|gap| gap.until_ms >= since_ms),
+        }))
+    }
+
+    /// How far back an endpoint's log reaches, and the archive's part in that.
+    pub async fn reach(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+    ) -> Result<(LogReach, Option<ArchiveReach>), Problem> {
+        let mut log = self.store.log_reach(workspace, &endpoint.id).await?;
+        let Some(archive) = self.archive_reach(workspace).await? else { return Ok((log, None)) };
+        let is_young = endpoint.config.created_ms + millis(self.policy.limits.log_age) > self.now_ms();
+        if log == LogReach::default() && is_young {
+            // It never had a row.
+            return Ok((log, Some(archive)));
+        }
+        let since_ms = archive.since_ms.max(endpoint.config.created_ms);
+        log.oldest_ms = Some(log.oldest_ms.unwrap_or(u64::MAX).min(since_ms));
+        // Otherwise rows can have left the log that the archive does not have yet.
+        if log.complete_since_ms.is_none_or(|complete_ms| complete_ms <= archive.until_ms) {
+            let archived_ms = since_ms.max(archive.gap.map_or(0, |gap| gap.until_ms + 1));
+            log.complete_since_ms = Some(log.complete_since_ms.unwrap_or(u64::MAX).min(archived_ms));
+        }
+        Ok((log, Some(archive)))
+    }
+}
+
+/// Whether these rows of the store fill a page or reach the first row, with none missing or shortened.
+fn is_whole(rows: &[Attempt], before: Option<u64>, limit: usize) -> bool {
+    let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return false };
+    before.is_none_or(|before| before == first.number + 1)
+        && first.number - last.number + 1 == rows.len() as u64
+        && (rows.len() > limit || last.number == 1)
+        && rows.iter().all(|attempt| !attempt.row.is_summary())
+}
+
+/// Each row once, newest first. The archive has the whole row where the store has kept a summary.
+pub(crate) fn merge_attempts(mut rows: Vec<Attempt>, archived: Vec<Attempt>) -> Vec<Attempt> {
+    rows.extend(archived);
+    // A number can repeat after a backup was restored.
+    rows.sort_by_key(|attempt| (Reverse((attempt.number, attempt.at_ms)), attempt.row.is_summary()));
+    rows.dedup_by_key(|attempt| (attempt.number, attempt.at_ms));
+    rows
+}

@@ -1,0 +1,282 @@
+//! Lists dropped events and resends them.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::events::event_types::EventTypes;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::records::{Endpoint, ResendFrom};
+use recadero_core::store::replays::ResendableEvent;
+use serde::{Deserialize, Serialize};
+use utoipa::openapi::{RefOr, Schema};
+use utoipa::{PartialSchema, ToSchema};
+
+use crate::document::schemas;
+use crate::history::attempts::time_span;
+use crate::history::events::Resent;
+use crate::request::body::Body;
+use crate::request::page::{Page, PageParams, Params, TimeSpanParams};
+use crate::request::path::{EndpointPath, EventPath};
+use crate::request::time;
+use crate::{Code, Problem, Service, audit};
+
+/// The number of dropped events that are resent in one step of a recovery.
+const STEP_EVENTS: usize = 200;
+
+/// How far the store's clock may be ahead of the local one.
+const CLOCK_SKEW_MS: u64 = 5_000;
+
+/// An event that was dropped.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Dropped)]
+pub struct DroppedView {
+    /// The id of the event.
+    #[schema(value_type = String)]
+    event_id: EventId,
+    /// The type of the event.
+    #[schema(value_type = String)]
+    event_type: EventType,
+    /// Why the event was dropped: `retries`, `backlog_events`, `backlog_age` or `discarded`.
+    #[schema(value_type = String)]
+    reason: DropReason,
+    /// When the event was received.
+    #[schema(format = DateTime)]
+    received_at: String,
+    /// When the event was dropped.
+    #[schema(format = DateTime)]
+    dropped_at: String,
+}
+
+impl DroppedView {
+    /// `None` if the event was not dropped.
+    fn of(event: ResendableEvent) -> Option<Self> {
+        let (reason, dropped_ms) = event.dropped?;
+        Some(Self {
+            event_id: event.id,
+            event_type: event.event_type,
+            reason,
+            received_at: rfc3339(event.received_ms),
+            dropped_at: rfc3339(dropped_ms),
+        })
+    }
+}
+
+/// The time span to recover. Either end may be left out, but not both.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct Recover {
+    since: Option<String>,
+    until: Option<String>,
+}
+
+impl PartialSchema for Recover {
+    fn schema() -> RefOr<Schema> {
+        schemas::span().into()
+    }
+}
+
+impl ToSchema for Recover {}
+
+/// List dropped events
+///
+/// Lists the dropped events that can still be resent, oldest event first. Filters can be combined.
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/dropped",
+    operation_id = "list_dropped",
+    tag = "Dropped events",
+    params(
+        EndpointPath,
+        PageParams,
+        TimeSpanParams,
+        ("reason" = Option<String>, Query, nullable = false,
+            pattern = "^(retries|backlog_events|backlog_age|discarded)?$",
+            description = "Only return events that were dropped for this reason."),
+        ("event_type" = Option<String>, Query, nullable = false,
+            description = "Only return events of this type."),
+        ("event_id" = Option<String>, Query, nullable = false, description = "Only return this event."),
+        ("contact_id" = Option<String>, Query, nullable = false,
+            description = "Only return events of this contact."),
+    ),
+    responses((status = 200, body = Page<DroppedView>)),
+)]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    at: EndpointPath,
+    params: Params,
+) -> Result<Json<Page<DroppedView>>, Problem> {
+    params.allow_only(&["limit", "cursor", "reason", "event_type", "event_id", "contact_id", "since", "until"])?;
+    let limit = params.limit()?;
+    let filter = DroppedFilter::from_params(&params, &service.event_types)?;
+    let after = params.cursor(|text| text.parse().ok())?;
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let events = service.dropped(&at.workspace, &at.endpoint, &filter, after.unwrap_or(0), limit + 1).await?;
+    let page = Page::of(events, limit, |event| event.seq.to_string(), DroppedView::of);
+    Ok(Json(Page { data: page.data.into_iter().flatten().collect(), next_cursor: page.next_cursor, incomplete: false }))
+}
+
+/// Selects dropped events. A field that is `None` matches all of them.
+pub struct DroppedFilter<'a> {
+    /// Why they were dropped.
+    pub reason: Option<DropReason>,
+    pub event_type: Option<&'a str>,
+    pub event_id: Option<&'a str>,
+    pub contact: Option<ContactHash>,
+    /// When they were dropped, in Unix milliseconds.
+    pub span_ms: Range<u64>,
+}
+
+impl<'a> DroppedFilter<'a> {
+    fn from_params(params: &'a Params, types: &'a EventTypes) -> Result<Self, Problem> {
+        let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable());
+        let (since_ms, until_ms) = time_span(params)?;
+        Ok(Self {
+            reason: params.one_of("reason", reasons, DropReason::as_str)?,
+            event_type: params.event_type(types),
+            event_id: params.get("event_id"),
+            contact: params.get("contact_id").map(ContactHash::of),
+            span_ms: since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX),
+        })
+    }
+
+    fn matches(&self, event: &ResendableEvent) -> bool {
+        event.dropped.is_some_and(|(reason, dropped_ms)| {
+            self.reason.is_none_or(|wanted| wanted == reason) && self.span_ms.contains(&dropped_ms)
+        }) && self.event_type.is_none_or(|wanted| wanted == event.event_type.as_str())
+            && self.event_id.is_none_or(|wanted| wanted == event.id.as_str())
+            && self.contact.is_none_or(|wanted| event.contact == Some(wanted))
+    }
+}
+
+/// Resend a dropped event
+///
+/// Moves the event from the list of dropped events to the end of its lane. If you repeat the request, the response is
+/// 404, and the event is not resent again.
+#[utoipa::path(
+    post,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/dropped/{event}/resend",
+    operation_id = "resend_dropped",
+    tag = "Dropped events",
+    params(EventPath),
+    responses((status = 200, body = Resent)),
+)]
+pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Result<Json<Resent>, Problem> {
+    let detail = "the event is not in the list of dropped events; it may have been resent already";
+    service.resend_if_dropped(&at).await?.ok_or_else(|| Problem::new(Code::NotFound, detail))?;
+    Ok(Json(Resent { resent: 1 }))
+}
+
+/// Recover dropped events
+///
+/// Resends all events that were dropped in a time span, in their original order. They are added to the ends of their
+/// lanes. If a request is interrupted, repeat it to resend the remaining events.
+#[utoipa::path(
+    post,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/recover",
+    operation_id = "recover_dropped",
+    tag = "Dropped events",
+    params(EndpointPath),
+    request_body = Recover,
+    responses((status = 200, body = Resent)),
+)]
+pub async fn recover(
+    State(service): State<Arc<Service>>,
+    at: EndpointPath,
+    Body(recover): Body<Recover>,
+) -> Result<Json<Resent>, Problem> {
+    if recover.since.is_none() && recover.until.is_none() {
+        return Err(Problem::with_field(Code::InvalidBody, "since", "is missing; set since, until or both"));
+    }
+    let since_ms = recover.since.map(|since| time::unix_ms("since", &since)).transpose()?;
+    let until_ms = recover.until.map(|until| time::unix_ms("until", &until)).transpose()?;
+    service.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+    let span_ms = since_ms.unwrap_or(0)..until_ms.unwrap_or(u64::MAX);
+    let resent = service.recover(&at.workspace, &at.endpoint, span_ms).await?;
+    if resent == 0 {
+        audit::describe_void();
+    }
+    Ok(Json(Resent { resent }))
+}
+
+impl Service {
+    /// Returns at most `limit` dropped events that match, with a number above `after`, oldest event first.
+    pub async fn dropped(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &DroppedFilter<'_>,
+        mut after: u64,
+        limit: usize,
+    ) -> Result<Vec<ResendableEvent>, Problem> {
+        let mut found = Vec::new();
+        // The lists of these events are bounded, so the loop ends.
+        while found.len() < limit {
+            let events = self.store.resendable(workspace, endpoint, after, PAGE_ROWS_MAX).await?;
+            let is_last = events.len() < PAGE_ROWS_MAX;
+            after = events.last().map_or(after, |last| last.seq);
+            found.extend(events.into_iter().filter(|event| filter.matches(event)));
+            if is_last {
+                break;
+            }
+        }
+        found.truncate(limit);
+        Ok(found)
+    }
+
+    /// Resends all events that were dropped in a span of Unix milliseconds, in their original order. Returns their
+    /// number.
+    pub async fn recover(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        span_ms: Range<u64>,
+    ) -> Result<u64, Problem> {
+        // Events that are dropped again during the recovery are not in the span. Otherwise it might never end.
+        let span_ms = span_ms.start..span_ms.end.min(self.now_ms() + CLOCK_SKEW_MS);
+        let (mut resent, mut after) = (0, None);
+        loop {
+            let step = self.store.dropped_span(workspace, endpoint, span_ms.clone(), after, STEP_EVENTS).await?;
+            resent += self.resend_dropped(workspace, endpoint, &step.events).await?;
+            after = step.next;
+            if after.is_none() {
+                return Ok(resent);
+            }
+        }
+    }
+
+    /// Moves dropped events into their lanes, in this order. Returns how many of them were still in the dropped list.
+    pub async fn resend_dropped(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        events: &[EventId],
+    ) -> Result<u64, Problem> {
+        if events.is_empty() {
+            return Ok(0);
+        }
+        let done = self.store.resend(workspace, endpoint, ResendFrom::Dropped, events).await?.done;
+        let count = done.into_iter().filter(|done| *done).count() as u64;
+        if count > 0 {
+            let event_id = events.first().filter(|_| events.len() == 1);
+            self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id });
+        }
+        Ok(count)
+    }
+
+    /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint, or `None` if the event is not in
+    /// its list of dropped events.
+    pub async fn resend_if_dropped(&self, at: &EventPath) -> Result<Option<Endpoint>, Problem> {
+        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        if self.resend_dropped(&at.workspace, &at.endpoint, std::slice::from_ref(&at.event)).await? == 0 {
+            audit::describe_void();
+            return Ok(None);
+        }
+        Ok(Some(endpoint))
+    }
+}

@@ -1,0 +1,292 @@
+//! A single event at an endpoint: its payload, headers and attempts, and resending it.
+
+mod queue_place;
+pub mod unblock;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::{HeaderMap, HeaderValue};
+use axum::{Extension, Json};
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::journal::ArchivedResend;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
+use recadero_core::webhook::header_names::{WEBHOOK_SIGNATURE, X_WEBHOOK_SIGNATURE};
+use recadero_core::webhook::reconstructed_headers;
+use serde::Serialize;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use self::queue_place::QueuePlaceView;
+use crate::access::scopes::Scopes;
+use crate::history::archived::merge_attempts;
+use crate::history::attempts::{AttemptView, Filter};
+use crate::request::path::{EndpointPath, EventPath};
+use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
+
+/// The maximum number of attempts that are returned for one event.
+const ATTEMPTS_MAX: usize = 1_000;
+
+/// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
+const READS_PER_RESEND_MAX: usize = 4;
+
+/// An event at an endpoint.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Event)]
+pub struct EventView {
+    /// The id of the event.
+    #[schema(value_type = String)]
+    event_id: EventId,
+    /// The type of the event.
+    #[schema(value_type = String)]
+    event_type: EventType,
+    /// When the event was received, or last resent. Null if the payload is no longer kept.
+    #[schema(format = DateTime)]
+    received_at: Option<String>,
+    /// The payload, exactly as it is sent. Null if it is no longer kept.
+    #[schema(value_type = Option<Object>)]
+    payload: Option<Box<RawValue>>,
+    /// The event's place in the queue. Null if it does not wait.
+    queue: Option<QueuePlaceView>,
+    /// The headers of the newest attempt, by name. Null if there was no attempt, or only its summary is left. The values
+    /// of custom headers are hidden, and so are signatures if the token is read-only. Signatures are missing if they can
+    /// no longer be computed. Of a batch with several events, only the first has the headers, without signatures.
+    headers: Option<BTreeMap<String, String>>,
+    /// All attempts for the event in the log, newest first.
+    attempts: Vec<AttemptView>,
+}
+
+/// The number of events that were resent.
+#[derive(Serialize, ToSchema)]
+pub struct Resent {
+    /// The number of events that were added to their lanes again.
+    pub resent: u64,
+}
+
+/// Retrieve an event
+///
+/// Returns the payload of the event while it is kept, the headers as they were sent, and all attempts in the log. For an event
+/// that waits, the response also says how many events are ahead of it.
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}",
+    operation_id = "get_event",
+    tag = "Logs",
+    params(EventPath),
+    responses((status = 200, body = EventView)),
+)]
+pub async fn get(
+    State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
+    at: EventPath,
+) -> Result<Json<EventView>, Problem> {
+    let event = service.event_view(&caller, at).await?;
+    if event.payload.is_none() {
+        audit::describe_void();
+    }
+    Ok(Json(event))
+}
+
+/// Resend an event
+///
+/// Adds the event to the end of its lane, where it begins with attempt 1 again. This is possible while its payload is
+/// kept. A dropped event is removed from the list of dropped events.
+#[utoipa::path(
+    post,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/resend",
+    operation_id = "resend_event",
+    tag = "Logs",
+    params(EventPath),
+    responses(
+        (status = 200, body = Resent),
+        (status = 409, description = "`payload_gone`: the payload is no longer kept; `conflict`: the event is already \
+            waiting for delivery",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Result<Json<Resent>, Problem> {
+    service.resend(&at).await?;
+    Ok(Json(Resent { resent: 1 }))
+}
+
+/// The headers of an attempt. Signatures are hidden from users who may only read: a valid signature would let them send
+/// the event to the endpoint in Recadero's name.
+pub fn visible_headers(
+    may_write: bool,
+    policy: &Policy,
+    workspace: Option<&WorkspaceId>,
+    endpoint: &EndpointId,
+    attempt: &Attempt,
+    event: Option<&QueuedEvent>,
+    config: &Config,
+) -> HeaderMap {
+    let signature = policy.signature.as_deref().zip(workspace);
+    let mut headers = reconstructed_headers::headers_with(signature, endpoint, attempt, event, config);
+    headers.extend(policy.user_agent.clone().map(|agent| (axum::http::header::USER_AGENT, agent)));
+    let custom = signature.map(|(signature, _)| signature.header().name.clone());
+    for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE].into_iter().chain(custom) {
+        if let Some(value) = headers.get_mut(signature).filter(|_| !may_write) {
+            *value = HeaderValue::from_static(reconstructed_headers::HIDDEN);
+        }
+    }
+    headers
+}
+
+impl Service {
+    /// What the API shows of an event. Its payload is hidden from callers who may not read it.
+    pub(crate) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
+        let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
+        let (located, attempts) =
+            self.event(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
+        let (event, place) = located.map_or((None, None), |located| (Some(located.event), located.place));
+        let may_read = caller.has(Scopes::PAYLOADS_READ);
+        let newest = attempts.iter().find(|row| !row.row.outcome.is_skip());
+        let headers = newest.filter(|newest| !newest.row.is_summary()).map(|newest| {
+            let headers = visible_headers(
+                caller.may_write(),
+                &self.policy,
+                Some(&at.workspace),
+                &at.endpoint,
+                newest,
+                event.as_ref(),
+                &config,
+            );
+            headers
+                .iter()
+                .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()))
+                .collect()
+        });
+        let event_type =
+            event.as_ref().map(|event| &event.event_type).or(attempts.first().map(|row| &row.row.event_type));
+        let policy = config.policy_under(&self.policy);
+        Ok(EventView {
+            event_type: event_type.ok_or_else(Problem::no_event)?.clone(),
+            event_id: at.event,
+            received_at: event.as_ref().map(|event| rfc3339(event.at_ms)),
+            payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
+            queue: place.map(QueuePlaceView::from),
+            headers,
+            attempts: attempts.into_iter().map(|attempt| AttemptView::new(attempt, &policy)).collect(),
+        })
+    }
+
+    /// Returns an event, if its payload is kept, and the attempts, newest first. `None` if the endpoint has no record of
+    /// the event.
+    pub async fn event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<(Option<LocatedEvent>, Vec<Attempt>)>, Problem> {
+        let mut located = self.locate_event(workspace, endpoint, event).await?;
+        let filter = Filter { event_id: Some(event.as_str()), ..Filter::default() };
+        let mut attempts = self.attempts(workspace, endpoint, &filter, None, ATTEMPTS_MAX).await?;
+        if let Some(archive) = self.archive() {
+            match archive.event(workspace, endpoint, event).await {
+                Ok(archived) => {
+                    located = located.or(archived.event.map(|event| LocatedEvent { event, place: None }));
+                    attempts = merge_attempts(attempts, archived.attempts);
+                    attempts.truncate(ATTEMPTS_MAX);
+                }
+                // A waiting event must be within reach while the archive is not.
+                Err(_) if located.is_some() => {}
+                Err(error) => return Err(error.into()),
+            }
+        }
+        Ok((located.is_some() || !attempts.is_empty()).then_some((located, attempts)))
+    }
+
+    /// Returns an event whose payload is kept, with its place in the queue if it waits.
+    pub async fn locate_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<LocatedEvent>, Problem> {
+        Ok(self.store.locate_event(workspace, endpoint, event).await?)
+    }
+
+    /// Returns an event with its payload, or the error `not_found`.
+    pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
+        let mut event = self.store.payload(&at.workspace, &at.endpoint, &at.event).await?;
+        if let (None, Some(archive)) = (&event, self.archive()) {
+            event = archive.event(&at.workspace, &at.endpoint, &at.event).await?.event;
+        }
+        event.ok_or_else(Problem::no_event)
+    }
+
+    /// Returns at most `limit` finished events whose payloads are kept, newest first.
+    pub async fn kept_payloads(&self, at: &EndpointPath, limit: usize) -> Result<Vec<QueuedEvent>, Problem> {
+        Ok(self.store.kept_payloads(&at.workspace, &at.endpoint, limit).await?)
+    }
+
+    /// Resends an event, if the workspace's plan includes webhooks. Returns the endpoint.
+    pub async fn resend(&self, at: &EventPath) -> Result<Endpoint, Problem> {
+        let endpoint = self.entitled_endpoint(&at.workspace, &at.endpoint).await?;
+        self.resend_event(&at.workspace, &at.endpoint, at.event.clone()).await?;
+        Ok(endpoint)
+    }
+
+    /// Adds an event whose payload is kept to the end of its lane again.
+    pub async fn resend_event(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: EventId,
+    ) -> Result<(), Problem> {
+        if !self.resend_stored(workspace, endpoint, &event).await? {
+            // An event that is waiting or being delivered has a payload as well.
+            if self.store.payload(workspace, endpoint, &event).await?.is_some() {
+                let detail = "the event is already waiting for delivery; wait for its attempts";
+                return Err(Problem::new(Code::Conflict, detail).with_reason(ProblemReason::EventWaiting));
+            }
+            if !self.resend_archived(workspace, endpoint, &event).await? {
+                let detail = "the event's payload is no longer kept, or was never received";
+                return Err(Problem::new(Code::PayloadGone, detail).with_reason(ProblemReason::EventBodyExpired));
+            }
+        }
+        self.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count: 1, event_id: Some(&event) });
+        Ok(())
+    }
+
+    /// Resends a finished or dropped event. Returns whether the store has it.
+    async fn resend_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<bool, Problem> {
+        for from in [ResendFrom::Kept, ResendFrom::Dropped] {
+            if self.store.resend(workspace, endpoint, from, std::slice::from_ref(event)).await?.done == [true] {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Resends an event from the archive. Returns whether that has it.
+    async fn resend_archived(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<bool, Problem> {
+        let (Some(archive), Some(journal)) = (self.archive(), self.store.journal()) else { return Ok(false) };
+        for _ in 0..READS_PER_RESEND_MAX {
+            let archived = archive.event(workspace, endpoint, id).await?;
+            let Some(event) = archived.event else { return Ok(false) };
+            let request = ArchivedResend { events: vec![event], erased_ms: archived.erased_ms, replay: None };
+            if journal.resend_archived(workspace, endpoint, &request).await?.is_some() {
+                return Ok(true);
+            }
+            self.endpoint(workspace, endpoint).await?;
+        }
+        Err(Problem::new(Code::Conflict, "data of this workspace is being erased; try again"))
+    }
+}

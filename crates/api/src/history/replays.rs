@@ -1,0 +1,329 @@
+//! Replays: resend many events of an endpoint, a few at a time. The deliverers do the work.
+
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::parsing::input::typed;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::archive::Archive;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::format::FORMAT_ARCHIVE;
+use recadero_core::store::journal::JournalStatus;
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use uuid::Uuid;
+
+use crate::document::schemas;
+use crate::request::body::{Body, object};
+use crate::request::idempotency::{IdempotencyKey, KEY_TTL};
+use crate::request::path::EndpointPath;
+use crate::request::{fields, time};
+use crate::{Code, Problem, Service, audit, problem};
+
+/// How often a change is tried if the replay progresses at the same time.
+const UPDATE_ATTEMPTS_MAX: usize = 8;
+
+/// A request for a replay.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[serde(deny_unknown_fields, default)]
+pub struct NewReplay {
+    /// Which events to resend. Without a filter, all events that can be resent.
+    #[serde(deserialize_with = "object")]
+    filter: FilterFields,
+    /// Resend the events of the archive, however old they are. This needs `filter.since`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    archive: bool,
+    /// Only count the events.
+    dry_run: bool,
+}
+
+/// Selects events. All conditions must be fulfilled, and fields that are left out match all events.
+#[derive(Default, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReplayFilter)]
+#[serde(deny_unknown_fields, default)]
+struct FilterFields {
+    /// Events that were received at or after this time.
+    #[schema(format = DateTime)]
+    since: Option<String>,
+    /// Events that were received before this time.
+    #[schema(format = DateTime)]
+    until: Option<String>,
+    /// Events of these types.
+    #[schema(schema_with = schemas::replayed_types)]
+    event_types: Option<Vec<String>>,
+    /// `dropped` for events that were dropped, or `delivered` for delivered and skipped events whose payload is kept.
+    state: Option<EventStateFilter>,
+    /// Events that were dropped for this reason.
+    #[schema(schema_with = schemas::drop_reason)]
+    reason: Option<DropReason>,
+    /// Events of this contact.
+    contact_id: Option<String>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[schema(as = ReplayedState)]
+#[serde(rename_all = "lowercase")]
+enum EventStateFilter {
+    Dropped,
+    Delivered,
+}
+
+/// A replay.
+#[derive(Serialize, ToSchema)]
+#[schema(as = EventReplay)]
+pub struct ReplayView {
+    /// The id of the replay. Null for a dry run.
+    id: Option<String>,
+    /// `running`, `done` or `cancelled`. Null for a dry run.
+    #[schema(value_type = Option<String>)]
+    state: Option<ReplayState>,
+    /// The number of events that matched the filter at the beginning. With `archive`, it is an estimate until the end.
+    matched: u64,
+    /// The number of events that were added to their lanes so far.
+    resent: u64,
+    /// When the replay was requested. Null for a dry run.
+    #[schema(format = DateTime)]
+    created_at: Option<String>,
+}
+
+impl From<Replay> for ReplayView {
+    fn from(replay: Replay) -> Self {
+        Self {
+            id: Some(replay.id),
+            state: Some(replay.state),
+            matched: replay.matched,
+            resent: replay.resent,
+            created_at: Some(rfc3339(replay.created_ms)),
+        }
+    }
+}
+
+/// Replay events
+///
+/// Resends all events that match a filter: dropped events, and delivered ones whose payload is kept. They are added to the
+/// ends of their lanes in their original order, a few at a time, so they arrive after newer events. The replay continues
+/// in the background; `GET` shows its progress.
+///
+/// With `archive`, it resends the events of a period from the archive, as fast as the endpoint takes them.
+///
+/// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
+#[utoipa::path(
+    post,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/replay",
+    operation_id = "replay_events",
+    tag = "Dropped events",
+    params(
+        EndpointPath,
+        ("Idempotency-Key" = Option<String>, Header, nullable = false, pattern = "^[!-~]{1,255}$",
+            description = "A key of your choice that makes it safe to repeat the request."),
+    ),
+    request_body = NewReplay,
+    responses(
+        (status = 200, body = ReplayView),
+        (status = 409, description = "`conflict`: another replay is running, the key was used for an earlier one, or there is \
+            no archive",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub async fn create(
+    State(service): State<Arc<Service>>,
+    at: EndpointPath,
+    key: IdempotencyKey,
+    Body(request): Body<NewReplay>,
+) -> Result<Json<ReplayView>, Problem> {
+    service.endpoint(&at.workspace, &at.endpoint).await?;
+    let filter = ReplayFilter { archive: request.archive, ..request.filter.into_filter(&service)? };
+    if filter.archive && filter.since_ms.is_none() {
+        return Err(Problem::with_field(
+            Code::InvalidBody,
+            "filter.since",
+            "is missing; a replay of the archive needs it",
+        ));
+    }
+    if request.dry_run {
+        audit::describe_void();
+        let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+        return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None }));
+    }
+    service.require_plan(&at.workspace).await?;
+    Ok(Json(service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
+}
+
+/// Retrieve the last replay
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/replay",
+    operation_id = "get_replay",
+    tag = "Dropped events",
+    params(EndpointPath),
+    responses((status = 200, body = ReplayView)),
+)]
+pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
+    Ok(Json(service.last_replay(&at.workspace, &at.endpoint).await?.into()))
+}
+
+/// Cancel a replay
+///
+/// No more events are resent. Those that were already added to their lanes stay there.
+#[utoipa::path(
+    post,
+    path = "/v1/workspaces/{workspace}/endpoints/{endpoint}/replay/cancel",
+    operation_id = "cancel_replay",
+    tag = "Dropped events",
+    params(EndpointPath),
+    responses((status = 200, body = ReplayView)),
+)]
+pub async fn cancel(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Json<ReplayView>, Problem> {
+    Ok(Json(service.cancel_replay(&at.workspace, &at.endpoint).await?.into()))
+}
+
+impl FilterFields {
+    fn into_filter(self, service: &Service) -> Result<ReplayFilter, Problem> {
+        let time = |field, text: Option<String>| text.map(|text| time::unix_ms(field, &text)).transpose();
+        let event_types = self
+            .event_types
+            .unwrap_or_default()
+            .into_iter()
+            .map(|name| fields::known_event_type(&service.event_types, "filter.event_types", &name));
+        Ok(ReplayFilter {
+            since_ms: time("filter.since", self.since)?,
+            until_ms: time("filter.until", self.until)?,
+            event_types: event_types.collect::<Result<_, _>>()?,
+            reason: self.reason,
+            dropped: self.state.map(|state| state == EventStateFilter::Dropped),
+            contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
+            archive: false,
+        })
+    }
+}
+
+impl Service {
+    /// Starts a replay, or returns the one that was already started with the key.
+    pub async fn start_replay(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        IdempotencyKey(key): &IdempotencyKey,
+        mut filter: ReplayFilter,
+    ) -> Result<Replay, Problem> {
+        let id = Uuid::new_v4().simple().to_string();
+        let last = self.store.replay(workspace, endpoint).await?;
+        let mut created_ms = self.now_ms();
+        if filter.archive {
+            // The store's clock has given the events their times. Later ones are sent anyway.
+            created_ms = self.require_archive(workspace).await?.1.now_ms;
+            filter.until_ms = Some(filter.period().end.min(created_ms + 1));
+        }
+        // A count that fails must not use up the key.
+        let is_free = last.as_ref().is_none_or(|last| last.state != ReplayState::Running);
+        let counted = if is_free { Some(self.count_resendable(workspace, endpoint, &filter).await?) } else { None };
+        let claim = key.as_ref().map(|key| EphemeralKey::of(&["replay", workspace.as_str(), endpoint.as_str(), key]));
+        if let Some(claim) = &claim
+            && let Some(known) = self.store.put_if_absent(claim, &id, KEY_TTL).await?
+        {
+            audit::describe_void();
+            let same = self.store.replay(workspace, endpoint).await?.filter(|replay| replay.id == known);
+            let detail = "was already used for an earlier replay; use a new key";
+            return same.ok_or_else(|| Problem::with_field(Code::Conflict, "Idempotency-Key", detail));
+        }
+        if let Some((matched, until)) = counted {
+            let replay = Replay {
+                version: last.map_or(0, |last| last.version) + 1,
+                id,
+                state: if matched == 0 && !filter.archive { ReplayState::Done } else { ReplayState::Running },
+                filter,
+                created_ms,
+                matched,
+                resent: 0,
+                after: 0,
+                until,
+            };
+            if self.store.put_replay(workspace, endpoint, &replay).await? {
+                return Ok(replay);
+            }
+        }
+        if let Some(claim) = &claim {
+            self.store.get_and_delete(claim).await?;
+        }
+        Err(Problem::new(Code::Conflict, "a replay of this endpoint is running; cancel it or wait for its end"))
+    }
+
+    /// Cancels the running replay of an endpoint. Returns the last one.
+    pub async fn cancel_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Replay, Problem> {
+        for _ in 0..UPDATE_ATTEMPTS_MAX {
+            let last = self.last_replay(workspace, endpoint).await?;
+            if last.state != ReplayState::Running {
+                audit::describe_void();
+                return Ok(last);
+            }
+            let cancelled = Replay { version: last.version + 1, state: ReplayState::Cancelled, ..last };
+            if self.store.put_replay(workspace, endpoint, &cancelled).await? {
+                return Ok(cancelled);
+            }
+        }
+        Err(Problem::new(Code::Conflict, "the replay changed at the same time; try again"))
+    }
+
+    /// Returns the last replay of an endpoint, or the error `not_found`.
+    pub async fn last_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Replay, Problem> {
+        self.endpoint(workspace, endpoint).await?;
+        let replay = self.find_replay(workspace, endpoint).await?;
+        replay.ok_or_else(|| Problem::new(Code::NotFound, "this endpoint never had a replay"))
+    }
+
+    /// Returns the last replay of an endpoint, if it had one.
+    pub async fn find_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Replay>, Problem> {
+        Ok(self.store.replay(workspace, endpoint).await?)
+    }
+
+    /// Returns how many events match a filter, and the highest number of an event that can be resent.
+    pub async fn count_resendable(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<(u64, u64), Problem> {
+        if !filter.archive {
+            return self.count_stored(workspace, endpoint, filter).await;
+        }
+        // The store stands in for what has not reached the archive yet.
+        let (archive, status) = self.require_archive(workspace).await?;
+        let (period, split_ms) = (filter.period(), status.archived_until_ms());
+        let earlier = ReplayFilter { until_ms: Some(period.end.min(split_ms)), ..filter.clone() };
+        let later = ReplayFilter { since_ms: Some(period.start.max(split_ms)), ..filter.clone() };
+        let (stored, until) = self.count_stored(workspace, endpoint, &later).await?;
+        Ok((archive.count(workspace, endpoint, &earlier).await? + stored, until))
+    }
+
+    async fn require_archive(&self, workspace: &WorkspaceId) -> Result<(&dyn Archive, JournalStatus), Problem> {
+        if self.archive.is_some() {
+            self.require_format(FORMAT_ARCHIVE, "archive", "the archive")?;
+        }
+        let sentence = "this installation has no archive; leave the field out to resend the events that are still kept";
+        let archive = self.archive().zip(self.journal_status(workspace).await?);
+        archive.ok_or_else(|| Problem::with_field(Code::Conflict, "archive", sentence))
+    }
+
+    async fn count_stored(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<(u64, u64), Problem> {
+        let (mut count, mut after) = (0, 0);
+        // The lists of these events are bounded, so the loop ends.
+        loop {
+            let events = self.store.resendable(workspace, endpoint, after, PAGE_ROWS_MAX).await?;
+            count += events.iter().filter(|event| filter.matches(event)).count() as u64;
+            after = events.last().map_or(after, |last| last.seq);
+            if events.len() < PAGE_ROWS_MAX {
+                return Ok((count, after));
+            }
+        }
+    }
+}

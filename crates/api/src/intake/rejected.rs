@@ -1,0 +1,146 @@
+//! Lists rejected messages and publishes them again, for administrators.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use recadero_core::message::Message;
+use recadero_core::rejects::{LIST_MAX, Summary, replay_all};
+use serde::{Deserialize, Serialize};
+use tokio::time::Instant;
+use utoipa::ToSchema;
+
+use crate::access::auth::Admin;
+use crate::request::body::{Body, not_null};
+use crate::request::page::{Page, PageParams, Params};
+use crate::{Code, Problem, Service, problem};
+
+/// How long one request replays messages. It must end well within the time limit of requests.
+const REPLAY_TIME_MAX: Duration = Duration::from_secs(12);
+
+/// A message that was rejected because it can never be delivered.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Rejected)]
+pub struct RejectedView {
+    /// The id for replaying the message. Equal messages have the same id.
+    pub id: String,
+    /// Why the message was rejected: one of the reasons for rejected messages, or RabbitMQ's own.
+    pub reason: String,
+    /// An explanation of the reason, in one line.
+    pub detail: String,
+    /// The routing key of the message. It should be an event type.
+    pub routing_key: String,
+    /// The workspace of the message. Null if it names none.
+    pub workspace: Option<String>,
+    /// The `message_id` of the message.
+    pub message_id: Option<String>,
+    /// The size of the body, in bytes.
+    pub body_bytes: usize,
+    /// The first KiB of the body.
+    pub body_excerpt: String,
+}
+
+impl From<Summary> for RejectedView {
+    fn from(summary: Summary) -> Self {
+        let Summary { id, reason, detail, routing_key, workspace, message_id, body_bytes, body_excerpt, .. } = summary;
+        Self { id, reason, detail, routing_key, workspace, message_id, body_bytes, body_excerpt }
+    }
+}
+
+/// The messages to replay.
+#[derive(Deserialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub struct Replay {
+    /// The id of a message. If you leave it out, all messages are replayed.
+    #[serde(default, deserialize_with = "not_null")]
+    #[schema(nullable = false)]
+    id: Option<String>,
+}
+
+/// The result of a replay.
+#[derive(Serialize, ToSchema)]
+pub struct Replayed {
+    /// The number of messages that were published again.
+    pub replayed: usize,
+    /// The number of messages that are left. Repeat the request to replay them.
+    pub left: usize,
+}
+
+/// List rejected messages
+///
+/// Lists rejected messages, oldest first. At most 1,000 can be listed: replay some of them to see the messages that
+/// follow. Requires an admin token.
+#[utoipa::path(
+    get,
+    path = "/v1/rejected",
+    operation_id = "list_rejected",
+    tag = "Rejected messages",
+    params(
+        PageParams,
+    ),
+    responses((status = 200, body = Page<RejectedView>)),
+)]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    params: Params,
+) -> Result<Json<Page<RejectedView>>, Problem> {
+    params.allow_only(&["limit", "cursor"])?;
+    let limit = params.limit()?;
+    // Messages have no numbers, so the cursor is a position in the queue. New messages are added at its end.
+    let skip = params.cursor(|text| text.parse().ok().filter(|skip| *skip <= LIST_MAX))?.unwrap_or(0);
+    let messages = service.list_rejected(skip, limit + 1).await?;
+    let next = skip + limit;
+    Ok(Json(Page::of(messages, limit, |_| next.to_string(), RejectedView::from)))
+}
+
+/// Replay rejected messages
+///
+/// Publishes one rejected message again, or all that exist now, without the headers that say why they were rejected. A
+/// message is removed from the rejected ones only after RabbitMQ has confirmed it. If it is still invalid, it is
+/// rejected again. Requires an admin token.
+#[utoipa::path(
+    post,
+    path = "/v1/rejected/replay",
+    operation_id = "replay_rejected",
+    tag = "Rejected messages",
+    request_body = Replay,
+    responses(
+        (status = 200, body = Replayed),
+        (status = 404, description = "`not_found`: there is no rejected message with this id",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub async fn replay(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    Body(replay): Body<Replay>,
+) -> Result<Json<Replayed>, Problem> {
+    let replayed = service.replay(replay.id.as_deref()).await?;
+    if replay.id.is_some() && replayed.replayed == 0 {
+        return Err(Problem::new(Code::NotFound, "there is no rejected message with this id"));
+    }
+    Ok(Json(replayed))
+}
+
+impl Service {
+    /// Summarizes at most `limit` rejected messages after the first `skip`.
+    pub async fn list_rejected(&self, skip: usize, limit: usize) -> Result<Vec<Summary>, Problem> {
+        let sources = self.rejected_messages.sources();
+        let summarize =
+            |message: &Message| Summary::by_rules(message, sources, &self.event_types, self.event_bytes_max);
+        Ok(self.rejected_messages.summaries(skip, limit, &summarize).await?)
+    }
+
+    /// Publishes one rejected message again, or all that exist now.
+    pub async fn replay(&self, id: Option<&str>) -> Result<Replayed, Problem> {
+        if id.is_some() {
+            let replayed = self.rejected_messages.replay(&self.exchange, id, 1).await?;
+            return Ok(Replayed { replayed: replayed.count, left: 0 });
+        }
+        let begun = Instant::now();
+        let all = replay_all(&*self.rejected_messages, &self.exchange, || begun.elapsed() < REPLAY_TIME_MAX).await?;
+        Ok(Replayed { replayed: all.count, left: all.remaining })
+    }
+}

@@ -1,0 +1,228 @@
+//! Erases the data of a contact, and says how much that was.
+//!
+//! A request takes a limited number of steps, and its response says where the next one continues. Rejected: a task in the
+//! background, because the store would have to remember the contact until it ends.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::State;
+use axum::http::StatusCode;
+use base64::Engine;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use recadero_core::clock::{millis, rfc3339};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::store::archive::ERASURE_DEADLINE;
+use recadero_core::store::erasure::{ErasedData, ErasurePosition};
+use recadero_core::store::journal::Erased;
+use recadero_core::store::records::Endpoint;
+use recadero_core::store::replays::{Replay, ReplayState};
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::request::page::Params;
+use crate::request::path::ContactPath;
+use crate::{Code, Problem, Service};
+
+/// The number of steps that a request may take. An endpoint with little data takes one.
+pub const STEPS_MAX: usize = 1_000;
+
+/// How often the filter of a replay is changed if the replay progresses at the same time.
+const UPDATE_ATTEMPTS_MAX: usize = 8;
+
+/// What was erased.
+#[derive(Serialize, ToSchema)]
+pub struct ErasureReceipt {
+    /// When the erasure started.
+    #[schema(format = DateTime)]
+    started_at: String,
+    /// When it ended.
+    #[schema(format = DateTime)]
+    ended_at: String,
+    /// The number of events that were waiting. They are skipped with the reason `erased`.
+    pub waiting_events: u64,
+    /// The number of payloads of delivered and skipped events.
+    pub payloads: u64,
+    /// The number of dropped events that could be resent.
+    pub dropped_events: u64,
+    /// The number of rows of attempts logs.
+    pub attempts: u64,
+    /// When the archive's files will no longer have the data. It is hidden already, and not counted above. Absent without
+    /// an archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    archive_deadline: Option<String>,
+    /// The `cursor` of the request that continues the erasure. Null if it is complete.
+    pub next_cursor: Option<String>,
+}
+
+/// Where an erasure continues.
+pub struct Cursor {
+    endpoint: EndpointId,
+    /// Which of the contacts that the id can mean.
+    spelling: usize,
+    position: ErasurePosition,
+}
+
+impl Cursor {
+    /// Reads the decoded `next_cursor` of a receipt.
+    pub fn parse(text: &str) -> Option<Self> {
+        let mut fields = text.split(' ');
+        let endpoint = EndpointId::trusted(fields.next()?);
+        let position = ErasurePosition { part: fields.next()?.parse().ok()?, after: fields.next()?.parse().ok()? };
+        Some(Self { endpoint, spelling: fields.next().map_or(Ok(0), str::parse).ok()?, position })
+    }
+
+    fn encode(&self) -> String {
+        let ErasurePosition { part, after } = self.position;
+        URL_SAFE_NO_PAD.encode(format!("{} {part} {after} {}", self.endpoint, self.spelling))
+    }
+}
+
+/// Erase the data of a contact
+///
+/// Erases what the workspace's endpoints store about a contact: waiting events, payloads, dropped events, and what
+/// identifies the contact in the attempts log. If there is too much for one request, the response has the status 202
+/// and a `next_cursor`. The request can be repeated.
+#[utoipa::path(
+    delete,
+    path = "/v1/workspaces/{workspace}/contacts/{contact}/data",
+    operation_id = "erase_contact",
+    tag = "Workspaces",
+    params(
+        ContactPath,
+        ("cursor" = Option<String>, Query, nullable = false, description = "The `next_cursor` of the previous request."),
+    ),
+    responses(
+        (status = 200, body = ErasureReceipt, description = "The erasure is complete."),
+        (status = 202, body = ErasureReceipt, description = "More data remains. Continue with `next_cursor`."),
+    ),
+)]
+pub async fn erase_contact(
+    State(service): State<Arc<Service>>,
+    at: ContactPath,
+    params: Params,
+) -> Result<(StatusCode, Json<ErasureReceipt>), Problem> {
+    params.allow_only(&["cursor"])?;
+    let receipt = service.erase_contact(&at.workspace, &at.contact, params.cursor(Cursor::parse)?, STEPS_MAX).await?;
+    let status = if receipt.next_cursor.is_none() { StatusCode::OK } else { StatusCode::ACCEPTED };
+    Ok((status, Json(receipt)))
+}
+
+impl Service {
+    /// Erases the data of a contact in the endpoints of a workspace, in at most `steps_max` steps of the store.
+    pub async fn erase_contact(
+        &self,
+        workspace: &WorkspaceId,
+        contact: &str,
+        from: Option<Cursor>,
+        steps_max: usize,
+    ) -> Result<ErasureReceipt, Problem> {
+        let started_ms = self.now_ms();
+        let contacts = ContactHash::of_typed(contact);
+        let mut endpoints = self.store.endpoints(workspace).await?;
+        endpoints.sort_by(|one, other| one.id.cmp(&other.id));
+        if from.is_none() {
+            // From here on, no replay brings back what the steps erase.
+            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+        }
+        let parts =
+            (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
+        let start = from.as_ref().map(|from| (&from.endpoint, from.spelling));
+        let (mut erased, mut steps, mut next_cursor) = (ErasedData::default(), 0, None);
+        'endpoints: for (endpoint, spelling) in parts {
+            let (contact, part) = (contacts[spelling], Some((&endpoint.id, spelling)));
+            if part < start {
+                continue;
+            }
+            let started = from.as_ref().filter(|_| part == start);
+            let mut next = Some(started.map(|from| from.position).unwrap_or_default());
+            while let Some(position) = next {
+                if steps == steps_max {
+                    next_cursor = Some(Cursor { endpoint: endpoint.id.clone(), spelling, position }.encode());
+                    break 'endpoints;
+                }
+                let key = endpoint.config.contact_key;
+                let step = self.store.erase_contact(workspace, &endpoint.id, contact, key, position).await?;
+                (erased, steps, next) = (erased + step.erased, steps + 1, step.next);
+            }
+            self.forget_replayed_contact(workspace, &endpoint.id, contact).await?;
+        }
+        if from.is_none() || next_cursor.is_none() {
+            // This includes what was recorded during the steps.
+            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+            for contact in &contacts {
+                let logs = endpoints.iter().map(|it| (it.id.clone(), contact.keyed(it.config.contact_key)));
+                self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?;
+            }
+        }
+        let events = erased.waiting_events + erased.payloads + erased.dropped_events;
+        let (attempts, is_complete) = (erased.attempts, next_cursor.is_none());
+        self.telemetry.emit(&TelemetryEvent::ContactErased { workspace, events, attempts, is_complete });
+        Ok(ErasureReceipt {
+            started_at: rfc3339(started_ms),
+            ended_at: rfc3339(self.now_ms()),
+            waiting_events: erased.waiting_events,
+            payloads: erased.payloads,
+            dropped_events: erased.dropped_events,
+            attempts: erased.attempts,
+            archive_deadline: self.archive_deadline_ms().map(rfc3339),
+            next_cursor,
+        })
+    }
+
+    /// When the archive's files will no longer have what is erased now. `None` without an archive.
+    pub fn archive_deadline_ms(&self) -> Option<u64> {
+        self.store.journal().map(|_| self.now_ms() + millis(ERASURE_DEADLINE))
+    }
+
+    /// Hides something in the archive, if there is one, and has it removed from the files.
+    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<(), Problem> {
+        let Some(journal) = self.store.journal() else { return Ok(()) };
+        if journal.mark_erased(workspace, &subject).await?.is_none() {
+            let detail = "too many erasures of this workspace wait for the archive; repeat the request later";
+            return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)));
+        }
+        // It covers its whole millisecond, and must not cover what the caller publishes next.
+        tokio::time::sleep(Duration::from_millis(1)).await;
+        Ok(())
+    }
+
+    async fn erase_archived_events(
+        &self,
+        workspace: &WorkspaceId,
+        endpoints: &[Endpoint],
+        contacts: &[ContactHash],
+    ) -> Result<(), Problem> {
+        // Readers hash once for each key, so a workspace keeps the same one as long as it can.
+        let key = endpoints
+            .first()
+            .map_or_else(|| uuid::Uuid::new_v4().as_u64_pair().1, |it| ContactHash(0).keyed(it.config.contact_key).0);
+        for contact in contacts {
+            self.mark_erased(workspace, Erased::Events { key, contact: contact.keyed(key) }).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes the contact from the filter of the endpoint's last replay. None of its events are left to resend.
+    async fn forget_replayed_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        contact: ContactHash,
+    ) -> Result<(), Problem> {
+        for _ in 0..UPDATE_ATTEMPTS_MAX {
+            let replay = self.store.replay(workspace, endpoint).await?;
+            let Some(mut replay) = replay.filter(|replay| replay.filter.contact == Some(contact)) else { break };
+            replay.filter.contact = None;
+            let state = if replay.state == ReplayState::Running { ReplayState::Done } else { replay.state };
+            let changed = Replay { version: replay.version + 1, state, ..replay };
+            if self.store.put_replay(workspace, endpoint, &changed).await? {
+                break;
+            }
+        }
+        Ok(())
+    }
+}

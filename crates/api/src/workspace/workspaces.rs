@@ -1,0 +1,410 @@
+//! Workspaces: their plan, who gets their notices, and their error quota.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::State;
+use axum::response::Response;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::observe::telemetry::TelemetryEvent;
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::settings::pace::Rate;
+use recadero_core::settings::policy::Plans;
+use recadero_core::store::StoreError;
+use recadero_core::store::damage::StorePart;
+use recadero_core::store::journal::Erased;
+use recadero_core::store::records::{QuotaUse, Retention, Workspace};
+use recadero_core::store::seek::Seek;
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+
+use crate::access::auth::{Admin, Staff};
+use crate::document::schemas;
+use crate::request::body::{Body, integer_or_null, not_null};
+use crate::request::fields;
+use crate::request::page::{Page, PageParams, Params};
+use crate::request::path::WorkspacePath;
+use crate::request::prefer::Prefer;
+use crate::setup::rate::{RateChange, RateView};
+use crate::{Code, Errors, Problem, ProblemReason, Service, audit};
+
+/// How many workspaces of a page are read from the store at the same time.
+const RECORDS_AT_ONCE: usize = 16;
+
+/// The settings of a workspace. Fields that are missing or null get their default values.
+#[derive(Deserialize, ToSchema)]
+#[schema(as = NewWorkspace)]
+#[serde(deny_unknown_fields)]
+pub struct Settings {
+    /// The plan of the workspace. It decides whether the workspace can use webhooks. Letter case does not matter. It can
+    /// be left out if all plans include webhooks.
+    #[schema(value_type = String, required = true, pattern = "^[A-Za-z0-9._-]{1,64}$", example = "advanced")]
+    #[serde(default, deserialize_with = "not_null")]
+    plan: Option<String>,
+    /// The name of the workspace, for display.
+    #[schema(schema_with = schemas::workspace_name, required = false)]
+    name: Option<String>,
+    /// The e-mail addresses that receive notices.
+    #[schema(schema_with = schemas::notify, required = false)]
+    notify: Option<Vec<String>>,
+    /// The language of notices: `en` or `es`. Defaults to `en`.
+    #[schema(pattern = "^(en|es)$")]
+    locale: Option<String>,
+    /// The rate for endpoints that have none of their own.
+    #[schema(schema_with = schemas::workspace_rate, required = false)]
+    rate: Option<RateChange>,
+    /// Whether payloads of delivered events are kept, for viewing and resending. Defaults to `true`.
+    keep_payloads: Option<bool>,
+    /// The maximum age of the logs in days. The operator's limit applies as well.
+    #[schema(minimum = 1, maximum = 3650)]
+    #[serde(default, deserialize_with = "integer_or_null")]
+    log_days: Option<u16>,
+}
+
+impl Settings {
+    pub fn check(self, plans: &Plans) -> Result<Workspace, Problem> {
+        let plan = self.plan.or_else(|| plans.are_all_entitled().then(|| plans.default.clone()));
+        let plan = plan.ok_or_else(|| Problem::with_field(Code::InvalidBody, "plan", "is missing"))?;
+        let mut errors = Errors::default();
+        let record = Workspace {
+            plan: errors.check(fields::plan(plans, &plan)),
+            name: errors.check(fields::text("name", self.name.unwrap_or_default(), fields::NAME_CHARS_MAX)),
+            notify: errors.check(fields::notify(self.notify.unwrap_or_default())),
+            locale: errors.check(fields::locale(self.locale.unwrap_or_else(default_locale))),
+            rate: errors.check(self.rate.map(|rate| rate.apply(None)).transpose()),
+            retention: Retention {
+                deletes_payloads: self.keep_payloads == Some(false),
+                log_days: errors.check(self.log_days.map(fields::log_days).transpose()),
+            },
+        };
+        errors.finish().map(|()| record)
+    }
+}
+
+/// A workspace with the settings that apply to it.
+pub struct WorkspaceState {
+    /// Its settings, or the defaults.
+    pub record: Workspace,
+    /// Whether it has settings of its own.
+    pub is_set: bool,
+    /// Whether its plan includes webhooks.
+    pub is_entitled: bool,
+}
+
+/// A workspace.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Workspace)]
+pub struct WorkspaceView {
+    /// The id of the workspace on the platform.
+    #[schema(value_type = String)]
+    id: WorkspaceId,
+    /// The plan of the workspace.
+    plan: String,
+    /// The name of the workspace, for display.
+    name: String,
+    /// The e-mail addresses that receive notices.
+    notify: Vec<String>,
+    /// The language of notices: `en` or `es`.
+    locale: String,
+    /// The rate for endpoints that have none of their own. Null if there is no limit.
+    rate: Option<RateView>,
+    /// Whether payloads of delivered events are kept, for viewing and resending.
+    keep_payloads: bool,
+    /// The maximum age of the logs in days. Null if only the operator's limit applies.
+    log_days: Option<u16>,
+    /// Whether the plan includes webhooks.
+    entitled: bool,
+}
+
+/// What was deleted with a workspace.
+#[derive(Serialize, ToSchema)]
+pub struct DeletionReceipt {
+    /// When the deletion started.
+    #[schema(format = DateTime)]
+    started_at: String,
+    /// When it ended. Nothing about the workspace's events was stored any more.
+    #[schema(format = DateTime)]
+    ended_at: String,
+    /// The number of endpoints, with their events, payloads and logs.
+    endpoints: usize,
+    /// The number of events that were waiting for these endpoints.
+    waiting_events: u64,
+    /// When the archive's files will no longer have the workspace's history. It is hidden already. Absent without an
+    /// archive.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false, format = DateTime)]
+    archive_deadline: Option<String>,
+}
+
+/// The error quota of a workspace. It counts the failed attempts of all endpoints in a sliding time window.
+#[derive(Serialize, ToSchema)]
+pub struct Quota {
+    /// The number of failed attempts in the window.
+    used: u32,
+    /// The number of failed attempts that are allowed. The next one disables its endpoint.
+    limit: u32,
+    /// The length of the window in seconds.
+    window_seconds: u64,
+    /// The number of failed attempts in the window for each endpoint.
+    #[schema(value_type = BTreeMap<String, u32>)]
+    by_endpoint: BTreeMap<EndpointId, u32>,
+    /// When the oldest failed attempt leaves the window.
+    #[schema(format = DateTime)]
+    next_leaves_at: Option<String>,
+}
+
+fn default_locale() -> String {
+    fields::LOCALES[0].to_owned()
+}
+
+/// List workspaces
+///
+/// Lists the workspaces that were created with `PUT` or have endpoints, in the order of their ids. Requires an admin
+/// token or a staff token.
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces",
+    operation_id = "list_workspaces",
+    tag = "Workspaces",
+    params(
+        PageParams,
+        ("query" = Option<String>, Query, nullable = false,
+            description = "Only return workspaces whose id contains this text."),
+    ),
+    responses((status = 200, body = Page<WorkspaceView>)),
+)]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    _: Staff,
+    params: Params,
+) -> Result<Json<Page<WorkspaceView>>, Problem> {
+    params.allow_only(&["limit", "cursor", "query"])?;
+    let limit = params.limit()?;
+    let after = params.cursor(WorkspaceId::parse)?;
+    let query = params.get("query");
+    let omissions = service.omissions();
+    let ids = service.workspace_ids(Seek::after(after.as_ref()), query, limit + 1, &omissions).await?;
+    let ids = Page::of(ids, limit, |id| id.to_string(), |id| id);
+    let view = async |id: WorkspaceId| {
+        let found = omissions.unless_damaged(service.workspace(&id).await, || StorePart::Workspace(id.clone()))?;
+        Ok::<_, Problem>(found.map(|found| WorkspaceView::new(id, found)))
+    };
+    let views: Vec<_> = stream::iter(ids.data).map(view).buffered(RECORDS_AT_ONCE).try_collect().await?;
+    // Programs take the list without a query for all workspaces that exist.
+    if query.is_none() {
+        omissions.finish(()).require_complete()?;
+    }
+    let data = views.into_iter().flatten().collect();
+    Ok(Json(Page { data, next_cursor: ids.next_cursor, incomplete: omissions.is_incomplete() }))
+}
+
+/// Create or replace a workspace
+///
+/// Sets all fields: those that you leave out get their default values. Requires an admin token, because the platform
+/// decides about the plan.
+#[utoipa::path(
+    put,
+    path = "/v1/workspaces/{workspace}",
+    operation_id = "set_workspace",
+    tag = "Workspaces",
+    params(WorkspacePath),
+    request_body = Settings,
+    responses((status = 200, body = WorkspaceView)),
+)]
+pub async fn put(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    WorkspacePath(workspace): WorkspacePath,
+    Body(settings): Body<Settings>,
+) -> Result<Json<WorkspaceView>, Problem> {
+    let state = service.set_workspace(&workspace, settings).await?;
+    Ok(Json(WorkspaceView::new(workspace, state)))
+}
+
+/// Retrieve a workspace
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}",
+    operation_id = "get_workspace",
+    tag = "Workspaces",
+    params(WorkspacePath),
+    responses((status = 200, body = WorkspaceView)),
+)]
+pub async fn get(
+    State(service): State<Arc<Service>>,
+    WorkspacePath(workspace): WorkspacePath,
+) -> Result<Json<WorkspaceView>, Problem> {
+    let state = service.find_workspace(&workspace).await?.ok_or_else(no_workspace)?;
+    Ok(Json(WorkspaceView::new(workspace, state)))
+}
+
+/// Delete a workspace
+///
+/// Deletes the workspace with its endpoints and everything that is stored about their events, and revokes its tokens.
+/// The tokens stay revoked if a workspace with the same id is created later. Requires an admin token.
+#[utoipa::path(
+    delete,
+    path = "/v1/workspaces/{workspace}",
+    operation_id = "delete_workspace",
+    tag = "Workspaces",
+    params(WorkspacePath, Prefer),
+    responses(
+        (status = 200, body = DeletionReceipt),
+        (status = 204, description = "Success, with `Prefer: return=minimal`"),
+    ),
+)]
+pub async fn delete(
+    State(service): State<Arc<Service>>,
+    _: Admin,
+    WorkspacePath(workspace): WorkspacePath,
+    prefer: Prefer,
+) -> Result<Response, Problem> {
+    Ok(prefer.respond(service.delete_workspace(&workspace).await?))
+}
+
+/// Retrieve the error quota of a workspace
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/quota",
+    operation_id = "get_quota",
+    tag = "Workspaces",
+    params(WorkspacePath),
+    responses((status = 200, body = Quota)),
+)]
+pub async fn quota(
+    State(service): State<Arc<Service>>,
+    WorkspacePath(workspace): WorkspacePath,
+) -> Result<Json<Quota>, Problem> {
+    let used = service.quota(&workspace).await?;
+    Ok(Json(Quota {
+        used: used.used,
+        limit: service.policy.quota.limit,
+        window_seconds: service.policy.quota.window.as_secs(),
+        by_endpoint: used.by_endpoint.into_iter().collect(),
+        next_leaves_at: used.next_leaves_ms.map(rfc3339),
+    }))
+}
+
+pub(crate) fn no_workspace() -> Problem {
+    Problem::new(Code::NotFound, "this workspace does not exist; create it with PUT")
+}
+
+impl Service {
+    /// Returns any workspace, also one that does not exist.
+    pub async fn workspace(&self, workspace: &WorkspaceId) -> Result<WorkspaceState, StoreError> {
+        Ok(self.state_of(self.store.workspace(workspace).await?))
+    }
+
+    /// Returns a workspace if it exists: if it was set or has endpoints.
+    pub async fn find_workspace(&self, workspace: &WorkspaceId) -> Result<Option<WorkspaceState>, StoreError> {
+        let state = self.workspace(workspace).await?;
+        let exists = state.is_set || !self.endpoint_ids(workspace).await?.is_empty();
+        Ok(exists.then_some(state))
+    }
+
+    fn state_of(&self, record: Option<Workspace>) -> WorkspaceState {
+        let plans = &self.policy.plans;
+        let defaults = || Workspace { plan: plans.default.clone(), locale: default_locale(), ..Workspace::default() };
+        WorkspaceState {
+            is_set: record.is_some(),
+            is_entitled: plans.includes_webhooks(record.as_ref().map(|record| record.plan.as_str())),
+            record: record.unwrap_or_else(defaults),
+        }
+    }
+
+    /// Replaces the settings of a workspace.
+    async fn set_workspace(&self, workspace: &WorkspaceId, settings: Settings) -> Result<WorkspaceState, Problem> {
+        let record = settings.check(&self.policy.plans)?;
+        let before = self.store.workspace(workspace).await?.unwrap_or_default();
+        audit::describe_workspace_change(&before, &record);
+        if before.retention != record.retention && before.retention != Retention::default() {
+            // What the workspace did not keep must not return from files that were not cleaned yet.
+            self.mark_erased(workspace, Erased::Retention(before.retention)).await?;
+        }
+        self.store.put_workspace(workspace, &record).await?;
+        Ok(self.state_of(Some(record)))
+    }
+
+    /// Deletes a workspace with everything in it, and revokes its tokens.
+    async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<DeletionReceipt, Problem> {
+        let started_ms = self.now_ms();
+        let endpoints = self.endpoint_ids(workspace).await?.len();
+        let count = self.store.delete_workspace(workspace).await?.ok_or_else(no_workspace)?;
+        self.refresh_token_generation(workspace).await;
+        if count > 0 {
+            self.telemetry.emit(&TelemetryEvent::Dropped {
+                reason: DropReason::EndpointDeleted,
+                count,
+                workspace,
+                endpoint: None,
+                event_id: None,
+                traceparent: None,
+            });
+        }
+        Ok(DeletionReceipt {
+            started_at: rfc3339(started_ms),
+            ended_at: rfc3339(self.now_ms()),
+            endpoints,
+            waiting_events: count,
+            archive_deadline: self.archive_deadline_ms().map(rfc3339),
+        })
+    }
+
+    /// How much of its error quota a workspace has used.
+    pub async fn quota(&self, workspace: &WorkspaceId) -> Result<QuotaUse, Problem> {
+        Ok(self.store.quota(workspace).await?)
+    }
+
+    /// Returns the settings of a workspace, or the error `not_found`.
+    pub async fn existing_workspace(&self, workspace: &WorkspaceId) -> Result<Workspace, Problem> {
+        self.store.workspace(workspace).await?.ok_or_else(no_workspace)
+    }
+
+    /// Sets the rate for endpoints of a workspace that have none of their own. The other settings stay, unless they are
+    /// replaced at the same moment.
+    pub async fn set_workspace_rate(&self, workspace: &WorkspaceId, rate: Option<Rate>) -> Result<(), Problem> {
+        let before = self.existing_workspace(workspace).await?;
+        let record = Workspace { rate, ..before.clone() };
+        audit::describe_workspace_change(&before, &record);
+        Ok(self.store.put_workspace(workspace, &record).await?)
+    }
+
+    /// Returns an error unless the workspace's plan includes webhooks.
+    pub async fn require_plan(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
+        self.check_plan(&self.plan(workspace).await?)
+    }
+
+    /// Returns an error unless a plan includes webhooks.
+    pub(crate) fn check_plan(&self, plan: &str) -> Result<(), Problem> {
+        let plans = &self.policy.plans;
+        if plans.includes_webhooks(Some(plan)) {
+            return Ok(());
+        }
+        let detail = format!(
+            "the workspace's plan, {plan}, does not include webhooks; these plans do: {}",
+            plans.entitled.join(", ")
+        );
+        Err(Problem::new(Code::PlanRequired, detail)
+            .with_reason(ProblemReason::PlanRequired { plan: plan.to_owned(), entitled: plans.entitled.clone() }))
+    }
+}
+
+impl WorkspaceView {
+    fn new(id: WorkspaceId, state: WorkspaceState) -> Self {
+        let Workspace { plan, name, notify, locale, rate, retention } = state.record;
+        Self {
+            id,
+            plan,
+            name,
+            notify,
+            locale,
+            rate: rate.map(RateView::from),
+            keep_payloads: !retention.deletes_payloads,
+            log_days: retention.log_days,
+            entitled: state.is_entitled,
+        }
+    }
+}
