@@ -1,4 +1,4 @@
-"""Checks the links between Markdown files, and that every alert has a section in the runbook."""
+"""Checks the links between Markdown files, that every alert has a section in the runbook, and the table of lost events."""
 
 import re
 import subprocess
@@ -84,6 +84,20 @@ class Documents(unittest.TestCase):
     def test_the_runbook_lists_every_alert_with_its_summary(self):
         rows = re.findall(r"^\| \[(\w+)\]\(#\w+\) \| (.+) \|$", read("docs/runbook.md"), re.M)
         self.assertEqual(rows, [(rule["alert"], rule["annotations"]["summary"].rstrip(".")) for rule in alerts()])
+
+    def test_the_table_of_lost_events_has_every_reason_for_a_drop_or_skip(self):
+        table = "\n".join(re.findall(r"^\|.*", read("docs/operations/lost-events.md"), re.M))
+        for metric in ("events_dropped_total", "events_skipped_total"):
+            sentence = read("docs/reference/metrics.md").partition(f"Reasons of `{metric}`:")[2].partition(".")[0]
+            reasons = re.findall(r"`\w+`", sentence)
+            self.assertTrue(reasons, metric)
+            self.assertEqual([reason for reason in reasons if reason not in table], [], metric)
+
+    def test_the_table_of_lost_events_names_only_existing_alerts_and_metrics(self):
+        page = read("docs/operations/lost-events.md")
+        self.assertEqual(set(re.findall(r"`(Recadero\w+)`", page)) - {rule["alert"] for rule in alerts()}, set())
+        metrics = read("docs/reference/metrics.md")
+        self.assertEqual([name for name in re.findall(r"`\w+_total`", page) if name not in metrics], [])
 
 
 if __name__ == "__main__":
