@@ -12,9 +12,12 @@ use std::time::Duration;
 use async_trait::async_trait;
 use recadero::store::append::{Append, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
+use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
+use recadero::store::damage::Readable;
 use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
-use recadero::store::history::{EventState, History, PastEvent};
+use recadero::store::hand_over::{HandoverRequest, HandoverStep};
+use recadero::store::history::{EventState, History, LogReach, PastEvent};
 use recadero::store::journal::JournalStore;
 use recadero::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Token,
@@ -27,12 +30,13 @@ use recadero::store::overview::Overview;
 use recadero::store::queue_place::LocatedEvent;
 use recadero::store::queued_event::QueuedEvent;
 use recadero::store::records::{
-    Attempt, Config, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom, ResendResult,
-    Unblock, Workspace,
+    Attempt, AttemptRow, Config, DroppedEvent, DroppedSpan, Endpoint, HourStats, PutResult, QuotaUse, ResendFrom,
+    ResendResult, Switch, Switched, Unblock, Workspace,
 };
 use recadero::store::replays::{Replay, ResendableEvent};
 use recadero::store::restore::{RestoreRequest, RestoreStep};
 use recadero::store::retrying_lane::RetryingLane;
+use recadero::store::search::{Found, Search};
 use recadero::store::seek::Seek;
 use recadero::store::{
     AdminStore, AppendStore, AuditStore, EphemeralStore, ErasureStore, LeaseStore, MaintenanceStore, MembershipStore,
@@ -44,6 +48,7 @@ use recadero_core::ids::{ContactHash, EndpointId, EventId, LaneId, Partition, Wo
 use recadero_core::memory_pressure::EvictionCandidate;
 use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
+use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::routing::route::Routing;
@@ -419,6 +424,14 @@ impl AppendStore for Connection {
         self.store.trace_memory().await;
         self.process.call(self.memory().memory_usage()).await
     }
+
+    fn append_format(&self) -> u64 {
+        self.memory().append_format()
+    }
+
+    async fn count_conditions(&self, counts: &[EndpointCounts]) -> Result<()> {
+        self.process.call(self.memory().count_conditions(counts)).await
+    }
 }
 
 #[async_trait]
@@ -505,6 +518,11 @@ impl MaintenanceStore for Connection {
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
         self.process.call(self.memory().partition_stats(partitions)).await
     }
+
+    /// The memory store does the same work in both kinds of step.
+    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
+        self.maintain(partition, from).await
+    }
 }
 
 #[async_trait]
@@ -528,6 +546,22 @@ impl MembershipStore for Connection {
 
     async fn ready_notifications(&self, member: &str) -> Result<mpsc::Receiver<Vec<LaneId>>> {
         self.process.call(self.memory().ready_notifications(member)).await
+    }
+
+    fn format(&self) -> u64 {
+        self.memory().format()
+    }
+
+    fn census(&self) -> Option<Census> {
+        self.memory().census()
+    }
+
+    fn is_data_lost(&self) -> bool {
+        self.memory().is_data_lost()
+    }
+
+    async fn watch_data(&self, is_lost: bool) {
+        self.memory().watch_data(is_lost).await
     }
 }
 
@@ -615,6 +649,25 @@ impl AdminStore for Connection {
     }
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {
         self.memory().unblock(lane, event, how).await
+    }
+    async fn hand_over(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        request: HandoverRequest,
+    ) -> Result<HandoverStep> {
+        self.memory().hand_over(workspace, endpoint, request).await
+    }
+    async fn switch(&self, workspace: &WorkspaceId, endpoint: &EndpointId, to: Switch) -> Result<Option<Switched>> {
+        self.memory().switch(workspace, endpoint, to).await
+    }
+    async fn record_test(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        row: &AttemptRow,
+    ) -> Result<Option<u64>> {
+        self.memory().record_test(workspace, endpoint, row).await
     }
 }
 
@@ -711,6 +764,47 @@ impl QueryStore for Connection {
         id: &EventId,
     ) -> Result<Option<LocatedEvent>> {
         self.memory().locate_event(workspace, endpoint, id).await
+    }
+    async fn readable_workspaces(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: Option<&str>,
+        limit: usize,
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.memory().readable_workspaces(seek, query, limit).await
+    }
+    async fn find_readable_endpoints(
+        &self,
+        text: &str,
+        limit: usize,
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
+        self.memory().find_readable_endpoints(text, limit).await
+    }
+    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.memory().find_readable_event(event).await
+    }
+    async fn search(&self, search: &Search) -> Result<Found> {
+        self.memory().search(search).await
+    }
+    async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
+        self.memory().resolve_external_ids(workspace, ids).await
+    }
+    async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
+        self.memory().log_reach(workspace, endpoint).await
+    }
+    async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
+        self.memory().condition_hours(workspace, endpoint).await
+    }
+    async fn waiting_seq(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<Option<u64>> {
+        self.memory().waiting_seq(workspace, endpoint, id).await
+    }
+    async fn payload(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<Option<QueuedEvent>> {
+        self.memory().payload(workspace, endpoint, id).await
     }
 }
 

@@ -8,6 +8,7 @@
 #![allow(clippy::unwrap_used)]
 
 mod rooms;
+mod stores;
 
 use std::collections::HashSet;
 use std::fs;
@@ -200,6 +201,23 @@ fn a_log_field_in_debug_form_is_found() {
     }
     let right = "info!(%error, roles = settings.roles.name(), \"started\");\nlet x = f(a)?;\nlet y = g(b?, c)?;";
     assert!(logs_debug_form(&File::new("src/a.rs", right)).is_empty());
+}
+
+// An import says where its item is. Only the facade has the name that the library gives to the rules.
+
+fn imports_through_alias(file: &File) -> Vec<String> {
+    lines(file, "import it from its room in recadero_core", |line| line.contains(concat!("decide", "::")))
+}
+
+#[test]
+fn rules_are_imported_from_their_rooms() {
+    check(is_source, imports_through_alias);
+}
+
+#[test]
+fn an_import_through_the_alias_is_found() {
+    let text = concat!("use recadero::decide", "::ids;\nuse recadero_core::ids;");
+    assert_eq!(imports_through_alias(&File::new("src/a.rs", text)).len(), 1);
 }
 
 // Every module has documentation, except those named `tests`.

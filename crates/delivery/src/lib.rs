@@ -17,7 +17,7 @@
 //!
 //! - A lane is claimed only after a permit was acquired for it.
 //! - An attempt starts only well within its lease.
-//! - The rules are in `decide`: what counts as delivered, and what follows a failure.
+//! - The rules are in `recadero_core::attempts`: what counts as delivered, and what follows a failure.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 

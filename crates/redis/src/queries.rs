@@ -311,6 +311,15 @@ impl QueryStore for RedisStore {
             waiting => Ok(waiting.map(|(seq, _)| seq)),
         }
     }
+
+    async fn payload(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<QueuedEvent>> {
+        Ok(self.locate_event(workspace, endpoint, event).await?.map(|located| located.event))
+    }
 }
 
 impl RedisStore {

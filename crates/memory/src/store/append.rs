@@ -12,7 +12,7 @@ use recadero_core::store::append::{
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::journal::Record;
 use recadero_core::store::lease::{Lease, Pool, Token};
-use recadero_core::store::{Result, StoreError};
+use recadero_core::store::{MembershipStore, Result, StoreError};
 
 use super::MemoryStore;
 use super::state::{EndpointState, Operation, WorkspaceState};
@@ -42,6 +42,10 @@ impl AppendStore for MemoryStore {
             }
         }
         Ok(())
+    }
+
+    fn append_format(&self) -> u64 {
+        self.format()
     }
 }
 

@@ -131,6 +131,11 @@ impl MaintenanceStore for MemoryStore {
     async fn partition_stats(&self, partitions: &[Partition]) -> Result<PartitionStats> {
         Ok(self.lock().stats(partitions))
     }
+
+    /// Visits every endpoint. That makes it the reference for a store that visits only those with work that is due.
+    async fn maintain_due(&self, partition: Partition, from: Option<u64>) -> Result<MaintenanceStep> {
+        self.maintain(partition, from).await
+    }
 }
 
 /// Enforces the limits on age.

@@ -2,7 +2,9 @@
 
 use async_trait::async_trait;
 use recadero_core::ids::LaneId;
+use recadero_core::process::roles::Census;
 use recadero_core::store::Result;
+use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::journal::JournalStore;
 use recadero_core::store::membership::MembershipStore;
 use tokio::sync::mpsc;
@@ -52,5 +54,25 @@ impl MembershipStore for MemoryStore {
         let (sender, receiver) = mpsc::channel(NOTIFICATIONS_MAX);
         self.lock().subscribers.insert(member.to_owned(), sender);
         Ok(receiver)
+    }
+
+    // The data begins and ends with the process. So no other release shares it, and it is never lost.
+
+    fn format(&self) -> u64 {
+        FORMAT_NEWEST
+    }
+
+    fn census(&self) -> Option<Census> {
+        None
+    }
+
+    fn is_data_lost(&self) -> bool {
+        false
+    }
+
+    async fn watch_data(&self, is_lost: bool) {
+        if !is_lost {
+            std::future::pending::<()>().await;
+        }
     }
 }

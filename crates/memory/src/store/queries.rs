@@ -9,6 +9,7 @@ use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
+use recadero_core::store::damage::Readable;
 use recadero_core::store::history::{EventState, History, LogReach, PastEvent, first_seq};
 use recadero_core::store::lease::Pool;
 use recadero_core::store::overview::{Overview, SUSPECT_LANES_MAX};
@@ -271,6 +272,38 @@ impl QueryStore for MemoryStore {
             Some((Some(_), located)) if located.event.resend => first_seq(self, workspace, endpoint, event).await,
             located => Ok(located.and_then(|(seq, _)| seq)),
         }
+    }
+
+    async fn payload(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Option<QueuedEvent>> {
+        Ok(self.locate_event(workspace, endpoint, event).await?.map(|located| located.event))
+    }
+
+    // No part of this store can be damaged, so these results are always complete.
+
+    async fn readable_workspaces(
+        &self,
+        seek: Seek<&WorkspaceId>,
+        query: Option<&str>,
+        limit: usize,
+    ) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.workspaces(seek, query, limit).await.map(Readable::complete)
+    }
+
+    async fn find_readable_endpoints(
+        &self,
+        text: &str,
+        limit: usize,
+    ) -> Result<Readable<Vec<(WorkspaceId, EndpointId)>>> {
+        self.find_endpoints(text, limit).await.map(Readable::complete)
+    }
+
+    async fn find_readable_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+        self.find_event(event).await.map(Readable::complete)
     }
 }
 
