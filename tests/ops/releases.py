@@ -16,8 +16,10 @@ import itertools
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
+import tempfile
 import threading
 import urllib.parse
 
@@ -164,6 +166,15 @@ def finish(process):
     finally:
         process.kill()
     return subprocess.CompletedProcess(process.args, process.returncode, stdout, stderr)
+
+
+@contextlib.contextmanager
+def copy_of_archive(files):
+    """Yields the settings for a copy of a dump's archive. There are none if the dump has no archive."""
+    with tempfile.TemporaryDirectory() as folder:
+        if files.exists():
+            shutil.copytree(files, folder, dirs_exist_ok=True)
+        yield {"RECADERO_ARCHIVE_URL": f"file://{folder}"} if files.exists() else {}
 
 
 class Installation(contextlib.ExitStack):
@@ -365,6 +376,10 @@ def observe(site, facts, meanwhile=lambda: None):
     """Uses all that a dump contains, and returns a record of what happens. `meanwhile` is called while events wait."""
     endpoints, seen = facts["endpoints"], {}
     requests = site.receiver.requests
+    if "RECADERO_ARCHIVE_URL" in site.settings:
+        done = finish(run(site.binary, site.store, site.settings, "archive", "export"))
+        assert done.returncode == 0, done
+        seen["exported"] = {str(at): shortened(json.loads(line)) for at, line in enumerate(done.stdout.splitlines())}
     with site.serving("api,router"):
         site.channel.queue_declare("outcomes")
         site.channel.queue_bind("outcomes", "recadero.outcomes", "#")

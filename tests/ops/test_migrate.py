@@ -13,7 +13,7 @@ import re
 import unittest
 
 from project import TOP
-from releases import ENCRYPTION, QUOTA_LIMIT, Broker, Installation, finish, observe, run
+from releases import ENCRYPTION, QUOTA_LIMIT, Broker, Installation, copy_of_archive, finish, observe, run
 from servers import BINARY, free_port
 from stores import Client, Clock, Cluster, Proxy, Sentinel, Store, read_lines, wait_for
 
@@ -44,6 +44,7 @@ class Dump:
             self.observed[subject] = rest[0] if len(rest) == 1 else self.observed.get(subject, {}) | {rest[0]: rest[1]}
         self.facts = json.loads((directory / "facts.json").read_bytes()) | {"paths": list(self.observed["answers"])}
         self.settings = self.facts["settings"]
+        self.archive = directory / "files"
 
     @contextlib.contextmanager
     def loaded(self, kind=Store):
@@ -58,6 +59,8 @@ SECOND = Dump("b1b2d17/dump")
 SECOND_ENCRYPTED = Dump("b1b2d17/dump-encrypted")
 THIRD = Dump("d4e8a08/dump")
 THIRD_ENCRYPTED = Dump("d4e8a08/dump-encrypted")
+FOURTH = Dump("4219ae2/dump")
+FOURTH_WITH_ARCHIVE = Dump("4219ae2/archive")
 
 
 def migrate(store, settings, *options):
@@ -120,7 +123,11 @@ class Promises:
     def upgrade(cls):
         settings = cls.dump.settings | cls.settings
         cls.broker.wait()
-        with cls.dump.loaded(cls.store) as store, Installation(BINARY, store, cls.broker, settings) as site:
+        with (
+            cls.dump.loaded(cls.store) as store,
+            copy_of_archive(cls.dump.archive) as archive,
+            Installation(BINARY, store, cls.broker, settings | archive) as site,
+        ):
             for options in cls.migrations:
                 migrate(store, settings, *options)
             seen = observe(site, cls.dump.facts, lambda: cls.migrates_meanwhile and migrate(store, settings))
@@ -284,6 +291,19 @@ class ThirdReleaseAfterMigrate(Promises, unittest.TestCase):
 
 class ThirdReleaseMigratedWhileItIsServed(Promises, unittest.TestCase):
     dump, store, migrations, migrates_meanwhile, is_long = THIRD, Cluster, [], True, True
+
+
+class FourthRelease(Promises, unittest.TestCase):
+    dump, migrations, final_format = FOURTH, [], 5
+
+
+class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
+    dump = FOURTH_WITH_ARCHIVE
+
+    def test_the_archive_exports_what_the_release_exported(self):
+        self.assertGreater(len(self.old["exported"]), 100)
+        self.assertEqual(len(self.new["exported"]), len(self.old["exported"]))
+        self.assert_kept("exported")
 
 
 class OnADump(unittest.TestCase):

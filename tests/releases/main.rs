@@ -2,7 +2,7 @@
 //!
 //! Each release has a file that uses every documented item under `recadero::`, with its signature, fields, variants and
 //! traits. `record_library.py` writes it. The compiler is the test, and none of that code runs. After an error in it,
-//! restore the item, or re-export it at its path. Added items, fields, variants and methods pass.
+//! restore the item, or re-export it at its path. `documented.py` checks that nothing is added by accident.
 //!
 //! Rejected: comparing the JSON of rustdoc in every run. It is unstable, and takes minutes to build.
 
@@ -67,3 +67,8 @@ macro_rules! implements {
 #[allow(warnings, clippy::all, reason = "generated, and never called")]
 #[path = "d4e8a08/library.rs"]
 mod d4e8a08;
+
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "generated, and never called")]
+#[path = "4219ae2/library.rs"]
+mod release_4219ae2;

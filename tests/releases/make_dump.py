@@ -5,6 +5,7 @@ import contextlib
 import datetime
 import json
 import os
+import shutil
 import signal
 import subprocess
 import threading
@@ -18,6 +19,7 @@ from releases import (
     RETRY_SECONDS,
     Broker,
     Installation,
+    copy_of_archive,
     event,
     event_path,
     observe,
@@ -34,6 +36,7 @@ SHOP, OUTAGES = "shop.example-72", "outages-example-80"
 FAILING, EXHAUSTED, PAUSED, RESUMED, NEVER_SET, DELETED, NEWER = (
     f"{name}-example" for name in ("failing", "exhausted", "paused", "resumed", "never-set", "deleted", "newer")
 )
+NEWEST = "newest-example"
 CONTACTS = [f"contact-{number}" for number in range(5)]
 TRACE = {"traceparent": "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01"}
 # With more partitions, the maintenance needs minutes to find the work that a killed process has left.
@@ -119,6 +122,8 @@ class Story:
             self.endpoint(RESUMED, "resumed")
             self.endpoint(NEVER_SET, "drained", lanes=3)
             self.endpoint(DELETED, "of-deleted-workspace")
+            if self.site.store.format() >= 5:
+                self.features_of_format_5()
             self.rotate("manual")
             self.send(SHOP, "yesterday", 2)
             self.send(DELETED, "yesterday", 1)
@@ -185,6 +190,14 @@ class Story:
         self.send(NEWER, "skipped", 1, "contact.updated")
         self.api("PATCH", self.path("replaying"), {"events": ["contact.created"]})
         self.api("POST", f"{self.path('replaying')}/enable", {})
+        self.settle()
+
+    def features_of_format_5(self):
+        self.workspace(NEWEST, plan="advanced")
+        conditions = {"message.*": {"contact": {"id": [{"anything-but": CONTACTS[1]}]}}}
+        fields = {"timeout_seconds": 3, "on_exhausted": "hold", "success": "2xx", "external_id": "example-1"}
+        self.endpoint(NEWEST, "wildcard", ["message.*"], conditions=conditions, **fields)
+        self.send(NEWEST, "filtered", 3)
         self.settle()
 
     def within_the_hour(self):
@@ -287,6 +300,9 @@ class Story:
             scoped, _ = token(NEWER, name="Example", scopes=["endpoints:read"])
             requests["revoked token"] = ["GET", self.path("gone"), None, revoked]
             requests["token after a revocation"] = ["GET", self.path("gone"), None, scoped]
+        if self.site.store.format() >= 5:
+            staff = self.api("POST", "/v1/staff-tokens", {"name": "Support"})["token"]
+            requests["staff token"] = ["GET", self.path("healthy"), None, {"Authorization": f"Bearer {staff}"}]
         body = {"url": f"{RECEIVER_URL}/idempotent", "events": ["conversation.closed"]}
         self.facts["creation"] = ["POST", f"/v1/workspaces/{SHOP}/endpoints", body]
         self.api(*self.facts["creation"], **{"Idempotency-Key": "example-key"})
@@ -402,20 +418,25 @@ def main():
     parser.add_argument("--partitions", default="4", help="the number of partitions [default: %(default)s]")
     parser.add_argument("--quota-scope", default="workspace", help="workspace or endpoint [default: %(default)s]")
     parser.add_argument("--encrypted", action="store_true", help="encrypt secrets and payloads")
+    parser.add_argument("--archive", action="store_true", help="keep an archive, and save its files")
     parser.add_argument("--date", default=DATE, help="the time of the dump [default: %(default)s]")
     arguments = parser.parse_args()
     end = int(datetime.datetime.fromisoformat(arguments.date).timestamp())
     settings = {"RECADERO_PARTITIONS": arguments.partitions, "RECADERO_QUOTA_SCOPE": arguments.quota_scope}
     settings |= ENCRYPTION if arguments.encrypted else {}
 
+    files = arguments.directory.resolve() / "files"
+    shutil.rmtree(files, ignore_errors=True)
+    archive = {"RECADERO_ARCHIVE_URL": files.as_uri(), "RECADERO_ARCHIVE_INTERVAL": "1s"} if arguments.archive else {}
+
     with Broker() as broker, Store(Clock(end)) as store:
-        with Installation(arguments.binary, store, broker, settings) as site:
+        with Installation(arguments.binary, store, broker, settings | archive) as site:
             facts = Story(site, end).tell() | {"at": end, "settings": settings}
         store.clock.set(end)
         keys = store.dump()
         # The release works with the loaded dump, as the test does.
         store.load(keys)
-        with Installation(arguments.binary, store, broker, settings) as site:
+        with copy_of_archive(files) as copy, Installation(arguments.binary, store, broker, settings | copy) as site:
             observed = observe(site, facts)
 
     arguments.directory.mkdir(parents=True, exist_ok=True)

@@ -320,6 +320,8 @@ class Writer:
                 continue
             self.enter(one["generics"])
             self.self_type = self.implementor(one["for"])
+            if "<_>" in self.self_type:
+                continue
             if not one["trait"]:
                 yield from self.members(f"<{self.self_type}>", one["items"], one["generics"])
             elif (bound := self.implemented(one)) and not re.search(r"\b_\b(?<!'_)", self.self_type + bound):
