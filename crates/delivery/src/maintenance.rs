@@ -26,7 +26,7 @@ use recadero_core::store::maintenance::{MaintenanceStep, PartitionStats};
 use recadero_core::store::{Result, StoreError};
 use tokio_util::sync::CancellationToken;
 
-use self::walk::{Budget, OldestEvents, Walk};
+use self::walk::{Arrival, Budget, OldestEvents, Walk};
 use crate::components::Components;
 use crate::members::Members;
 use crate::memory::{Memory, Urgency};
@@ -333,9 +333,9 @@ impl Maintenance {
         let passes = || self.due.last_passes();
         let oldest = passes().fold(OldestEvents::default(), |oldest, pass| oldest.merge(pass.oldest));
         let now = self.components.clock.monotonic();
-        let age = |arrived_at: Option<Duration>| {
+        let age = |arrived_at: Option<Arrival>| {
             let arrived_at = arrived_at.filter(|_| backlog_events > 0);
-            arrived_at.map(|arrived_at| now.saturating_sub(arrived_at)).unwrap_or_default()
+            arrived_at.map(|arrived_at| arrived_at.age(now)).unwrap_or_default()
         };
         let (oldest, oldest_enabled) = (age(oldest.of_all), age(oldest.of_enabled));
         let telemetry = &self.components.telemetry;

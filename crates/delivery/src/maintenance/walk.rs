@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::store::maintenance::MaintenanceStep;
 
@@ -23,19 +24,29 @@ pub struct Pass {
     pub is_incomplete: bool,
 }
 
-/// When the oldest waiting events arrived, in monotonic time.
+/// When the oldest waiting events arrived.
 #[derive(Clone, Copy, Default)]
 pub struct OldestEvents {
-    pub of_all: Option<Duration>,
+    pub of_all: Option<Arrival>,
     /// Among the events of enabled endpoints.
-    pub of_enabled: Option<Duration>,
+    pub of_enabled: Option<Arrival>,
 }
 
 impl OldestEvents {
     /// The older one of each.
     pub fn merge(self, other: Self) -> Self {
-        let min = |one: Option<Duration>, other| [one, other].into_iter().flatten().min();
+        let min = |one: Option<Arrival>, other| [one, other].into_iter().flatten().min();
         Self { of_all: min(self.of_all, other.of_all), of_enabled: min(self.of_enabled, other.of_enabled) }
+    }
+}
+
+/// A monotonic time in milliseconds. It is negative for an event from before the machine started.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Arrival(i128);
+
+impl Arrival {
+    pub fn age(self, now: Duration) -> Duration {
+        Duration::from_millis(u64::try_from(i128::from(millis(now)) - self.0).unwrap_or(0))
     }
 }
 
@@ -58,7 +69,7 @@ impl Walk {
 
     /// Takes in a step that has ended at the monotonic time `now`.
     pub fn record(&mut self, partition: Partition, step: &MaintenanceStep, now: Duration) {
-        let arrived_at = |age_ms: u64| (age_ms > 0).then(|| now.saturating_sub(Duration::from_millis(age_ms)));
+        let arrived_at = |age_ms: u64| (age_ms > 0).then(|| Arrival(i128::from(millis(now)) - i128::from(age_ms)));
         let oldest =
             OldestEvents { of_all: arrived_at(step.oldest_ms), of_enabled: arrived_at(step.oldest_enabled_ms) };
         let (ended, in_progress) = self.passes.entry(partition).or_default();
@@ -117,5 +128,20 @@ impl Budget {
 
     pub fn visited(&self) -> u64 {
         self.visited
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_event_can_be_older_than_the_machine() {
+        let minutes = |count: u64| Duration::from_secs(60 * count);
+        let step = MaintenanceStep { oldest_ms: millis(minutes(65 * 60)), ..MaintenanceStep::default() };
+        let mut walk = Walk::starting_at(Partition(0));
+        walk.record(Partition(0), &step, minutes(37));
+        let arrival = walk.last_passes().next().unwrap().oldest.of_all.unwrap();
+        assert_eq!(arrival.age(minutes(38)), minutes(65 * 60 + 1));
     }
 }
