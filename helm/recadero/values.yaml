@@ -322,6 +322,8 @@ config:
   ca-file: ""
   # URL of the SMTP server without user and password, smtp:// or smtps://. With them, use `secrets`.
   smtp-url: ""
+  # Additional root certificates for the SMTP server. Path in the container: mount it with extraVolumes, or use `tls`.
+  smtp-ca-file: ""
   # Sender of e-mails.
   mail-from: ""
   # Public URL of the console, for links in e-mails and `console_url`. Defaults to the first host of the Ingress or
@@ -452,8 +454,8 @@ secrets:
   # Password for the SMTP server, if it is not in the URL. It is not percent-encoded.
   smtp-password: ""
 
-# Certificates for the connections to RabbitMQ and Redis, from Secrets such as those of cert-manager. The chart mounts
-# them.
+# Certificates for the connections to RabbitMQ, Redis, SMTP and S3, from Secrets such as those of cert-manager. The
+# chart mounts them.
 tls:
   # Certificates for RabbitMQ.
   amqp:
@@ -475,6 +477,18 @@ tls:
     cert: ""
     # Key of the client certificate's private key, such as tls.key.
     key: ""
+  # Certificates for the SMTP server.
+  smtp:
+    # Name of the Secret.
+    existingSecret: ""
+    # Key of the root certificates. They are trusted in addition to the system's.
+    ca: ca.crt
+  # Certificates for the archive's S3 server (AWS_CA_BUNDLE).
+  s3:
+    # Name of the Secret.
+    existingSecret: ""
+    # Key of the root certificates. They are trusted in addition to the system's.
+    ca: ca.crt
 
 # Service for the API and the console.
 service:

@@ -521,6 +521,9 @@ pub struct Mail {
     /// Password for the SMTP server, if it is not in the URL; not percent-encoded
     #[arg(long, env = "RECADERO_SMTP_PASSWORD", hide_env_values = true, value_name = "TEXT")]
     pub smtp_password: Option<String>,
+    /// Additional root certificates for the SMTP server, as PEM
+    #[arg(long, env = "RECADERO_SMTP_CA_FILE", value_name = "FILE", value_parser = check::certificates)]
+    pub smtp_ca_file: Option<Pem>,
     /// Sender of e-mails, such as Webhooks <webhooks@example.com>
     #[arg(long, env = "RECADERO_MAIL_FROM", value_name = "ADDRESS", value_parser = check::sender)]
     pub mail_from: Option<Sender>,

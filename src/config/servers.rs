@@ -113,7 +113,14 @@ fn encryption(keys: Vec<EncryptionKey>, payloads: bool) -> Result<Encryption, Co
 pub fn smtp(options: &Mail) -> Result<Option<SmtpRelay>, ConfigError> {
     let (username, password) = (options.smtp_username.clone(), options.smtp_password.clone());
     credentials::both_or_neither("smtp", username.as_deref(), password.as_deref())?;
-    match (options.smtp_url.clone(), username.zip(password)) {
+    let relay = match (options.smtp_url.clone(), &options.smtp_ca_file) {
+        (relay, None) => relay,
+        (None, Some(_)) => return Err(ConfigError::new("smtp-ca-file", "has no effect without --smtp-url")),
+        (Some(relay), Some(pem)) => {
+            Some(relay.with_roots(pem).map_err(|error| ConfigError::new("smtp-ca-file", error))?)
+        }
+    };
+    match (relay, username.zip(password)) {
         (relay, None) => Ok(relay),
         (None, Some(_)) => Err(ConfigError::new("smtp-username", "has no effect without --smtp-url")),
         (Some(relay), Some((username, password))) => match relay.with_credentials(username, password) {

@@ -13,7 +13,7 @@ use crate::rig::cluster::Cluster;
 use crate::rig::ports::Port;
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::{ADMIN_TOKEN, run};
-use crate::rig::receiver::Receiver;
+use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::smtp::{self, Smtp};
 use crate::rig::until;
@@ -321,4 +321,59 @@ async fn a_password_for_tls_is_not_sent_over_http_unless_that_url_is_given() {
     assert_named(&findings, &["skipped rabbitmq policies", "without TLS", "--management-url"]);
     diagnose(&["--management-url", &api.url()], &variables).await;
     assert!(api.requests()[0].header("authorization").is_some());
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_server_that_is_not_the_management_api_passes_no_check() {
+    let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
+    let variables = [
+        ("RECADERO_REDIS_URL", &*redis.url()),
+        ("RECADERO_AMQP_URL", rabbit.url()),
+        ("RECADERO_NAME_SERVERS", &start_name_server()),
+    ];
+    for response in [Response::status(404), Response::ok().body("{}")] {
+        let other = Receiver::with_responses(vec![response]).await;
+        let findings = diagnose(&["--management-url", &other.url()], &variables).await.1;
+        assert_named(&findings, &["skipped rabbitmq policies", "--management-url"]);
+        assert!(!findings.iter().any(|finding| finding.contains("no policy")), "{findings:?}");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_mail_relay_and_the_storage_can_have_private_cas() {
+    let smtp = Smtp::start(smtp::Options { tls: Some("wrapped"), auth: None }).await;
+    let (ca, storage) = (Ca::new(), Receiver::with_responses(vec![Response::status(403)]).await);
+    let (tls, acceptor) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), ca.issue("127.0.0.1").acceptor(&[]));
+    let (endpoint, port) = (format!("https://{}", tls.local_addr().unwrap()), storage.port());
+    tokio::spawn(async move {
+        while let Ok((client, _)) = tls.accept().await {
+            let Ok(mut client) = acceptor.accept(client).await else { continue };
+            let mut server = TcpStream::connect(("127.0.0.1", port)).await.unwrap();
+            tokio::spawn(async move { tokio::io::copy_bidirectional(&mut client, &mut server).await });
+        }
+    });
+    let (redis, closed) = (Redis::start(Options::default()).await, Port::take());
+    let variables = [
+        ("RECADERO_REDIS_URL", &*redis.url()),
+        ("RECADERO_AMQP_URL", &format!("amqp://127.0.0.1:{}", closed.number())),
+        ("RECADERO_NAME_SERVERS", &start_name_server()),
+        ("RECADERO_SMTP_URL", &format!("smtps://{}", smtp.address())),
+        ("RECADERO_MAIL_FROM", "hooks@platform.test"),
+        ("RECADERO_ARCHIVE_URL", "s3://history"),
+        ("AWS_ENDPOINT_URL", &endpoint),
+        ("AWS_ACCESS_KEY_ID", "id"),
+        ("AWS_SECRET_ACCESS_KEY", SECRET),
+    ];
+    let arguments = ["--management-url", &format!("http://127.0.0.1:{}", closed.number())];
+    let findings = diagnose(&arguments, &variables).await.1;
+    assert_named(&findings, &["problem", &smtp.address(), "RECADERO_SMTP_CA_FILE"]);
+    assert_named(&findings, &["problem archive", "UnknownIssuer", "AWS_CA_BUNDLE"]);
+    assert_eq!(storage.count(), 0);
+
+    let roots = [("RECADERO_SMTP_CA_FILE", &*smtp.certificate()), ("AWS_CA_BUNDLE", &ca.path())];
+    let findings = diagnose(&arguments, &[&variables[..], &roots].concat()).await.1;
+    assert_named(&findings, &["ok ", &smtp.address()]);
+    assert!(storage.count() > 0, "{findings:?}");
 }

@@ -120,6 +120,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("smtp-url", &["http://u:sw0rdfish@h", "sw0rdfish", "smtp://u:sw0rdfish@h?tls=always", "smtp://sw0rdfish@h"]),
     ("smtp-username", &["sw0rdfish"]),
     ("smtp-password", &["sw0rdfish"]),
+    ("smtp-ca-file", &["/nonexistent/ca.pem"]),
     ("mail-from", &["a", "a@b.example, c@d.example"]),
     ("public-url", &["hooks.example.com", "https://u:sw0rdfish@h"]),
     ("console-embed-origins", &["app.example.com", "https://u:sw0rdfish@app.example.com"]),

@@ -136,6 +136,15 @@ class Secrets(unittest.TestCase):
             for path in files.values():
                 self.assertEqual(mounts[path.rsplit("/", 1)[0]], f"tls-{path.split('/')[4]}", name)
 
+    def test_the_mail_relay_and_the_storage_can_have_private_cas(self):
+        objects, _ = GOOD["good-private-cas"]
+        for name, template in pods(objects):
+            volumes = {volume["name"]: volume["secret"]["secretName"] for volume in template["spec"]["volumes"]}
+            self.assertEqual(volumes, {"tls-smtp": "relay-ca", "tls-s3": "storage-ca"}, name)
+            variables = environment(objects, template)
+            self.assertEqual(variables["RECADERO_SMTP_CA_FILE"], "/etc/recadero/tls/smtp/ca.crt", name)
+            self.assertEqual(variables["AWS_CA_BUNDLE"], "/etc/recadero/tls/s3/root.pem", name)
+
 
 class Pods(unittest.TestCase):
     def test_the_image_can_be_pinned_in_another_registry(self):

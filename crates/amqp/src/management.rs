@@ -38,7 +38,7 @@ impl<'a> Management<'a> {
         Ok(Self { client: client.map_err(|_| "cannot create an HTTP client")?, base, url })
     }
 
-    /// Describes one of the `queues` or `exchanges`, if it exists.
+    /// Describes one of the `queues` or `exchanges`. `None` after a 404, which any server can answer.
     pub(super) async fn get<T: DeserializeOwned>(&self, kind: &str, name: &str) -> Result<Option<T>, String> {
         let Self { client, base, url } = self;
         let encode = |text| utf8_percent_encode(text, NON_ALPHANUMERIC).to_string();
@@ -58,4 +58,10 @@ impl<'a> Management<'a> {
 pub(super) fn skipped(check: &str, reason: &str) -> Vec<Finding> {
     let advice = "name the API with --management-url, and give the user the tag monitoring";
     vec![Finding::new(Severity::Skipped, SUBJECT, format!("{check}: {reason}; {advice}"))]
+}
+
+/// The finding for a check of a queue or an exchange that the API does not know.
+pub(super) fn unknown(check: &str, name: &str) -> Finding {
+    let advice = "check again once it is declared, or correct --management-url";
+    Finding::new(Severity::Skipped, SUBJECT, format!("{check}: the management API answers 404 for {name}; {advice}"))
 }

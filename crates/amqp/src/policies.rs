@@ -7,7 +7,7 @@ use serde_json::{Map, Value};
 use url::Url;
 
 use crate::AmqpUrl;
-use crate::management::{Management, SUBJECT, skipped};
+use crate::management::{Management, SUBJECT, skipped, unknown};
 use crate::topology::Topology;
 
 /// What a policy can set that makes RabbitMQ delete or move messages, and the consequence.
@@ -22,6 +22,8 @@ const HARMFUL: [(&str, &str); 5] = [
 /// The part of the API's answer about a queue that matters here.
 #[derive(Deserialize)]
 struct Queue {
+    /// Required, so that not any JSON object passes for a queue without a policy.
+    name: String,
     policy: Option<String>,
     operator_policy: Option<String>,
     effective_policy_definition: Option<Value>,
@@ -34,8 +36,10 @@ pub async fn inspect_policies(url: &AmqpUrl, topology: &Topology, management_url
     let inspect = async {
         let (management, mut findings) = (Management::new(url, management_url)?, Vec::new());
         for name in queues {
-            let queue = management.get::<Queue>("queues", &name).await?;
-            findings.extend(queue.iter().flat_map(|queue| harmful_settings(&name, queue)));
+            match management.get::<Queue>("queues", &name).await? {
+                Some(queue) => findings.extend(harmful_settings(&queue)),
+                None => findings.push(unknown("policies", &name)),
+            }
         }
         Ok::<_, String>(findings)
     };
@@ -46,7 +50,8 @@ pub async fn inspect_policies(url: &AmqpUrl, topology: &Topology, management_url
     findings
 }
 
-fn harmful_settings(name: &str, queue: &Queue) -> Vec<Finding> {
+fn harmful_settings(queue: &Queue) -> Vec<Finding> {
+    let name = &queue.name;
     // Without a policy, this is an empty list instead of an object.
     let no_settings = Map::new();
     let settings = queue.effective_policy_definition.as_ref().and_then(Value::as_object).unwrap_or(&no_settings);

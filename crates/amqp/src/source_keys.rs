@@ -7,7 +7,7 @@ use serde_json::Value;
 use url::Url;
 
 use crate::AmqpUrl;
-use crate::management::{Management, SUBJECT, skipped};
+use crate::management::{Management, SUBJECT, skipped, unknown};
 
 /// The part of the API's answer about an exchange that matters here.
 #[derive(Deserialize)]
@@ -26,7 +26,10 @@ pub async fn inspect_source_keys(url: &AmqpUrl, sources: &Sources, management_ur
         let mut findings = Vec::new();
         for source in sources.as_slice() {
             let management = Management::new(url, management_url)?;
-            let Some(exchange) = management.get::<Exchange>("exchanges", &source.exchange).await? else { continue };
+            let Some(exchange) = management.get::<Exchange>("exchanges", &source.exchange).await? else {
+                findings.push(unknown("keys of sources", &source.exchange));
+                continue;
+            };
             // Only users with the tag policymaker can read a policy.
             let policy = match &exchange.policy {
                 Some(name) => management.get::<Value>("policies", name).await.ok().flatten().unwrap_or_default(),

@@ -1,7 +1,9 @@
 //! Why work on the archive fails.
 
 use std::io;
+use std::path::PathBuf;
 
+use recadero_core::security::tls::advice;
 use recadero_core::store::StoreError;
 
 pub type Result<T> = std::result::Result<T, Error>;
@@ -14,8 +16,16 @@ pub enum Error {
     #[error(transparent)]
     Store(#[from] StoreError),
     /// The object storage has failed.
-    #[error("the archive's storage has failed: {0}")]
+    #[error("the archive's storage has failed: {}", with_cause(.0))]
     Storage(#[from] object_store::Error),
+    /// The root certificates for the object storage cannot be used.
+    #[error("cannot use {}, the file in AWS_CA_BUNDLE: {cause}", file.display())]
+    Roots {
+        /// Its path.
+        file: PathBuf,
+        /// What is wrong with it.
+        cause: String,
+    },
     /// The object storage is too slow.
     #[error("the archive's storage does not answer in time")]
     TimedOut,
@@ -36,6 +46,19 @@ pub enum Error {
     /// Writing has failed.
     #[error("cannot write: {0}")]
     Io(#[from] io::Error),
+}
+
+/// The library's own message ends at "error sending request".
+fn with_cause(error: &(dyn std::error::Error + 'static)) -> String {
+    let mut text = error.to_string();
+    let innermost = std::iter::successors(Some(error), |error| error.source()).last().unwrap_or(error).to_string();
+    if !text.contains(&innermost) {
+        text = format!("{text}: {innermost}");
+    }
+    match advice(&text, "AWS_CA_BUNDLE") {
+        Some(advice) => format!("{text}; {advice}"),
+        None => text,
+    }
 }
 
 impl Error {

@@ -6,13 +6,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
-use object_store::aws::AmazonS3Builder;
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{Certificate, ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
 use percent_encoding::percent_decode_str;
 use recadero_core::ids::Partition;
+use recadero_core::parsing::input::file;
 use url::Url;
 
 use crate::error::{Error, Result};
@@ -75,11 +76,38 @@ impl Location {
             Self::S3(bucket, prefix) => {
                 let retry =
                     RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIME_MAX, ..RetryConfig::default() };
+                let builder = AmazonS3Builder::from_env().with_client_options(client_options()?);
                 // As in Amazon's own clients, an endpoint with `http://` needs no further permission.
-                let builder = AmazonS3Builder::from_env().with_bucket_name(bucket).with_allow_http(true);
+                let builder = builder.with_bucket_name(bucket).with_allow_http(true);
                 Ok(Storage::of(Arc::new(PrefixStore::new(builder.with_retry(retry).build()?, prefix.clone()))))
             }
         }
+    }
+}
+
+/// The settings of the HTTP client in the variables `AWS_*`. The library reads all of them but `AWS_CA_BUNDLE`, and forgets
+/// them when it is given root certificates.
+fn client_options() -> Result<ClientOptions> {
+    let mut options = ClientOptions::new();
+    for (name, value) in std::env::vars_os() {
+        if let (Some(name), Some(value)) = (name.to_str(), value.to_str())
+            && name.starts_with("AWS_")
+            && let Ok(AmazonS3ConfigKey::Client(key)) = name.to_ascii_lowercase().parse()
+        {
+            options = options.with_config(key, value);
+        }
+    }
+    let Some(path) = std::env::var_os("AWS_CA_BUNDLE").filter(|path| !path.is_empty()) else { return Ok(options) };
+    let roots = read_roots(path.as_ref()).map_err(|cause| Error::Roots { file: path.into(), cause })?;
+    Ok(roots.into_iter().fold(options, ClientOptions::with_root_certificate))
+}
+
+fn read_roots(path: &std::path::Path) -> std::result::Result<Vec<Certificate>, String> {
+    let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
+    let pem = file::pem(&bytes).map_err(|error| error.to_string())?;
+    match Certificate::from_pem_bundle(pem.as_bytes()) {
+        Ok(roots) if !roots.is_empty() => Ok(roots),
+        _ => Err("it has no valid certificate in PEM format".to_owned()),
     }
 }
 

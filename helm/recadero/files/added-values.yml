@@ -22,6 +22,8 @@ secrets: {amqp-username: '', amqp-password: '', redis-username: '', redis-passwo
 tls:
   amqp: {existingSecret: '', ca: ca.crt, cert: '', key: ''}
   redis: {existingSecret: '', ca: ca.crt, cert: '', key: ''}
+  smtp: {existingSecret: '', ca: ca.crt}
+  s3: {existingSecret: '', ca: ca.crt}
 service:
   targetPort: http
   nodePort: 0

@@ -58,7 +58,8 @@
 {{- if $of.existingSecret -}}
 {{- range $file, $key := dict "ca" $of.ca "client-cert" $of.cert "client-key" $of.key -}}
 {{- if $key -}}
-{{- $_ := set $data (printf "%s-%s-file" $server $file | include "recadero.variable") (printf "/etc/recadero/tls/%s/%s" $server $key) -}}
+{{- $variable := ternary "AWS_CA_BUNDLE" (printf "%s-%s-file" $server $file | include "recadero.variable") (eq $server "s3") -}}
+{{- $_ := set $data $variable (printf "/etc/recadero/tls/%s/%s" $server $key) -}}
 {{- end -}}
 {{- end -}}
 {{- end -}}

@@ -9,6 +9,7 @@
 {{- end -}}
 {{- /* Later releases lack these options too. */ -}}
 {{- include "recadero.addMissing" (dict "values" .Values.config "defaults" (pick $added.config "evict-behind")) -}}
+{{- include "recadero.addMissing" (dict "values" (.Values.tls | default dict) "defaults" (pick $added.tls "smtp" "s3")) -}}
 {{- end -}}
 
 {{/* Adds the keys of `defaults` that `values` lacks. `merge` would also replace false, 0 and "". */}}

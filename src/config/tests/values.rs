@@ -151,5 +151,6 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("smtp-url", &[], &["http://h", "mail.example.com:25", "smtp://h?tls=yes", "smtp://u@h", "smtps://h?tls=required"]),
     ("smtp-username", &[], &["recadero"]),
     ("smtp-password", &[], &["p@ss/w#rd%"]),
+    ("smtp-ca-file", &[], &["/nonexistent/ca.pem"]),
     ("mail-from", &["a@b.example", "Webhooks <a@b.example>"], &["a", "a@b.example, c@d.example", "<a@b.example"]),
 ];

@@ -7,15 +7,17 @@
 //! everyone else. It also waits for replies without a time limit.
 
 use std::fmt;
+use std::mem::discriminant;
 use std::net::IpAddr;
 use std::time::Duration;
 
 use lettre::Address;
 use lettre::transport::smtp::authentication::{Credentials, DEFAULT_MECHANISMS};
-use lettre::transport::smtp::client::{AsyncSmtpConnection, CertificateStore, TlsParameters};
+use lettre::transport::smtp::client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters};
 use lettre::transport::smtp::extension::ClientId;
 use percent_encoding::percent_decode_str;
 use recadero_core::security::renewal::Renewal;
+use recadero_core::security::tls::advice;
 use tokio::time::{Instant, timeout, timeout_at};
 use url::{Host, Url};
 
@@ -94,11 +96,11 @@ impl SmtpRelay {
         let parameters: Vec<_> = url::form_urlencoded::parse(query.as_bytes()).collect();
         let parameters: Vec<_> = parameters.iter().map(|(name, value)| (name.as_ref(), value.as_ref())).collect();
         let (security, port) = match (url.scheme(), parameters.as_slice()) {
-            ("smtp", []) => (Security::Unstated(tls(&host).ok()), 25),
+            ("smtp", []) => (Security::Unstated(tls(&host, None).ok()), 25),
             ("smtp", [("tls", "none")]) => (Security::None, 25),
-            ("smtp", [("tls", "required")]) => (Security::Required(tls(&host)?), 587),
-            ("smtp", [("tls", "opportunistic")]) => (Security::Opportunistic(tls(&host)?), 587),
-            ("smtps", []) => (Security::Wrapped(tls(&host)?), 465),
+            ("smtp", [("tls", "required")]) => (Security::Required(tls(&host, None)?), 587),
+            ("smtp", [("tls", "opportunistic")]) => (Security::Opportunistic(tls(&host, None)?), 587),
+            ("smtps", []) => (Security::Wrapped(tls(&host, None)?), 465),
             ("smtp" | "smtps", _) => return Err(SmtpUrlError::Parameter),
             _ => return Err(SmtpUrlError::Form),
         };
@@ -124,7 +126,23 @@ impl SmtpRelay {
         self.credentials.is_none().then_some(Self { credentials, ..self })
     }
 
-    /// Lets new connections take their user and password from `renewal`.
+    /// Also trusts the root certificates in a PEM text. An error says in one line why that is not possible.
+    #[doc(hidden)]
+    pub fn with_roots(mut self, pem: &[u8]) -> Result<Self, String> {
+        let roots = Certificate::from_pem(pem).map_err(|error| one_line(&error))?;
+        match &mut self.security {
+            Security::None | Security::Unstated(None) => return Err("has no effect without TLS".to_owned()),
+            Security::Unstated(Some(parameters))
+            | Security::Opportunistic(parameters)
+            | Security::Required(parameters)
+            | Security::Wrapped(parameters) => {
+                *parameters = tls(&self.host, Some(roots)).map_err(|error| error.to_string())?
+            }
+        }
+        Ok(self)
+    }
+
+    /// Lets new connections take their user, password and root certificates from `renewal`.
     #[doc(hidden)]
     #[must_use]
     pub fn renewing(self, renewal: Renewal<Self>) -> Self {
@@ -202,8 +220,21 @@ impl SmtpRelay {
     }
 
     async fn connect(&self) -> Result<AsyncSmtpConnection, String> {
-        let credentials =
-            self.renewal.current().map_or_else(|| self.credentials.clone(), |renewed| renewed.credentials);
+        let mut relay = self.clone();
+        if let Some(renewed) = self.renewal.current() {
+            relay.credentials = renewed.credentials;
+            // The server and the kind of security stay those of the start.
+            if renewed.host == self.host && discriminant(&renewed.security) == discriminant(&self.security) {
+                relay.security = renewed.security;
+            }
+        }
+        relay.sign_in().await.map_err(|error| match advice(&error, "RECADERO_SMTP_CA_FILE") {
+            Some(advice) => format!("{error}; {advice}"),
+            None => error,
+        })
+    }
+
+    async fn sign_in(&self) -> Result<AsyncSmtpConnection, String> {
         let mut connection = self.open().await?;
         match &self.security {
             Security::Required(tls) => self.start_tls(&mut connection, tls).await?,
@@ -214,7 +245,7 @@ impl SmtpRelay {
                     None => Err(None),
                 };
                 match started {
-                    Err(error) if credentials.is_some() && !self.is_loopback() => {
+                    Err(error) if self.credentials.is_some() && !self.is_loopback() => {
                         let cause = error.unwrap_or_else(|| "the server does not offer STARTTLS".to_owned());
                         return Err(format!("the password is not sent without TLS: {cause}; {WITHOUT_TLS}"));
                     }
@@ -228,7 +259,7 @@ impl SmtpRelay {
             }
             Security::Opportunistic(_) | Security::None | Security::Wrapped(_) => {}
         }
-        if let Some(credentials) = &credentials {
+        if let Some(credentials) = &self.credentials {
             connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(|error| one_line(&error))?;
         }
         Ok(connection)
@@ -256,7 +287,7 @@ impl fmt::Debug for SmtpRelay {
     }
 }
 
-fn tls(host: &str) -> Result<TlsParameters, SmtpUrlError> {
+fn tls(host: &str, extra_roots: Option<Certificate>) -> Result<TlsParameters, SmtpUrlError> {
     // As for deliveries: the system's root certificates, or Mozilla's if the system has none.
     let store = if rustls_native_certs::load_native_certs().certs.is_empty() {
         CertificateStore::WebpkiRoots
@@ -264,7 +295,11 @@ fn tls(host: &str) -> Result<TlsParameters, SmtpUrlError> {
         CertificateStore::Default
     };
     rustls::pki_types::ServerName::try_from(host).map_err(|_| SmtpUrlError::Host)?;
-    TlsParameters::builder(host.to_owned()).certificate_store(store).build().map_err(|_| SmtpUrlError::Host)
+    let mut builder = TlsParameters::builder(host.to_owned()).certificate_store(store);
+    if let Some(roots) = extra_roots {
+        builder = builder.add_root_certificate(roots);
+    }
+    builder.build().map_err(|_| SmtpUrlError::Host)
 }
 
 fn credentials(url: &Url) -> Result<Option<Credentials>, SmtpUrlError> {
