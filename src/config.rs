@@ -382,6 +382,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         recovery: rules.recovery.into_iter().flatten().collect(),
         recover_by_default: rules.recover_by_default,
         gentle_enable: rules.gentle_enable,
+        egress_controls: rules.egress_controls,
         verify_urls: rules.verify_urls,
         signature: rules.signature,
         memory_max: limits.redis_max_memory,

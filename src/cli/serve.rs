@@ -23,6 +23,7 @@ use recadero_core::store::MembershipStore;
 use recadero_core::store::StoreError;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_HOLDING};
 use recadero_core::webhook::Sender;
+use recadero_delivery::egress::judged;
 use recadero_intake::router::WHOLE_LANES_MAX;
 use recadero_notify::NotificationChannel;
 use recadero_notify::mail::EmailWriter;
@@ -204,7 +205,7 @@ async fn serve_components(
     tracing::info!("recadero started");
     let api = Arc::new(Api {
         store: components.store.clone(),
-        sender: components.sender.clone(),
+        sender: judged(components.sender.clone(), components.store.clone(), components.clock.clone(), &settings.policy),
         publisher: components.publisher.clone(),
         rejected_messages: Arc::new(
             AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone())
@@ -358,7 +359,8 @@ fn build_components(
     let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
     let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
     let writer = EmailWriter { store: store.clone(), policy, public_url, platform: settings.console.name.clone() };
-    let notice_urls = UrlChannel::all(&writer, &sender, &clock);
+    let notice_sender = judged(sender.clone(), store.clone(), clock.clone(), &settings.policy);
+    let notice_urls = UrlChannel::all(&writer, &notice_sender, &clock);
     let mail = settings
         .mail
         .clone()

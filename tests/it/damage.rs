@@ -3,7 +3,7 @@
 use serde_json::json;
 
 use crate::deliverer_fixture::{DelivererFixture, key, partition_of};
-use crate::rig::recadero::ADMIN_TOKEN;
+use crate::rig::recadero::{ADMIN_TOKEN, Process};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
@@ -24,9 +24,9 @@ async fn disabled_endpoint(fixture: &DelivererFixture, workspace: &str, receiver
 }
 
 /// The text of a page of the console, for an administrator.
-async fn console_page(fixture: &DelivererFixture, path: &str) -> String {
+pub async fn console_page(process: &Process, path: &str) -> String {
     let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
-    let console = format!("{}/console", fixture.process.http());
+    let console = format!("{}/console", process.http());
     let cookie_of = |response: &reqwest::Response| {
         let cookies = response.headers().get_all("set-cookie").iter();
         cookies.map(|cookie| cookie.to_str().unwrap().split(';').next().unwrap()).collect::<Vec<_>>().join("; ")
@@ -66,7 +66,7 @@ async fn assert_is_served(fixture: &DelivererFixture, endpoint: &str, receiver: 
     assert_eq!((status, &found["incomplete"]), (200, &json!(true)), "{found}");
     assert_eq!(fixture.process.api("GET", "/v1/workspaces", None).await.0, 503, "the full list is never incomplete");
     for (path, expected) in [("/search?query=127.0.0.1", id), ("/workspaces", workspace), ("/trouble", "")] {
-        let page = console_page(fixture, path).await;
+        let page = console_page(&fixture.process, path).await;
         assert!(page.contains("results may be missing") && page.contains(expected), "{path}: {page}");
     }
 }
@@ -107,6 +107,25 @@ async fn keys_of_the_wrong_type_stop_neither_expiry_nor_replays_nor_gauges_nor_s
             .await;
     assert_eq!(status, 0, "{output}");
     fixture.until_metric("gauges_incomplete", "", |value| value == 0.0).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_partition_that_cannot_be_polled_leaves_the_process_ready_but_degraded() {
+    let redis = Redis::start(Options::default()).await;
+    let fixture = DelivererFixture::start(&redis.url(), &[]).await;
+    let is_degraded = async || {
+        let (status, text) = fixture.process.probe("/readyz").await.unwrap();
+        assert_eq!(status, 200, "{text}");
+        text.contains(r#""degraded":[{"what":"partitions""#)
+    };
+    let damaged = key(&workspace_in(2), "due_healthy");
+    redis.cli(&["SET", &damaged, "text"]).await;
+    until("it is degraded", TIMEOUT, &is_degraded).await;
+    fixture.until_metric("store_passed_over_total", "reason=\"damaged\"", |count| count > 5.0).await;
+    assert!(is_degraded().await);
+    redis.cli(&["DEL", &damaged]).await;
+    until("it is whole again", TIMEOUT, async || !is_degraded().await).await;
 }
 
 /// Takes down a primary of a Cluster whose other primaries continue.

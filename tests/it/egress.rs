@@ -1,6 +1,9 @@
-//! Outages of the egress proxy and of the name servers (contract, section 3): they are never a customer's failure, and a
+//! Egress outages (contract, section 3): they are never a customer's failure, and a
 //! customer's failure is never taken for one.
 
+mod controls;
+mod customers;
+mod real_network;
 mod server_fixture;
 
 use std::sync::Arc;

@@ -86,6 +86,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("quota-scope", &["global"]),
     ("recovery", &["5m;15m", "73h"]),
     ("gentle-enable", &["slowly"]),
+    ("egress-controls", &["sometimes"]),
     ("verify-urls", &["always"]),
     ("signature", &["slack", "{header: a b}", "{header: X-Signature, hash: md5}"]),
     ("user-agent", &["Tienda/ñ"]),

@@ -327,6 +327,10 @@ cases:
     set: {'recadero_endpoints_disabled_total{S,instance="a",reason="quota"}': 4x20 5 9 12 14x60}
     at: 25m
     fires: [RecaderoManyEndpointsDisabled]
+  - name: with the preset, many endpoints are disabled by their last attempts
+    set: {'recadero_endpoints_disabled_total{S,instance="a",reason="exhausted"}': 0x20 5 9 12x60}
+    at: 25m
+    fires: [RecaderoManyEndpointsDisabled]
   - name: the same number of endpoints is disabled among very many
     set:
       'recadero_endpoints_disabled_total{S,instance="a",reason="quota"}': 4x20 5 9 12 14x60
@@ -516,6 +520,18 @@ cases:
     set: {'recadero_deliveries_postponed_total{S,instance="a",reason="name_servers"}': 0x20 15+15x60}
     at: 28m
     fires: [RecaderoEgressUnavailable]
+  - name: every connection is refused
+    set: {'recadero_deliveries_postponed_total{S,instance="a",reason="connect"}': 0x20 15+15x60}
+    at: 28m
+    fires: [RecaderoEgressUnavailable]
+  - name: one deliverer is cut off, and has left its lanes to the others
+    set: {'recadero_egress_outage{S,instance="a",reason="connect",stage="connect",cause="no_answer"}': 0x20 1x60}
+    at: 28m
+    fires: [RecaderoEgressUnavailable]
+  - name: a deliverer is cut off for a moment
+    set: {'recadero_egress_outage{S,instance="a",reason="connect",stage="connect",cause="no_answer"}': 0x21 1 0x60}
+    at: 26m
+    fires: []
   - name: the egress proxy restarts
     set: {'recadero_deliveries_postponed_total{S,instance="a",reason="proxy"}': 7x20 90x60}
     at: 26m

@@ -188,3 +188,15 @@ async fn a_connection_that_is_no_longer_needed_and_hangs_is_closed() {
     timeout(super::ENDS_WITHIN, closed).await.expect("the second connection is closed");
     assert_eq!(proxy.connections(), 2);
 }
+
+#[tokio::test]
+async fn a_retry_prefers_another_address_and_later_requests_stay_there() {
+    let working = Receiver::start(answering(OK)).await;
+    let port = working.address.port();
+    let _broken =
+        Receiver::start_at("127.0.0.2", port, answering("HTTP/1.1 502 Bad\r\ncontent-length: 0\r\n\r\n")).await;
+    let sender = setup(&["127.0.0.2", "127.0.0.1"]).sender();
+    for expected in [502, 200, 200, 200] {
+        assert_eq!(status(&post(&sender, &format!("http://a.example:{port}")).await), Some(expected));
+    }
+}

@@ -24,6 +24,8 @@ enum Reply {
     /// No reply.
     Nothing,
     Code(ResponseCode),
+    /// One address, after this many milliseconds.
+    Late(u64, &'static str),
     /// The time to live in seconds, and addresses or aliases. An alias applies to the records after it.
     Records(u32, Vec<&'static str>),
 }
@@ -44,7 +46,7 @@ impl NameServer {
     }
 
     async fn start_with(script: impl Fn(&str, RecordType) -> Reply + Send + 'static) -> Self {
-        let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
+        let socket = Arc::new(UdpSocket::bind("127.0.0.1:0").await.unwrap());
         let address = socket.local_addr().unwrap();
         let queries = Arc::new(Mutex::new(Vec::new()));
         let seen = queries.clone();
@@ -55,8 +57,14 @@ impl NameServer {
                 let query = question.queries[0].clone();
                 let name = query.name().to_ascii().trim_end_matches('.').to_lowercase();
                 seen.lock().unwrap().push(format!("{name} {}", query.query_type()));
-                if let Some(answer) = answer(&question, &query, script(&name, query.query_type())) {
-                    socket.send_to(&answer.to_vec().unwrap(), from).await.unwrap();
+                let reply = script(&name, query.query_type());
+                let delay_ms = if let Reply::Late(ms, _) = reply { ms } else { 0 };
+                if let Some(answer) = answer(&question, &query, reply) {
+                    let socket = socket.clone();
+                    tokio::spawn(async move {
+                        tokio::time::sleep(Duration::from_millis(delay_ms)).await;
+                        socket.send_to(&answer.to_vec().unwrap(), from).await.unwrap();
+                    });
                 }
             }
         });
@@ -91,6 +99,7 @@ fn answer(question: &Message, query: &Query, reply: Reply) -> Option<Message> {
     answer.add_query(query.clone());
     match reply {
         Reply::Nothing => return None,
+        Reply::Late(_, address) => return self::answer(question, query, Reply::Records(60, vec![address])),
         Reply::Code(code) => answer.metadata.response_code = code,
         Reply::Records(ttl, records) => {
             let mut owner = query.name().clone();
@@ -344,4 +353,37 @@ async fn addresses_are_cached_for_their_time_to_live() {
         }
     }
     assert_eq!((names.query_count("cached.test"), names.query_count("uncached.test")), (1, 3));
+}
+
+#[tokio::test]
+async fn the_error_of_one_name_server_is_not_the_truth_about_a_name() {
+    let receiver = Receiver::start(answering(OK)).await;
+    let broken = NameServer::start_with(|_, _| Reply::Code(ResponseCode::ServFail)).await;
+    let refusing = NameServer::start_with(|_, _| Reply::Code(ResponseCode::Refused)).await;
+    let right = NameServer::start(|_| Reply::Late(20, "127.0.0.1")).await;
+    let setup = Setup::with_lookup(Dns::from_servers(&[broken.address, refusing.address, right.address], b"").unwrap());
+    for n in 0..5 {
+        assert_eq!(status(&setup.post(&format!("http://n{n}.test:{}", receiver.address.port())).await), Some(200));
+    }
+    let setup = Setup::with_lookup(Dns::from_servers(&[broken.address, refusing.address], b"").unwrap());
+    assert_failed(&setup.post("https://a.example").await, FailureReason::Dns, "DNS");
+}
+
+#[tokio::test]
+async fn a_late_address_family_is_used_if_the_other_does_not_connect_and_passes_the_guard() {
+    let (outside, inside) = outside_and_inside().await;
+    let names = NameServer::start_with(|name, family| match (name, family) {
+        ("inside.test", RecordType::A) => Reply::Late(400, "127.0.0.2"),
+        (_, RecordType::A) => Reply::Late(400, "127.0.0.1"),
+        _ => Reply::Records(60, vec!["::1"]),
+    })
+    .await;
+    let setup = Setup { allowed: vec!["127.0.0.1/32", "::1/128"], ..names.setup(LONG_TIMEOUT) };
+    let url = |host| format!("http://{host}:{}", outside.address.port());
+    assert_eq!(status(&setup.post(&url("a.test")).await), Some(200));
+    let queries = names.query_count("a.test");
+    assert_eq!(status(&setup.post(&url("a.test")).await), Some(200));
+    assert_eq!(names.query_count("a.test"), queries, "the cache has both families");
+    assert_failed(&setup.post(&url("inside.test")).await, FailureReason::Connect, "");
+    assert_eq!(inside.connections(), 0);
 }

@@ -305,6 +305,24 @@ const PATCHES: &[Patch] = &[
                 })",
     },
     Patch {
+        bug: Bug::NoStoredWitnesses,
+        file: "crates/delivery/src/egress/judge.rs",
+        correct: "!known.is_full || evidence.is_outage(began_at)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::FailingWitnesses,
+        file: "crates/core/src/attempts/egress/witnesses.rs",
+        correct: "self.failing.contains(&witness.origin)",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::CutOffKeepsLanes,
+        file: "crates/delivery/src/egress/watch.rs",
+        correct: "members.stand_aside(«true», store)",
+        wrong: "false",
+    },
+    Patch {
         bug: Bug::OverlapsCount,
         file: "crates/core/src/attempts/health.rs",
         correct: "failures_at_lease == self.counted_failures",

@@ -8,6 +8,7 @@
 //! - [`memory`] follows the memory of the store.
 //! - [`restoration`] follows dropped events back into their lanes, and [`handover`] those that another sender has delivered.
 //! - [`at_end`] checks what only a complete trace can show, such as the order of events.
+//! - [`egress`] checks who pays when receivers cannot be reached.
 //! - [`archive`] compares the archive with the final state.
 //! - [`isolation`] and [`blame`] check who bears the trouble in histories with a small workspace. They do not use the model.
 
@@ -16,6 +17,7 @@ mod at_end;
 mod attempts;
 mod batches;
 mod blame;
+mod egress;
 mod handover;
 mod health;
 mod isolation;
@@ -135,6 +137,11 @@ pub enum Invariant {
     /// Section 5, *Archive*: it has each routed event, each recorded attempt and each drop once, within two minutes. What it
     /// lacks is counted in its gaps.
     Archive,
+    /// Section 3, *Egress outages*: among several workspaces, an outage of our own counts no failure, so it drops nothing and
+    /// disables nobody. A process that alone is cut off soon claims no lanes.
+    EgressOutages,
+    /// Section 3, *Egress outages*: receivers that really die, one or many, are disabled while the witnesses work.
+    DeadReceivers,
 }
 
 impl Invariant {
@@ -162,6 +169,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     at_end::check(&mut model);
     let mut violations = model.violations;
     violations.extend(archive::check(trace));
+    violations.extend(egress::check(trace));
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());
     }

@@ -19,6 +19,8 @@
 //!
 //! The scenarios of [`ARCHIVE_SEEDS`] have an [`archive`].
 //!
+//! In the scenarios of [`EGRESS_SEEDS`], the [`network`] of the processes fails, or receivers' hosts die.
+//!
 //! The scenarios of [`NEIGHBOUR_SEEDS`] have a small workspace beside difficult neighbours. These have receivers with size
 //! limits, outages or one refused event, more events than the store has room for, or damaged data. The store's clock can step.
 //! Only these scenarios are checked for [`Isolation`](check::Invariant::Isolation) and [`Blame`](check::Invariant::Blame).
@@ -50,6 +52,7 @@ mod broker;
 mod bugs;
 mod check;
 mod mutations;
+mod network;
 mod op_log;
 mod process;
 mod receivers;
@@ -68,7 +71,7 @@ use std::ops::Range;
 
 use archive::ARCHIVE_SEEDS;
 use check::{QuotaSettings, Settings, Violation};
-use scenario::{BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS};
+use scenario::{BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS};
 use trace::Entry;
 
 /// Runs a scenario. Returns its trace and the violations in it.
@@ -117,8 +120,20 @@ fn check_seeds(seeds: impl Iterator<Item = u64>) {
 }
 
 #[test]
+fn a_few_seeds_of_each_kind_violate_no_invariant() {
+    let kinds = [0..1_000, BATCH_SEEDS, TIMEOUT_SEEDS, ARCHIVE_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS];
+    check_seeds(kinds.into_iter().flat_map(|seeds| seeds.skip(1).take(3)));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "many seeds: run tests/run --all")]
+#[test]
 fn the_same_seed_gives_the_same_trace() {
-    for seed in (0..20).chain(BATCH_SEEDS.take(5)).chain(NEIGHBOUR_SEEDS.take(3)).chain(ARCHIVE_SEEDS.take(4)) {
+    for seed in (0..20)
+        .chain(BATCH_SEEDS.take(5))
+        .chain(NEIGHBOUR_SEEDS.take(3))
+        .chain(ARCHIVE_SEEDS.take(4))
+        .chain(EGRESS_SEEDS.take(4))
+    {
         let scenario = Scenario::from_seed(seed);
         let (first, second) = (simulation::run(&scenario), simulation::run(&scenario));
         assert_eq!(trace::format(&first), trace::format(&second), "seed {seed}");
@@ -129,6 +144,7 @@ fn the_same_seed_gives_the_same_trace() {
 macro_rules! shards {
     ($seeds:expr; $($name:ident $shard:literal),+ $(,)?) => {
         $(
+            #[cfg_attr(not(feature = "testing"), ignore = "many seeds: run tests/run --all")]
             #[test]
             fn $name() {
                 check_seeds(Iterator::skip($seeds, $shard).step_by(8));
@@ -160,6 +176,13 @@ mod seeds_with_an_archive_violate_no_invariant {
 
     // Each shard has consecutive seeds, because their last bits choose the rules of the archive.
     shards!((0..160).map(|n| ARCHIVE_SEEDS.start + n / 8 + n % 8 * 20); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+}
+
+mod seeds_with_egress_outages_violate_no_invariant {
+    use super::{EGRESS_SEEDS, check_seeds};
+
+    // Each shard has consecutive seeds, because their last bits choose what fails.
+    shards!((0..128).map(|n| EGRESS_SEEDS.start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_neighbours_violate_no_invariant {

@@ -7,7 +7,7 @@ use crate::archive::ARCHIVE_SEEDS;
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
-use crate::scenario::{Action, BATCH_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS, has_batches};
+use crate::scenario::{Action, BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
@@ -26,6 +26,8 @@ fn assert_found(bug: Bug, first_seed: u64) {
         TIMEOUT_SEEDS.start
     } else if ARCHIVE_SEEDS.contains(&first_seed) {
         ARCHIVE_SEEDS.start
+    } else if EGRESS_SEEDS.contains(&first_seed) {
+        EGRESS_SEEDS.start
     } else if has_batches(first_seed) {
         BATCH_SEEDS.start
     } else {
@@ -195,4 +197,7 @@ bugs! {
     trims_unstored TrimsUnstored 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
     cuts_in_silence CutsInSilence 600_000_003,
+    no_stored_witnesses NoStoredWitnesses 700_000_000,
+    failing_witnesses FailingWitnesses 700_000_001,
+    cut_off_keeps_lanes CutOffKeepsLanes 700_000_002,
 }

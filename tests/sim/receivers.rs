@@ -12,10 +12,13 @@ use async_trait::async_trait;
 use recadero::webhook::client_certificate::CertificateProblem;
 use recadero::webhook::{Request, Sender};
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage};
+use recadero_core::attempts::egress::witnesses::Witness;
+use recadero_core::attempts::egress::{Reach, Stage};
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use serde_json::Value;
 use tokio::time::Instant;
 
+use crate::network::SimNetwork;
 use crate::process::Process;
 use crate::trace::{Batch, BatchLabel, Cause, Member, Trace, TraceEvent};
 
@@ -87,12 +90,13 @@ pub struct Receivers {
     timeout: Duration,
     /// Whether the clients postpone some attempts.
     postpones: bool,
+    pub network: SimNetwork,
     behaviours: Arc<Mutex<BTreeMap<String, Behaviour>>>,
 }
 
 impl Receivers {
     pub fn new(trace: Trace, timeout: Duration, postpones: bool) -> Self {
-        Self { trace, timeout, postpones, behaviours: Arc::default() }
+        Self { trace, timeout, postpones, network: SimNetwork::default(), behaviours: Arc::default() }
     }
 
     pub fn set_behaviour(&self, endpoint: &str, behaviour: Behaviour) {
@@ -147,6 +151,8 @@ const POSTPONES_EVERY: usize = 7;
 /// How long a postponed event waits for the resource before it returns to its lane.
 const POSTPONED_AFTER: Duration = Duration::from_millis(700);
 
+const CONTROL_TIME_MAX: Duration = Duration::from_secs(2);
+
 /// The HTTP client of one process.
 pub struct Client {
     receivers: Receivers,
@@ -173,7 +179,12 @@ impl Sender for Client {
             return Err(Postponed(Shortage::Descriptors));
         }
         process.step().await;
-        let (behaviour, cause) = self.receivers.behaviour(&endpoint, request.body.len(), &events, process);
+        let reach =
+            self.receivers.network.go(&process.name, request.url.host_str().unwrap(), Stage::Tls, timeout).await;
+        let (behaviour, cause) = match reach.fault {
+            Some(_) => (Behaviour::RefusesConnections, Cause::Outage),
+            None => self.receivers.behaviour(&endpoint, request.body.len(), &events, process),
+        };
         let received = start.elapsed() < timeout && behaviour != Behaviour::RefusesConnections;
         let status = if received {
             trace.record(TraceEvent::RequestReceived {
@@ -228,8 +239,15 @@ impl Sender for Client {
         };
         let mut attempted = FinishedAttempt::new(answer, start.elapsed());
         attempted.transport.reconnected = reconnected;
+        attempted.transport.reach = reach;
         attempted.retry_after = retry_after_s.map(Duration::from_secs);
         Ok(attempted)
+    }
+
+    async fn control(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+        self.process.step().await;
+        let host = witness.origin.url().host_str()?;
+        Some((self.receivers.network.go(&self.process.name, host, stage, CONTROL_TIME_MAX).await, String::new()))
     }
 
     fn with_certificate(self: Arc<Self>, _: &ClientCertificate) -> Result<Arc<dyn Sender>, CertificateProblem> {

@@ -3,6 +3,7 @@
 //! A scenario is plain data, so [`shrink`](crate::shrink) can reduce a failing one by removing parts.
 
 mod batches;
+mod egress;
 mod neighbours;
 mod timeouts;
 
@@ -11,10 +12,13 @@ use std::time::Duration;
 use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
+use recadero_core::attempts::egress::Fault;
 
 pub use self::batches::{BATCH_SEEDS, has_batches};
+pub use self::egress::EGRESS_SEEDS;
 pub use self::neighbours::NEIGHBOUR_SEEDS;
 pub use self::timeouts::{TIMEOUT_MAX_S, TIMEOUT_SEEDS};
+use crate::network::Ways;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::store::Damage;
@@ -259,6 +263,12 @@ pub enum Action {
         by_ms: i64,
         for_ms: Option<u64>,
     },
+    /// Attempts and controls fail before their request.
+    Cut {
+        ways: Ways,
+        fault: Fault,
+        for_ms: u64,
+    },
     /// Lasts until the faults end.
     Damage(Damage),
 }
@@ -280,6 +290,9 @@ impl Scenario {
     }
 
     fn generate(seed: u64, has_stories: bool) -> Self {
+        if EGRESS_SEEDS.contains(&seed) {
+            return egress::generate(seed);
+        }
         if NEIGHBOUR_SEEDS.contains(&seed) {
             return neighbours::generate(seed);
         }
@@ -420,7 +433,7 @@ impl Scenario {
 impl Action {
     fn duration_ms(&self) -> u64 {
         match self {
-            Self::Pause { for_ms, .. } | Self::StoreOutage { for_ms } => *for_ms,
+            Self::Pause { for_ms, .. } | Self::StoreOutage { for_ms } | Self::Cut { for_ms, .. } => *for_ms,
             Self::StepStoreClock { for_ms, .. } => for_ms.unwrap_or(0),
             _ => 0,
         }
@@ -434,6 +447,7 @@ impl Action {
             | Self::Pause { slot, .. }
             | Self::LoseReplies { slot, .. }
             | Self::Disconnect { slot }
+            | Self::Cut { ways: Ways::FromSlot(slot), .. }
             | Self::SkewClock { slot, .. } => Some(*slot),
             _ => None,
         }

@@ -12,19 +12,21 @@ use recadero::clock::Clock;
 use recadero::consume::router::WHOLE_LANES_MAX;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::memory::MemoryStore;
+use recadero_core::attempts::egress::Fault;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::settings::policy::{IdConflicts, Limits, OnExhausted, Policy, Quota, QuotaScope};
 use tokio::task::JoinHandle;
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::broker::SimBroker;
+use crate::network::Ways;
 use crate::op_log::{ALL, LoggedOp, OpLog};
 use crate::process::{Environment, Process, SHUTDOWN_GRACE, StoreClock};
 use crate::receivers::Receivers;
 use crate::scenario::{Action, Role, Scenario, TIMEOUT_MAX_S, has_id_conflicts};
 use crate::store::SimStore;
 use crate::trace::{Entry, Trace, TraceEvent};
-use crate::workload::{EndpointChange, Workload};
+use crate::workload::{EndpointChange, Workload, endpoint_id};
 
 /// How long a process must be paused before the broker closes its connection for missing heartbeats.
 const HEARTBEAT_TIMEOUT: Duration = Duration::from_secs(20);
@@ -267,8 +269,25 @@ impl Simulation {
             Action::StepStoreClock { by_ms, for_ms } => {
                 tokio::spawn(self.clone().step_store_clock(*by_ms, for_ms.map(Duration::from_millis)));
             }
+            Action::Cut { ways, fault, for_ms } => self.cut(*ways, *fault, *for_ms),
             Action::Damage(damage) => self.store.damage(*damage),
         }
+    }
+
+    fn cut(&self, ways: Ways, fault: Fault, for_ms: u64) {
+        self.trace.record(match ways {
+            Ways::ToEndpoint(endpoint) => {
+                TraceEvent::ReceiverDied { endpoint: endpoint_id(endpoint).to_string(), for_ms }
+            }
+            Ways::FromSlot(slot) => TraceEvent::EgressOutage { only: Some(self.process(slot).name.clone()), for_ms },
+            Ways::All => TraceEvent::EgressOutage { only: None, for_ms },
+        });
+        let network = self.receivers.network.clone();
+        network.cut(ways, fault);
+        tokio::spawn(async move {
+            sleep(Duration::from_millis(for_ms)).await;
+            network.repair(ways);
+        });
     }
 
     async fn step_store_clock(self: Arc<Self>, by_ms: i64, duration: Option<Duration>) {

@@ -861,6 +861,9 @@ impl EphemeralStore for Connection {
     async fn put_if_absent(&self, name: &EphemeralKey, text: &str, span: Duration) -> Result<Option<String>> {
         self.memory().put_if_absent(name, text, span).await
     }
+    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
+        self.process.call(self.memory().put(key, text, duration)).await
+    }
     async fn get(&self, name: &EphemeralKey) -> Result<Option<String>> {
         self.memory().get(name).await
     }

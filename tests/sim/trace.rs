@@ -379,6 +379,16 @@ pub enum TraceEvent {
         reason: String,
         count: u64,
     },
+    /// No process can reach any receiver, or only this one cannot.
+    EgressOutage {
+        only: Option<String>,
+        for_ms: u64,
+    },
+    /// Nobody can reach the host of this endpoint.
+    ReceiverDied {
+        endpoint: String,
+        for_ms: u64,
+    },
 
     // The end: no more faults, then the final state as the API shows it.
     /// From here on there are no faults, and all receivers are healthy.

@@ -89,7 +89,7 @@ pub fn endpoint_id(number: usize) -> EndpointId {
 }
 
 fn url(endpoint: &EndpointId, version: u64) -> String {
-    format!("http://127.0.0.1:1/{endpoint}/{version}")
+    format!("https://{endpoint}.test/{endpoint}/{version}")
 }
 
 /// Conditions that only events of a contact fulfil.

@@ -25,6 +25,7 @@ use crate::{Code, Problem, ProblemReason, Service, audit, problem};
 pub mod across;
 pub mod check;
 pub mod create;
+pub(crate) mod egress_outage;
 mod export;
 pub mod health;
 pub mod import;
@@ -329,12 +330,12 @@ impl Service {
         if let Some(seek) = seek.as_ref().try_map(|(_, id)| ids.iter().position(|other| other == id)) {
             let page = seek.select(ids.into_iter().enumerate(), limit, |(index, _), position| index.cmp(position));
             let page: Vec<_> = page.into_iter().map(|(_, id)| id).collect();
-            return Ok(self.store.endpoints_among(workspace, &page).await?);
+            return self.endpoints_among(workspace, &page).await;
         }
         // The endpoint at the position was deleted, so the page is found by creation time. Endpoints of the same
         // millisecond may be repeated, but none is left out.
         let same_time = if seek.is_backward() { Ordering::Less } else { Ordering::Greater };
-        let endpoints = self.store.endpoints(workspace).await?.into_iter();
+        let endpoints = self.endpoints(workspace).await?.into_iter();
         Ok(seek.select(endpoints, limit, |endpoint, (created_ms, _)| {
             endpoint.config.created_ms.cmp(created_ms).then(same_time)
         }))
@@ -342,7 +343,9 @@ impl Service {
 
     /// Returns an endpoint, or the error `not_found`.
     pub async fn endpoint(&self, workspace: &WorkspaceId, id: &EndpointId) -> Result<Endpoint, Problem> {
-        self.store.endpoint(workspace, id).await?.ok_or_else(Problem::no_endpoint)
+        let endpoint = self.store.endpoint(workspace, id).await?;
+        self.check_egress(endpoint.as_slice()).await;
+        endpoint.ok_or_else(Problem::no_endpoint)
     }
 
     /// Returns an endpoint, or an error unless the plan of its workspace includes webhooks.
@@ -354,7 +357,9 @@ impl Service {
 
     /// All endpoints of a workspace, in the order of their creation.
     pub async fn endpoints(&self, workspace: &WorkspaceId) -> Result<Vec<Endpoint>, Problem> {
-        Ok(self.store.endpoints(workspace).await?)
+        let endpoints = self.store.endpoints(workspace).await?;
+        self.check_egress(&endpoints).await;
+        Ok(endpoints)
     }
 
     /// Those of the endpoints that exist.
@@ -362,7 +367,9 @@ impl Service {
         if ids.is_empty() {
             return Ok(Vec::new());
         }
-        Ok(self.store.endpoints_among(workspace, ids).await?)
+        let endpoints = self.store.endpoints_among(workspace, ids).await?;
+        self.check_egress(&endpoints).await;
+        Ok(endpoints)
     }
 
     /// The ids of a workspace's endpoints, in the order of their creation. The endpoints are not read for this.

@@ -23,6 +23,7 @@ use url::Url;
 use crate::access::auth_rate_limiter::AuthRateLimiter;
 use crate::console::demo::Demo;
 use crate::endpoints::SWITCHES;
+use crate::endpoints::egress_outage::EgressOutage;
 use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
 use crate::serve::admit::Admission;
@@ -57,6 +58,7 @@ pub struct Service {
     pub(crate) admin_tokens: AdminTokens,
     pub(crate) tokens: WorkspaceTokens,
     pub(crate) telemetry: Telemetry,
+    pub(crate) egress_outage: EgressOutage,
     pub(crate) limiters: Limiters,
 }
 
@@ -93,6 +95,7 @@ impl Service {
             admin_tokens: api.admin_tokens,
             tokens: api.tokens,
             telemetry: api.telemetry,
+            egress_outage: EgressOutage::default(),
             limiters: Limiters {
                 admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),

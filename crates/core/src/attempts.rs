@@ -4,6 +4,7 @@
 
 pub mod attempt;
 pub mod batch;
+pub mod egress;
 pub mod endpoint_status;
 pub mod health;
 pub mod quota;

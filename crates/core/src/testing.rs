@@ -91,6 +91,15 @@ pub enum Bug {
     ReconnectAsFailure,
     /// An attempt that was postponed because a resource has run out counts as failed.
     PostponedAsFailure,
+    /// A process that has just started has no witnesses, so it counts an egress outage against the receivers.
+    #[doc(hidden)]
+    NoStoredWitnesses,
+    /// Receivers that have died together are each other's witnesses.
+    #[doc(hidden)]
+    FailingWitnesses,
+    /// A deliverer that alone is cut off keeps its lanes.
+    #[doc(hidden)]
+    CutOffKeepsLanes,
     /// Failures of attempts that overlapped count separately.
     OverlapsCount,
     /// All lanes of a failing endpoint make attempts.

@@ -30,6 +30,8 @@ pub use self::log_row::attempt_row;
 use self::owner_view::for_owner;
 pub use self::prepared_endpoints::PreparedEndpoints;
 use crate::attempts::attempt::{FinishedAttempt, Postponed};
+use crate::attempts::egress::witnesses::Witness;
+use crate::attempts::egress::{Reach, Stage};
 use crate::credentials::client_certificate::ClientCertificate;
 pub use crate::credentials::{custom_headers, header_names};
 use crate::ids::WorkspaceId;
@@ -85,6 +87,19 @@ pub trait Sender: Send + Sync {
     /// A sender whose attempts have this time limit. It shares no connection with any other, because the limit also
     /// applies to handshakes and pings. `None` if this sender has only its own limit.
     fn with_timeout(&self, _timeout: Duration) -> Option<Arc<dyn Sender>> {
+        None
+    }
+
+    /// Like [`Self::send`], for a caller that makes controls: a 407 of the egress proxy is returned as a failure.
+    #[doc(hidden)]
+    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
+        self.send(request).await
+    }
+
+    /// Takes the way to a host up to a stage, without a request and without this process's caches for that stage. Also
+    /// returns the fault in words. `None` if the host shows nothing about the stage.
+    #[doc(hidden)]
+    async fn control(&self, _witness: &Witness, _stage: Stage) -> Option<(Reach, String)> {
         None
     }
 }

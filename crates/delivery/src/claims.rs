@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use recadero_core::clock::millis;
 use recadero_core::ids::{LaneId, Partition};
+use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::damage::Omissions;
 use recadero_core::store::lease::{Claim, ClaimRequest, DueQuery, Pool, Token};
 use recadero_core::store::{LeaseStore, StoreError};
@@ -55,17 +56,13 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
     }
     let Components { store, telemetry, .. } = &context.components;
     let omissions = Omissions::new(telemetry, "poll");
-    let due = |queries| async move {
-        let reply = store.due(queries).await;
-        if let Err(error @ StoreError::Refused(_)) = &reply {
-            context.members.set_poll_refusal(Some(error));
-        }
-        reply
-    };
+    let due = |queries| store.due(queries);
     let replies = partition_reads::read(&**store, &omissions, &queries, |query| query.partition, due).await;
     let covers_store = queries.chunk_by(|a, b| a.partition == b.partition).count() == usize::from(context.partitions);
-    if replies.is_ok() && covers_store && !omissions.is_incomplete() {
-        context.members.set_poll_refusal(None);
+    match &replies {
+        Ok(_) => context.members.set_poll_refusal(None),
+        Err(error @ StoreError::Refused(_)) if covers_store => context.members.set_poll_refusal(Some(error)),
+        Err(_) => {}
     }
     // After an error, the next poll repeats the queries.
     let Ok(replies) = replies else { return PollResult::default() };
@@ -84,6 +81,9 @@ pub async fn poll(context: &WorkerContext, queries: Vec<DueQuery>) -> PollResult
         result.polled_at_ms.extend(due.first().map(|due| (partition, due.due_ms + due.late_ms)));
         let due = due.into_iter().filter(|due| mine || due.late_ms > overdue_after);
         result.lanes.extend(due.map(|due| (pool, due.lane)));
+    }
+    if covers_store {
+        telemetry.emit(&TelemetryEvent::PartitionsPolled { failed: result.failed.len() });
     }
     result
 }

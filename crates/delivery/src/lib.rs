@@ -27,6 +27,8 @@ mod claims;
 mod cold_starts;
 mod commits;
 mod components;
+#[doc(hidden)]
+pub mod egress;
 mod maintenance;
 pub mod members;
 mod memory;
@@ -45,6 +47,7 @@ use std::sync::Arc;
 
 use commits::CommitQueue;
 pub use components::Components;
+use egress::Judge;
 use members::Members;
 use memory::{Histories, Memory};
 pub use options::Options;
@@ -61,6 +64,7 @@ pub struct Deliverer {
     scheduler: Scheduler,
     waker: Waker,
     histories: Arc<Histories>,
+    judge: Arc<Judge>,
 }
 
 impl Deliverer {
@@ -68,9 +72,11 @@ impl Deliverer {
     pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
         let commits = CommitQueue::new(options.partitions, components.clone());
         let histories = commits.histories();
-        let endpoints = PreparedEndpoints::new(components.sender.clone()).with_policy(&options.policy);
+        let judge = Judge::new(components.sender.clone(), components.store.clone(), components.clock.clone());
+        let sender = egress::sender_of(judge.clone(), &options.policy);
+        let endpoints = PreparedEndpoints::new(sender).with_policy(&options.policy);
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
-        Self { options, components, members, scheduler, waker, histories }
+        Self { options, components, members, scheduler, waker, histories, judge }
     }
 
     /// A handle through which this process reports lanes that became ready.
@@ -92,9 +98,10 @@ impl Deliverer {
         ));
         let member = self.options.member.clone();
         let listener = tokio::spawn(self.waker.clone().listen(member, self.components.store.clone(), ended.clone()));
+        let watch = tokio::spawn(egress::watch::run(self.judge, self.components, self.members, ended.clone()));
         self.scheduler.run(stop).await;
         ended.cancel();
-        // Both tasks end at their next await. A panic in one of them was already printed, and the process is stopping.
-        let _ = tokio::join!(maintenance, listener);
+        // The tasks end at their next await. A panic in one of them was already printed, and the process is stopping.
+        let _ = tokio::join!(maintenance, listener, watch);
     }
 }

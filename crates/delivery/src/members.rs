@@ -22,6 +22,8 @@ pub(crate) const HEARTBEAT_EVERY: Duration = Duration::from_secs(1);
 pub struct Members {
     own_name: Option<String>,
     is_leaving: AtomicBool,
+    /// Whether this deliverer leaves its partitions to the others for a while.
+    is_aside: AtomicBool,
     partitions: u16,
     ownership: RwLock<Ownership>,
     /// Why the store refuses this deliverer's polls, if it does.
@@ -35,6 +37,7 @@ impl Members {
         Arc::new(Self {
             own_name,
             is_leaving: AtomicBool::new(false),
+            is_aside: AtomicBool::new(false),
             partitions,
             ownership,
             poll_refusal: RwLock::default(),
@@ -61,6 +64,30 @@ impl Members {
     /// Removes this process from the members. Others take over its partitions while it finishes its attempts.
     pub async fn leave(&self, store: &dyn Store) {
         self.is_leaving.store(true, Ordering::Relaxed);
+        self.deregister(store).await;
+    }
+
+    /// The other live deliverers.
+    pub(crate) fn others(&self) -> Vec<String> {
+        let ownership = self.ownership.read().unwrap_or_else(PoisonError::into_inner);
+        ownership.alive.iter().filter(|name| Some(name.as_str()) != self.own_name()).cloned().collect()
+    }
+
+    /// Leaves the members because this process cannot reach receivers, or joins them again with the next heartbeat.
+    pub(crate) async fn stand_aside(&self, is_aside: bool, store: &dyn Store) {
+        let was_aside = self.is_aside.swap(is_aside, Ordering::Relaxed);
+        if is_aside && !was_aside {
+            tracing::warn!("this deliverer is cut off; it leaves its lanes to the others");
+            self.deregister(store).await;
+        }
+    }
+
+    /// Whether this process must not even take the overdue lanes of a partition.
+    pub(crate) fn leaves_to_others(&self, partition: Partition) -> bool {
+        self.is_aside.load(Ordering::Relaxed) && !self.is_mine(partition)
+    }
+
+    async fn deregister(&self, store: &dyn Store) {
         if let Some(own_name) = &self.own_name
             && let Err(error) = store.leave(own_name).await
         {
@@ -68,7 +95,7 @@ impl Members {
         }
     }
 
-    /// Records that the store refuses polls, or answers them. Without polls, retries and the lanes of a crashed process
+    /// Records that the store refuses the polls of all partitions, or answers them. Without polls, retries and the lanes of a crashed process
     /// are never found, so the store then counts as unavailable.
     pub(crate) fn set_poll_refusal(&self, error: Option<&StoreError>) {
         let detail = error.map(|error| format!("cannot poll for due lanes: {error}"));
@@ -93,7 +120,8 @@ impl Members {
     ) {
         let mut reported = None;
         loop {
-            let name = self.own_name.as_deref().filter(|_| !self.is_leaving.load(Ordering::Relaxed));
+            let is_away = self.is_leaving.load(Ordering::Relaxed) || self.is_aside.load(Ordering::Relaxed);
+            let name = if is_away { None } else { self.own_name() };
             let reply = store.heartbeat(name).await;
             let poll_refusal = || self.poll_refusal.read().unwrap_or_else(PoisonError::into_inner).clone();
             let detail = reply.as_ref().err().map(ToString::to_string).or_else(poll_refusal);

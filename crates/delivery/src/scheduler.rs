@@ -501,6 +501,9 @@ impl Scheduler {
         if !self.lanes.unqueue(&lane) || self.context.commits.is_retrying(partition) {
             return; // A later poll finds the lane again.
         }
+        if self.context.members.leaves_to_others(partition) {
+            return;
+        }
         if !self.permits.try_acquire(pool, &lane.workspace) {
             self.enqueue_now(pool, lane); // An append has just reserved the last permit.
             return;

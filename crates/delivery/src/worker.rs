@@ -34,7 +34,7 @@ const TURN_EVENTS_MAX: u32 = 64;
 /// A turn is also over after this time, under the same conditions.
 const TURN_TIME_MAX: Duration = Duration::from_millis(250);
 
-/// How long a process leaves a lane alone after its egress proxy or its name servers were down.
+/// How long a process leaves a lane alone after an egress outage has postponed its attempt.
 const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
 
 /// What all workers of a deliverer share.

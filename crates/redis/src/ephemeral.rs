@@ -22,6 +22,12 @@ impl EphemeralStore for RedisStore {
         optional_string(self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &call).await?)
     }
 
+    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
+        let mut call = self.ephemeral_call(&scripts::PUT_IF_ABSENT, key);
+        call.arg(text.to_owned()).arg(millis(duration).to_string()).arg("replace".to_owned());
+        self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &call).await.map(drop)
+    }
+
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>> {
         let call = self.ephemeral_call(&scripts::GET, key);
         optional_string(self.timed(StoreOperation::Get, self.connections.run(&call)).await?)

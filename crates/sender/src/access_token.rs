@@ -56,7 +56,7 @@ impl HttpSender {
         let limit = AttemptTimeLimit { started_at, timer };
         let token = match self.token(&request, tokens, None, limit).await? {
             Ok(token) => token,
-            Err(cause) => return Ok(self.no_token(cause, started_at)),
+            Err(cause) => return Ok(self.no_token(tokens, cause, started_at).await),
         };
         request.headers.insert(AUTHORIZATION, token.clone());
 
@@ -77,13 +77,16 @@ impl HttpSender {
                 attempted.transport.note(Remark::TokenRenewed);
                 Ok(attempted)
             }
-            Err(cause) => Ok(self.no_token(cause, started_at)),
+            Err(cause) => Ok(self.no_token(tokens, cause, started_at).await),
         }
     }
 
-    fn no_token(&self, cause: Remark, started_at: Duration) -> FinishedAttempt {
+    async fn no_token(&self, tokens: &AccessTokens, cause: Remark, started_at: Duration) -> FinishedAttempt {
         let duration = self.clock.monotonic().saturating_sub(started_at);
-        FinishedAttempt::failed(FailureReason::Auth, Remark::TokenServer(Box::new(cause)), duration)
+        let mut attempted =
+            FinishedAttempt::failed(FailureReason::Auth, Remark::TokenServer(Box::new(cause)), duration);
+        attempted.transport.reach = *tokens.last_reach.lock().await;
+        attempted
     }
 
     /// Returns the current token, or a new one if it expires soon or is the one that was refused.
@@ -154,8 +157,9 @@ impl HttpSender {
             tokens: None,
         };
         let on_shortage = |shortage| tokens.set_shortage(Some(shortage));
-        let result =
-            self.send_request(&request, Connections::New, &mut limit, &mut Transport::default(), on_shortage).await?;
+        let mut transport = Transport::default();
+        let result = self.send_request(&request, Connections::New, &mut limit, &mut transport, on_shortage).await?;
+        *tokens.last_reach.lock().await = transport.reach;
         Ok(match result {
             RequestResult::Answered(response) => {
                 let status = response.status().as_u16();

@@ -3,9 +3,11 @@
 //! hyper-util passes only a URI to a connector. It opens the connection inside the future of the request that needs it,
 //! so the context is a task-local variable of that future.
 
-use std::sync::{Arc, Mutex, OnceLock, PoisonError};
+use std::net::IpAddr;
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use recadero_core::attempts::attempt::{ConnectTimes, Shortage};
+use recadero_core::attempts::egress::{Cause, Fault, Network, Reach, Stage};
 use recadero_core::ids::WorkspaceId;
 use tokio::time::Instant;
 
@@ -28,6 +30,19 @@ pub struct AttemptContext {
     lookup_permit: Mutex<Option<LookupPermit>>,
     shortage: OnceLock<Shortage>,
     awaited: Mutex<Option<Awaited>>,
+    progress: Mutex<Progress>,
+    /// Addresses that are dialled last, in this order.
+    pub avoided: OnceLock<Vec<IpAddr>>,
+}
+
+/// How far a new connection has got.
+#[derive(Clone, Copy, Default)]
+pub struct Progress {
+    /// The stage that it is in. `None` before it begins.
+    pub stage: Option<Stage>,
+    pub network: Option<Network>,
+    /// The address that has connected, if the host has several.
+    pub one_of_several: Option<IpAddr>,
 }
 
 /// A server of the operator for which a new connection waits.
@@ -51,6 +66,8 @@ impl AttemptContext {
             lookup_permit,
             shortage: OnceLock::new(),
             awaited: Mutex::default(),
+            progress: Mutex::default(),
+            avoided: OnceLock::new(),
         })
     }
 
@@ -97,6 +114,21 @@ impl AttemptContext {
     /// The server of the operator for which the connection waits, or waited when it was abandoned.
     pub fn awaited(&self) -> Option<Awaited> {
         *self.awaited.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Locks the progress of the new connection.
+    pub fn progress(&self) -> MutexGuard<'_, Progress> {
+        self.progress.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// How far the new connection got. `cause` is that of the failure, if there was one.
+    pub fn reach(&self, cause: Option<Cause>) -> Reach {
+        let Progress { stage, network, .. } = *self.progress();
+        let fault = match (stage, cause, self.connection.get()) {
+            (Some(stage), Some(cause), None) => Some(Fault { stage, cause }),
+            _ => None,
+        };
+        Reach { network, fault }
     }
 
     /// The context of the future that is being polled.

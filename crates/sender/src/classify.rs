@@ -12,6 +12,7 @@ use std::io;
 
 use hyper_util::client::legacy;
 use recadero_core::attempts::attempt::FailureReason;
+use recadero_core::attempts::egress::Cause;
 use recadero_core::attempts::remark::{CertificateFault, Remark};
 use recadero_core::clock::millis;
 use recadero_core::webhook::guard::ResolveError;
@@ -36,6 +37,20 @@ pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, Remark) {
     classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, Remark::Other(quote(root_cause(error)))))
 }
 
+/// How the opening of a connection has failed. `None` if the guard has stopped it, which says nothing about the network.
+pub fn cause_of(error: &(dyn Error + 'static)) -> Option<Cause> {
+    if let Some(ResolveError::Blocked(_)) = find_cause(error) {
+        return None;
+    }
+    Some(match (find_cause(error), find_cause(error).map(io::Error::kind)) {
+        (Some(TunnelRefused(407)), _) => Cause::Unauthorized,
+        (Some(_), _) | (_, Some(io::ErrorKind::ConnectionRefused)) => Cause::Refused,
+        (_, Some(io::ErrorKind::TimedOut)) => Cause::NoAnswer,
+        _ if find_cause::<ConnectTimeout>(error).is_some() => Cause::NoAnswer,
+        _ => Cause::Error,
+    })
+}
+
 /// Whether the connection has ended without a word from the other side. A proxy that stops has the same effect.
 pub fn is_cut_off(error: &(dyn Error + 'static), reason: FailureReason) -> bool {
     let is_answer = |cause: &(dyn Error + 'static)| {
@@ -57,6 +72,9 @@ fn classify_known(error: &(dyn Error + 'static)) -> Option<(FailureReason, Remar
     }
     if let Some(ConnectTimeout(limit)) = find_cause::<ConnectTimeout>(error) {
         return Some((FailureReason::Timeout, Remark::ConnectTimeout { ms: millis(*limit) }));
+    }
+    if let Some(&TunnelRefused(status)) = find_cause(error) {
+        return Some((FailureReason::Connect, Remark::TunnelRefused { status }));
     }
     if let Some(error) = find_cause::<rustls::Error>(error) {
         return Some((FailureReason::Tls, describe_tls(error)));

@@ -8,6 +8,7 @@
 //!
 //! - search domains and the hosts file
 //! - name servers that answer for only one address family, because hickory waits for both
+//! - one name server that answers with an error, which hickory takes for the result of all
 //! - name servers that are down (`dns/control.rs`)
 //!
 //! A name that contains a dot is first looked up without a search domain, whatever `ndots` says. Kubernetes sets
@@ -19,20 +20,24 @@ pub mod system;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::ops::Range;
+use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use futures_util::future::{Either, select};
+use futures_util::future::{Either, join, select};
+use futures_util::{StreamExt, stream};
 use hickory_resolver::config::{
     ConnectionConfig, LookupIpStrategy, NameServerConfig, ProtocolConfig, ResolveHosts, ResolverConfig, ResolverOpts,
 };
 use hickory_resolver::lookup::Lookup as Answer;
-use hickory_resolver::net::NetError;
 use hickory_resolver::net::runtime::TokioRuntimeProvider;
 use hickory_resolver::net::udp::UdpClientStream;
-use hickory_resolver::proto::op::Query;
+use hickory_resolver::net::{DnsError, NetError};
+use hickory_resolver::proto::op::{Query, ResponseCode};
 use hickory_resolver::proto::rr::{Name, RecordType};
 use hickory_resolver::{ConnectionProvider, Hosts, PoolContext, Resolver};
+use lru::LruCache;
 use recadero_core::attempts::attempt::Shortage;
 use tokio::time::{Instant, timeout};
 
@@ -54,9 +59,20 @@ const REPEATS_MIN: usize = 4;
 /// answer for one of them.
 const OTHER_FAMILY_WAIT_MAX: Duration = Duration::from_millis(250);
 
+/// How long to wait for them once more, if no address of the first family connects.
+const LATE_FAMILY_WAIT_MAX: Duration = Duration::from_secs(2);
+
+/// Types of records that are not assigned. No cache has an answer for a random one, so a query for it reaches the name's own
+/// servers, which answer that there is no such record (RFC 3597).
+const UNASSIGNED_TYPES: Range<u16> = 40_000..65_000;
+
 /// Resolves names with a hosts file and the name servers of a `resolv.conf`.
 pub struct Dns {
     resolver: Resolver<SingleSocket>,
+    /// A client for each name server, if there are several.
+    single_servers: Vec<Resolver<SingleSocket>>,
+    /// For each host with only one address family so far, the query that had no answer.
+    unanswered: Mutex<LruCache<String, Query>>,
     search: Vec<Name>,
     hosts: Hosts,
     cache: AnswerCache,
@@ -103,10 +119,23 @@ impl Dns {
         let search = config.search().to_vec();
         let mut names = Hosts::default();
         names.read_hosts_conf(hosts)?;
-        let sockets = SingleSocket(TokioRuntimeProvider::default());
-        let resolver = Resolver::builder_with_config(config, sockets).with_options(options);
+        let client = |config, options| {
+            let builder = Resolver::builder_with_config(config, SingleSocket(TokioRuntimeProvider::default()));
+            builder.with_options(options).build().map_err(io::Error::other)
+        };
+        let mut single_servers = Vec::new();
+        if let servers @ [_, _, ..] = config.name_servers() {
+            // A server that is down must not turn the error of the others into a timeout.
+            let mut options = options.clone();
+            options.attempts = 1;
+            for server in servers {
+                single_servers.push(client(ResolverConfig::from_name_servers(vec![server.clone()]), options.clone())?);
+            }
+        }
         Ok(Self {
-            resolver: resolver.build().map_err(io::Error::other)?,
+            resolver: client(config, options)?,
+            single_servers,
+            unanswered: Mutex::new(LruCache::sparse(answers::NAMES_MAX)),
             search,
             hosts: names,
             cache: AnswerCache::default(),
@@ -144,6 +173,10 @@ impl Dns {
         for name in self.candidates(parse_name(host)?) {
             match self.query(&name).await {
                 Ok(records) => {
+                    match records.unanswered {
+                        Some(family) => self.unanswered().put(host.to_owned(), Query::query(name, family)),
+                        None => self.unanswered().pop(host),
+                    };
                     pending.complete(records.addresses.clone(), records.ttl);
                     return Ok(records.addresses);
                 }
@@ -170,8 +203,8 @@ impl Dns {
 
     /// Queries both address families in parallel. IPv4 addresses come first, because IPv4 works everywhere.
     async fn query(&self, name: &Name) -> Result<Records, NetError> {
-        let v4 = std::pin::pin!(self.control.query(&self.resolver, name, RecordType::A));
-        let v6 = std::pin::pin!(self.control.query(&self.resolver, name, RecordType::AAAA));
+        let v4 = std::pin::pin!(self.ask(name, RecordType::A));
+        let v6 = std::pin::pin!(self.ask(name, RecordType::AAAA));
         let timed_out = |_| Err(NetError::Timeout);
         let (v4, v6) = match select(v4, v6).await {
             Either::Left((v4 @ Ok(_), v6)) => (v4, timeout(OTHER_FAMILY_WAIT_MAX, v6).await.unwrap_or_else(timed_out)),
@@ -181,11 +214,44 @@ impl Dns {
         };
         match (v4, v6) {
             (Ok(v4), Ok(v6)) => Ok(Records::of(&[v4, v6])),
-            (Ok(only), Err(_)) | (Err(_), Ok(only)) => Ok(Records::of(&[only])),
+            (Ok(v4), Err(error)) => Ok(Records::of_one(v4, RecordType::AAAA, &error)),
+            (Err(error), Ok(v6)) => Ok(Records::of_one(v6, RecordType::A, &error)),
             // "No records found" is the result only if it applies to both families.
             (Err(v4), Err(v6)) if v4.is_no_records_found() => Err(v6),
             (Err(v4), Err(_)) => Err(v4),
         }
+    }
+
+    /// Sends one query. If a name server answers with an error, such as `SERVFAIL`, each of them is asked by itself.
+    async fn ask(&self, name: &Name, record_type: RecordType) -> Result<Answer, NetError> {
+        let first = self.control.query(&self.resolver, name, record_type).await;
+        if !matches!(first, Err(NetError::Dns(DnsError::ResponseCode(_)))) {
+            return first;
+        }
+        let queries = self.single_servers.iter().map(|server| self.control.query(server, name, record_type));
+        let mut results = stream::iter(queries.collect::<Vec<_>>()).buffer_unordered(PARALLEL_SERVERS);
+        while let Some(result) = results.next().await {
+            if result.as_ref().err().is_none_or(NetError::is_no_records_found) {
+                return result;
+            }
+        }
+        first
+    }
+
+    /// Resolves a name, and checks that the name servers have not just answered from their caches.
+    async fn query_afresh(&self, name: &Name) -> Result<Records, NetError> {
+        let uncached = self.ask(name, RecordType::Unknown(rand::random_range(UNASSIGNED_TYPES)));
+        let (records, uncached) = join(self.query(name), uncached).await;
+        match uncached {
+            Err(error @ (NetError::Timeout | NetError::Dns(DnsError::ResponseCode(ResponseCode::ServFail)))) => {
+                Err(error)
+            }
+            _ => records,
+        }
+    }
+
+    fn unanswered(&self) -> MutexGuard<'_, LruCache<String, Query>> {
+        self.unanswered.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -205,6 +271,31 @@ impl Lookup for Dns {
 
     async fn were_down(&self, since: Instant) -> bool {
         self.control.were_down(&self.resolver, since).await
+    }
+
+    async fn late_addresses(&self, host: &str) -> Vec<IpAddr> {
+        let Some(query) = self.unanswered().get(host).cloned() else { return Vec::new() };
+        let Ok(Ok(answer)) = timeout(LATE_FAMILY_WAIT_MAX, self.ask(query.name(), query.query_type())).await else {
+            return Vec::new();
+        };
+        let late = Records::of(&[answer]).addresses;
+        self.cache.add(host, &late);
+        late
+    }
+
+    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+        let name = parse_name(host).ok()?;
+        if control::is_local(&name) || !self.addresses_in_hosts(&name).is_empty() {
+            return None;
+        }
+        for name in self.candidates(name) {
+            match self.query_afresh(&name).await {
+                Ok(records) => return Some(Ok(records.addresses)),
+                Err(error) if error.is_no_records_found() => {}
+                Err(error) => return Some(Err(describe_error(&error))),
+            }
+        }
+        Some(Err(io::Error::new(io::ErrorKind::NotFound, "the name has no address")))
     }
 
     fn known(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
@@ -286,13 +377,20 @@ fn addresses(answer: &Answer) -> impl Iterator<Item = IpAddr> {
 struct Records {
     addresses: Vec<IpAddr>,
     ttl: Duration,
+    /// The family that may have further addresses.
+    unanswered: Option<RecordType>,
 }
 
 impl Records {
     fn of(answers: &[Answer]) -> Self {
         let seconds = answers.iter().flat_map(|answer| answer.answers()).map(|record| record.ttl).min();
         let ttl = Duration::from_secs(seconds.unwrap_or(0).into());
-        Self { addresses: answers.iter().flat_map(addresses).take(ADDRESSES_MAX).collect(), ttl }
+        Self { addresses: answers.iter().flat_map(addresses).take(ADDRESSES_MAX).collect(), ttl, unanswered: None }
+    }
+
+    /// The records of one family, after the query for the `other` has ended with `error`.
+    fn of_one(answer: Answer, other: RecordType, error: &NetError) -> Self {
+        Self { unanswered: (!error.is_no_records_found()).then_some(other), ..Self::of(&[answer]) }
     }
 }
 

@@ -4,25 +4,23 @@
 //! endpoints too. A proxy that received the name would resolve it again and might get a different address. TLS runs
 //! through the tunnel and verifies the host name.
 //!
-//! The proxy itself is at fault if it accepts no connection, closes connections without a request, or answers CONNECT with
-//! 407. No customer can cause any of these: a receiver only writes inside the tunnel. Any other answer to CONNECT, or none,
-//! is about the receiver's address.
+//! The proxy itself is at fault if it accepts no connection, or closes connections without a request. No customer can cause
+//! either: a receiver only writes inside the tunnel. An answer to CONNECT can be about us or about the receiver's address.
+//!
+//! Rejected: hyper-util's tunnel. It does not tell the status of the answer.
 
 use std::fmt;
-use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
-use http::{HeaderValue, Uri};
+use http::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::GaiResolver;
-use hyper_util::client::legacy::connect::proxy::Tunnel;
-use hyper_util::rt::TokioIo;
 use percent_encoding::percent_decode_str;
 use recadero_core::security::renewal::Renewal;
-use tokio::io::AsyncReadExt as _;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use tower_service::Service;
@@ -38,15 +36,15 @@ const CONNECT_TIME_MAX: Duration = Duration::from_secs(2);
 /// How long a control connection must stay open. A load balancer without a proxy behind it closes it at once.
 const CONTROL_TIME: Duration = Duration::from_millis(250);
 
-/// The ends of hyper-util's messages for the status 407, and for other statuses. It does not export their type.
-const AUTHORIZATION_REQUIRED: &str = "proxy authorization required";
-const UNSUCCESSFUL: &str = "unsuccessful";
+/// The largest head of an answer to CONNECT, and the most headers in it.
+const HEAD_BYTES_MAX: usize = 8192;
+const HEADERS_MAX: usize = 64;
 
 /// The proxy's address and credentials. `Debug` does not show the credentials.
 #[derive(Clone)]
 pub struct EgressProxy {
     address: Uri,
-    authorization: Option<HeaderValue>,
+    authorization: Option<String>,
     renewal: Renewal<EgressProxy>,
 }
 
@@ -88,15 +86,14 @@ impl fmt::Debug for EgressProxy {
 }
 
 /// Basic authentication (RFC 7617), if the URL has a user name.
-fn authorization(proxy: &Url) -> Option<HeaderValue> {
+fn authorization(proxy: &Url) -> Option<String> {
     if proxy.username().is_empty() {
         return None;
     }
     let mut credentials: Vec<u8> = percent_decode_str(proxy.username()).collect();
     credentials.push(b':');
     credentials.extend(percent_decode_str(proxy.password().unwrap_or_default()));
-    let value = format!("Basic {}", STANDARD.encode(credentials));
-    Some(HeaderValue::try_from(value).expect("base64 is visible ASCII"))
+    Some(format!("Basic {}", STANDARD.encode(credentials)))
 }
 
 /// Why the proxy opens no tunnel to any address.
@@ -114,13 +111,18 @@ pub enum ProxyDown {
 
 /// The proxy has answered that it opens no tunnel to this address.
 #[derive(Debug, thiserror::Error)]
-#[error("tunnel error: {UNSUCCESSFUL}")]
-pub struct TunnelRefused;
+#[error("the proxy answers {0}")]
+pub struct TunnelRefused(pub u16);
+
+/// The proxy has given no answer to CONNECT that can be read.
+#[derive(Debug, thiserror::Error)]
+#[error("tunnel error")]
+struct TunnelBroken(#[source] SendError);
 
 /// Opens tunnels through the proxy.
 #[derive(Clone)]
 pub struct Tunnels {
-    connector: ProxyConnector,
+    connector: HttpConnector,
     proxy: EgressProxy,
 }
 
@@ -131,21 +133,21 @@ impl Tunnels {
     /// Creates tunnels through this proxy.
     pub fn new(proxy: &EgressProxy) -> Self {
         // The operator chose the proxy, so its own address is not checked by the guard.
-        Self { connector: ProxyConnector(tcp(GaiResolver::new())), proxy: proxy.clone() }
+        Self { connector: tcp(GaiResolver::new()), proxy: proxy.clone() }
     }
 
     /// Opens a tunnel to an address. If the proxy is at fault, [`ProxyDown`] is among the causes of the error.
-    pub async fn open(&mut self, address: Uri) -> Result<TokioIo<TcpStream>, SendError> {
-        let mut tunnel = Tunnel::new(self.proxy.address.clone(), self.connector.clone());
+    pub async fn open(&self, address: SocketAddr) -> Result<TcpStream, SendError> {
+        let mut stream = self.connect().await?;
+        let mut request = format!("CONNECT {address} HTTP/1.1\r\nHost: {address}\r\n");
         let renewed = self.proxy.renewal.current();
         if let Some(value) = &renewed.as_ref().unwrap_or(&self.proxy).authorization {
-            tunnel = tunnel.with_auth(value.clone());
+            request += &format!("Proxy-Authorization: {value}\r\n");
         }
-        tunnel.call(address).await.map_err(|error| match error.to_string() {
-            text if text.ends_with(AUTHORIZATION_REQUIRED) => ProxyDown::Unauthorized.into(),
-            text if text.ends_with(UNSUCCESSFUL) => TunnelRefused.into(),
-            _ => error.into(),
-        })
+        match exchange(&mut stream, &(request + "\r\n")).await.map_err(TunnelBroken)? {
+            200..=299 => Ok(stream),
+            status => Err(TunnelRefused(status).into()),
+        }
     }
 
     /// Opens a control connection, which names no address.
@@ -154,36 +156,36 @@ impl Tunnels {
     ///
     /// If the proxy does not wait for a request on it.
     pub async fn check(&self) -> Result<(), ProxyDown> {
-        let mut stream = self.connector.clone().call(self.proxy.address.clone()).await?.into_inner();
+        let mut stream = self.connect().await?;
         match timeout(CONTROL_TIME, stream.read(&mut [0])).await {
             Ok(Ok(0) | Err(_)) => Err(ProxyDown::Closes),
             Ok(Ok(_)) | Err(_) => Ok(()),
         }
     }
+
+    /// Connects to the proxy itself.
+    async fn connect(&self) -> Result<TcpStream, ProxyDown> {
+        let connecting = self.connector.clone().call(self.proxy.address.clone());
+        let connected = timeout(CONNECT_TIME_MAX, connecting).await.map_err(|_| ProxyDown::Silent)?;
+        let stream = connected.map_err(|error| ProxyDown::Unreachable(error.into()))?;
+        if let Some(context) = AttemptContext::current() {
+            context.set_awaited(None);
+        }
+        Ok(stream.into_inner())
+    }
 }
 
-/// Connects to the proxy itself.
-#[derive(Clone)]
-struct ProxyConnector(HttpConnector);
-
-impl Service<Uri> for ProxyConnector {
-    type Response = TokioIo<TcpStream>;
-    type Error = ProxyDown;
-    type Future = Pin<Box<dyn Future<Output = Result<Self::Response, Self::Error>> + Send>>;
-
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Self::Error>> {
-        Poll::Ready(Ok(()))
+/// Sends a request, and returns the status of the answer. Nothing of the tunnel is lost, because the client speaks first in it.
+async fn exchange(stream: &mut TcpStream, request: &str) -> Result<u16, SendError> {
+    stream.write_all(request.as_bytes()).await?;
+    let mut head = Vec::with_capacity(HEAD_BYTES_MAX);
+    while head.len() < HEAD_BYTES_MAX && stream.read_buf(&mut head).await? > 0 {
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut answer = httparse::Response::new(&mut headers);
+        let is_complete = answer.parse(&head)?.is_complete();
+        if let Some(status) = answer.code.filter(|status| is_complete || *status >= 300) {
+            return Ok(status);
+        }
     }
-
-    fn call(&mut self, proxy: Uri) -> Self::Future {
-        let connecting = self.0.call(proxy);
-        Box::pin(async move {
-            let connected = timeout(CONNECT_TIME_MAX, connecting).await.map_err(|_| ProxyDown::Silent)?;
-            let stream = connected.map_err(|error| ProxyDown::Unreachable(error.into()))?;
-            if let Some(context) = AttemptContext::current() {
-                context.set_awaited(None);
-            }
-            Ok(stream)
-        })
-    }
+    Err("the proxy has not sent a complete answer".into())
 }

@@ -7,11 +7,11 @@
 //! the individual connections.
 
 use std::net::IpAddr;
-use std::pin::Pin;
+use std::pin::{Pin, pin};
 use std::time::Duration;
 
-use futures_util::future::select_all;
-use tokio::time::{Instant, sleep_until};
+use futures_util::future::{Either, select, select_all};
+use tokio::time::{Instant, sleep_until, timeout};
 
 use crate::dial_log::DialLog;
 use crate::error::SendError;
@@ -116,6 +116,31 @@ where
                 }
             }
         }
+    }
+}
+
+/// Lets `late` connect as well if `first` fails or is slow. It is for addresses that the name servers have yet to send.
+///
+/// # Errors
+///
+/// That of `first`, if both fail.
+pub async fn or_late<T>(
+    first: impl Future<Output = Result<T, SendError>>,
+    late: impl Future<Output = Option<T>>,
+) -> Result<T, SendError> {
+    let mut first = pin!(first);
+    let mut late = pin!(late);
+    let result = match timeout(NEXT_ADDRESS_AFTER, first.as_mut()).await {
+        Ok(result) => result,
+        Err(_) => match select(first, late.as_mut()).await {
+            Either::Left((result, _)) => result,
+            Either::Right((Some(connection), _)) => return Ok(connection),
+            Either::Right((None, first)) => return first.await,
+        },
+    };
+    match result {
+        Ok(connection) => Ok(connection),
+        Err(error) => late.await.ok_or(error),
     }
 }
 

@@ -32,6 +32,8 @@ use http::Response;
 use http::header::RETRY_AFTER;
 use hyper::body::Incoming;
 use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed, Shortage, Transport};
+use recadero_core::attempts::egress::witnesses::Witness;
+use recadero_core::attempts::egress::{Cause, Reach, Stage};
 use recadero_core::attempts::remark::Remark;
 use recadero_core::attempts::retry_after;
 use recadero_core::backoff::Backoff;
@@ -56,12 +58,14 @@ mod classify;
 mod client;
 mod connect;
 mod connection;
+mod controls;
 mod descriptors;
 mod dial_log;
 pub mod dns;
 mod egress;
 mod error;
 mod excerpt;
+mod failed_addresses;
 mod happy_eyeballs;
 mod header_case;
 mod http2_frames;
@@ -86,7 +90,10 @@ use attempt_context::AttemptContext;
 use body::{Deadline, RequestBody, RequestStart};
 use client::{Client, Connections};
 use connection::{ChosenConnection, ConnectionState};
+use controls::Controls;
 pub use egress::EgressProxy;
+use egress::ProxyDown;
+use failed_addresses::{FailedAddresses, depends_on_address};
 use keep_alive::{CAUTIOUS_IDLE_MAX, ClosingHosts};
 use open_connections::OpenConnections;
 use repeat::Unanswered;
@@ -124,6 +131,8 @@ pub struct HttpSender {
     trust: Arc<Trust>,
     tls: ClientConfig,
     closing: ClosingHosts,
+    failed_addresses: Arc<FailedAddresses>,
+    controls: Arc<Controls>,
     open: Arc<OpenConnections>,
     guard: Arc<Guard>,
     lookups: Arc<LookupPermits>,
@@ -185,14 +194,28 @@ impl HttpSender {
         let tls = tls::config(&trust, &clock);
         let lookups_max = lookups_max();
         let lookups = Arc::new(LookupPermits::new(lookups_max, (lookups_max / LOOKUPS_SHARE).max(1)));
-        let resolver = Resolver::new(guard.clone(), lookup, lookups.clone());
+        let resolver = Resolver::new(guard.clone(), lookup.clone(), lookups.clone());
         // A proxy acknowledges a request even if its own connection to the receiver has died.
         let idle_max = if options.egress_proxy.is_some() { CAUTIOUS_IDLE_MAX } else { IDLE_MAX };
         let open = OpenConnections::new(idle_max, clock.clone());
         let route = Route::new(resolver, options.egress_proxy.as_ref(), open.clone());
         let client = Client::new(route.clone(), &tls, options.timeout);
         let closing = ClosingHosts::new(clock.clone());
-        Ok(Self { client, route, trust, tls, closing, open, guard, lookups, clock, timeout: options.timeout })
+        let controls = Arc::new(Controls::new(guard.clone(), lookup, route.clone(), tls.clone()));
+        Ok(Self {
+            client,
+            route,
+            trust,
+            tls,
+            closing,
+            failed_addresses: Arc::default(),
+            controls,
+            open,
+            guard,
+            lookups,
+            clock,
+            timeout: options.timeout,
+        })
     }
 
     /// Sends the headers of a custom signature in the letter case of its description.
@@ -211,6 +234,8 @@ impl HttpSender {
             trust: self.trust.clone(),
             tls,
             closing: ClosingHosts::new(self.clock.clone()),
+            failed_addresses: self.failed_addresses.clone(),
+            controls: self.controls.clone(),
             open: self.open.clone(),
             guard: self.guard.clone(),
             lookups: self.lookups.clone(),
@@ -309,7 +334,9 @@ impl HttpSender {
                     self.open.record_shortage();
                     sleep(wait_max.min(backoff.next_delay())).await;
                 }
-                Shortage::Proxy | Shortage::NameServers => return Err(Postponed(shortage)),
+                Shortage::Proxy | Shortage::NameServers | Shortage::Connect | Shortage::Tls => {
+                    return Err(Postponed(shortage));
+                }
             }
             let now = self.clock.monotonic();
             if now >= request.begin_by {
@@ -325,11 +352,17 @@ impl HttpSender {
     async fn try_send_request(
         &self,
         request: &Request,
-        connections: Connections,
+        mut connections: Connections,
         context: &Arc<AttemptContext>,
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
+        if let Some(failures) = self.failed_addresses.of(&request.url) {
+            context.avoided.get_or_init(|| failures.addresses);
+            if failures.needs_new_connection {
+                connections = Connections::New;
+            }
+        }
         let next_connection = ConnectionState::next_number();
         let start = RequestStart::new(self.clock.clone());
         let deadline = Deadline { clock: self.clock.clone(), at: limit.started_at + self.timeout };
@@ -355,6 +388,11 @@ impl HttpSender {
                 transport.note(remark);
             }
             transport.connect_times = context.connect_times();
+            transport.reach = context.reach(match &response {
+                None if !start.has_begun() => Some(Cause::NoAnswer),
+                Some(Err(error)) if !start.has_begun() => classify::cause_of(&**error),
+                _ => None,
+            });
         }
         // The status line counts even if the rest of the head never arrives.
         let status = || Some(RequestResult::Status(start.connection()?.0.status()?));
@@ -393,7 +431,40 @@ impl HttpSender {
             outage.map_or(Ok(()), Err)?;
             limit.started_at += self.clock.monotonic().saturating_sub(failed_at);
         }
+        self.record_address(request, &result, &start, context);
         Ok(result)
+    }
+
+    /// Lets the next request prefer another address of the host, if this one may be why the request has failed.
+    fn record_address(
+        &self,
+        request: &Request,
+        result: &RequestResult,
+        start: &RequestStart,
+        context: &AttemptContext,
+    ) {
+        let has_failed = match result {
+            RequestResult::Answered(response) => depends_on_address(response.status().as_u16()),
+            RequestResult::Status(status) => depends_on_address(*status),
+            RequestResult::Failed(..) => true,
+            RequestResult::Unanswered(..) => false,
+        };
+        if !has_failed {
+            if context.avoided.get().is_some() {
+                self.failed_addresses.record_other(&request.url);
+            }
+            return;
+        }
+        let lifetime = start.connection().map(|(connection, _)| connection.lifetime());
+        let address = match lifetime {
+            Some(lifetime) => lifetime.history().one_of_several,
+            None => context.progress().one_of_several,
+        };
+        let Some(address) = address else { return };
+        self.failed_addresses.record_failure(&request.url, address);
+        if let Some(lifetime) = lifetime {
+            lifetime.retire();
+        }
     }
 
     /// Records what the head of a response says about its connection.
@@ -428,6 +499,19 @@ impl HttpSender {
 #[async_trait]
 impl Sender for HttpSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
+        let attempted = self.send_unjudged(request).await?;
+        if attempted.transport.reach.fault.is_some_and(|fault| fault.cause == Cause::Unauthorized) {
+            self.route.outages.record_proxy(&ProxyDown::Unauthorized);
+            return Err(Postponed(Shortage::Proxy));
+        }
+        Ok(attempted)
+    }
+
+    async fn control(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+        self.controls.make(witness, stage).await
+    }
+
+    async fn send_unjudged(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         if let Some(tokens) = request.tokens.clone() {
             // Boxed, to keep the future small for attempts without a token.
             return Box::pin(self.send_with_token(request, &tokens)).await;

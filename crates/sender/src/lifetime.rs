@@ -3,6 +3,7 @@
 //! hyper-util's pool cannot be asked to close a connection. The connection's own task therefore does it: it is woken, reads
 //! the end of the stream, and shuts TLS and TCP down in order. A request that is still queued goes back to the pool.
 
+use std::net::IpAddr;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::task::Context;
@@ -34,6 +35,8 @@ pub struct History {
     pub has_failed: bool,
     /// How long the connection had been idle when the other side gave it up.
     pub lost_after: Option<Duration>,
+    /// The address of the other side, if its host has several.
+    pub one_of_several: Option<IpAddr>,
 }
 
 impl Lifetime {

@@ -39,6 +39,18 @@ pub trait Lookup: Send + Sync {
     async fn were_down(&self, _since: Instant) -> bool {
         false
     }
+
+    /// Asks again for the address family that had no answer when the last lookup of this name ended, if there is one.
+    #[doc(hidden)]
+    async fn late_addresses(&self, _host: &str) -> Vec<IpAddr> {
+        Vec::new()
+    }
+
+    /// A lookup that no cache can answer. `None` if the name needs no name server.
+    #[doc(hidden)]
+    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+        Some(self.lookup(host).await)
+    }
 }
 
 /// The name servers answer no query, for whatever name.
@@ -113,6 +125,14 @@ impl Resolver {
             (true, Some(kind)) => Err(ResolveError::Blocked(kind)),
             (true, None) => Err(ResolveError::NoAddress),
         }
+    }
+
+    /// Those of [`Lookup::late_addresses`] that may be dialled. There are none without a free permit.
+    pub(crate) async fn late_addresses(&self, host: &str, workspace: &WorkspaceId) -> Vec<IpAddr> {
+        let Ok(_permit) = self.permits.try_acquire(workspace.clone()) else { return Vec::new() };
+        let mut addresses = self.lookup.late_addresses(host).await;
+        addresses.retain(|address| self.guard.check_ip(*address).is_ok());
+        addresses
     }
 
     /// See [`Lookup::were_down`].

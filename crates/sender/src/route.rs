@@ -16,19 +16,21 @@ use hyper_util::client::legacy::connect::HttpConnector;
 use hyper_util::client::legacy::connect::dns::Name;
 use hyper_util::rt::TokioIo;
 use recadero_core::attempts::attempt::Shortage;
+use recadero_core::attempts::egress::{Network, Stage};
 use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::keyed_permits::KeyedPermits;
-use recadero_core::webhook::guard::ResolveError;
+use recadero_core::webhook::guard::{Guard, ResolveError};
 use tokio::net::TcpStream;
 use tokio::time::Instant;
 use tower_service::Service;
 
-use crate::attempt_context::{AttemptContext, Awaited};
+use crate::attempt_context::{AttemptContext, Awaited, Progress};
 use crate::bounded::ByteLimit;
+use crate::dial_log::DialLog;
 use crate::egress::{EgressProxy, ProxyDown, Tunnels};
 use crate::error::{SendError, find_cause};
-use crate::happy_eyeballs::{connect_first, interleave};
+use crate::happy_eyeballs::{connect_first, interleave, or_late};
 use crate::inspected_io::InspectedIo;
 use crate::open_connections::OpenConnections;
 use crate::outage_log::OutageLog;
@@ -53,7 +55,7 @@ pub struct Route {
     dialler: Dialler,
     /// Permits for the second and further parallel connections of an attempt.
     parallel: Arc<KeyedPermits<WorkspaceId>>,
-    outages: Arc<OutageLog>,
+    pub outages: Arc<OutageLog>,
     open: Arc<OpenConnections>,
 }
 
@@ -81,6 +83,11 @@ impl Route {
         }
     }
 
+    /// The same route with other permits for its lookups.
+    pub fn with_resolver(self, resolver: Resolver) -> Self {
+        Self { resolver, ..self }
+    }
+
     /// The outage that explains why no connection was established in time, if there is one. Takes up to a few seconds.
     pub async fn outage_after_timeout(&self, context: &AttemptContext) -> Option<Shortage> {
         match context.awaited()? {
@@ -104,49 +111,82 @@ impl Route {
         let context = AttemptContext::current().ok_or("connections are only opened for an attempt")?;
         let host = endpoint.host().ok_or("the URL has no host")?;
         let port = endpoint.port_u16().unwrap_or(if endpoint.scheme_str() == Some("http") { 80 } else { 443 });
-        // An IP address in the URL was checked together with the URL.
-        let mut addresses = match host.trim_start_matches('[').trim_end_matches(']').parse::<IpAddr>() {
-            Ok(address) => vec![address],
-            Err(_) => {
-                let started = Instant::now();
-                context.set_awaited(Some(Awaited::NameServers(started)));
-                let resolved = self.resolver.resolve(host, &context.workspace, context.take_lookup_permit()).await;
-                context.set_awaited(None);
-                if let Err(ResolveError::Postponed(shortage)) = resolved {
-                    if shortage == Shortage::NameServers {
-                        self.outages.record_name_servers();
-                    }
-                    context.record_shortage(shortage);
-                }
-                let resolved = resolved?;
-                context.record_time(|times| times.dns_ms = Some(millis(started.elapsed())));
-                interleave(resolved)
-            }
-        };
-        addresses.truncate(self.dialler.addresses_max());
-        context.set_awaited(matches!(self.dialler, Dialler::Proxied(_)).then_some(Awaited::Proxy));
-        let permit = || self.parallel.try_acquire(context.workspace.clone()).ok();
-        let dial = |address| {
-            let (dialler, context, outages) = (self.dialler.clone(), context.clone(), &self.outages);
-            async move {
-                let result = dialler.dial(SocketAddr::new(address, port)).await;
-                if let Err(error) = &result {
-                    if let Some(shortage) = shortage_of(&**error, address) {
-                        context.record_shortage(shortage);
-                    } else if let Some(error) = find_cause::<ProxyDown>(&**error) {
-                        outages.record_proxy(error);
-                        context.record_shortage(Shortage::Proxy);
-                    }
-                }
-                result
-            }
-        };
+        let mut addresses = self.addresses_of(host, &context).await?;
+        if let Some(avoided) = context.avoided.get() {
+            addresses.sort_by_key(|address| avoided.iter().position(|avoided| avoided == address));
+        }
+        let is_proxied = matches!(self.dialler, Dialler::Proxied(_));
+        let stage = if is_proxied { Stage::Tunnel } else { Stage::Connect };
+        *context.progress() =
+            Progress { stage: Some(stage), network: Some(network_of(&addresses)), one_of_several: None };
+        context.set_awaited(is_proxied.then_some(Awaited::Proxy));
         let started = Instant::now();
-        let stream = connect_first(&addresses, &context.dials, permit, dial).await?;
+        let first = self.dial_first(&addresses, port, &context, &context.dials);
+        let late = async {
+            let mut late = self.resolver.late_addresses(host, &context.workspace).await;
+            late.retain(|address| !addresses.contains(address));
+            Box::pin(self.dial_first(&late, port, &context, &DialLog::default())).await.ok()
+        };
+        let (stream, address) = or_late(first, late).await?;
         context.record_time(|times| times.tcp_ms = Some(millis(started.elapsed())));
         let (socket, state) = self.open.add((host.to_owned(), port), stream, &context);
+        let one_of_several = (addresses.len() > 1).then_some(address);
+        state.lifetime().history().one_of_several = one_of_several;
+        context.progress().one_of_several = one_of_several;
+        context.progress().stage = Some(Stage::Tls);
         Ok(TokioIo::new(InspectedIo::new(socket, ByteLimit::new(state))))
     }
+
+    async fn addresses_of(&self, host: &str, context: &AttemptContext) -> Result<Vec<IpAddr>, ResolveError> {
+        // An IP address in the URL was checked together with the URL.
+        if let Ok(address) = host.trim_start_matches('[').trim_end_matches(']').parse() {
+            return Ok(vec![address]);
+        }
+        let started = Instant::now();
+        context.progress().stage = Some(Stage::Lookup);
+        context.set_awaited(Some(Awaited::NameServers(started)));
+        let resolved = self.resolver.resolve(host, &context.workspace, context.take_lookup_permit()).await;
+        context.set_awaited(None);
+        if let Err(ResolveError::Postponed(shortage)) = resolved {
+            if shortage == Shortage::NameServers {
+                self.outages.record_name_servers();
+            }
+            context.record_shortage(shortage);
+        }
+        let resolved = resolved?;
+        context.record_time(|times| times.dns_ms = Some(millis(started.elapsed())));
+        Ok(interleave(resolved))
+    }
+
+    /// Connects to the first of these addresses that answers.
+    async fn dial_first(
+        &self,
+        addresses: &[IpAddr],
+        port: u16,
+        context: &AttemptContext,
+        log: &DialLog,
+    ) -> Result<(TcpStream, IpAddr), SendError> {
+        let permit = || self.parallel.try_acquire(context.workspace.clone()).ok();
+        let dial = |address| async move {
+            let result = self.dialler.clone().dial(SocketAddr::new(address, port)).await;
+            if let Err(error) = &result {
+                if let Some(shortage) = shortage_of(&**error, address) {
+                    context.record_shortage(shortage);
+                } else if let Some(error) = find_cause::<ProxyDown>(&**error) {
+                    self.outages.record_proxy(error);
+                    context.record_shortage(Shortage::Proxy);
+                }
+            }
+            result.map(|stream| (stream, address))
+        };
+        connect_first(&addresses[..addresses.len().min(self.dialler.addresses_max())], log, permit, dial).await
+    }
+}
+
+/// Where a host with these addresses is.
+pub fn network_of(addresses: &[IpAddr]) -> Network {
+    let is_public = |address: &IpAddr| Guard::default().check_ip(*address).is_ok();
+    if addresses.iter().any(is_public) { Network::Public } else { Network::Private }
 }
 
 /// The resource that was lacking, if that is why an address could not be dialled.
@@ -165,12 +205,10 @@ impl Dialler {
     }
 
     async fn dial(self, address: SocketAddr) -> Result<TcpStream, SendError> {
-        let target = Uri::try_from(format!("http://{address}"))?;
-        let stream = match self {
-            Self::Direct(mut tcp) => tcp.call(target).await?,
-            Self::Proxied(mut tunnels) => tunnels.open(target).await?,
-        };
-        Ok(stream.into_inner())
+        match self {
+            Self::Direct(mut tcp) => Ok(tcp.call(Uri::try_from(format!("http://{address}"))?).await?.into_inner()),
+            Self::Proxied(tunnels) => tunnels.open(address).await,
+        }
     }
 }
 

@@ -40,6 +40,8 @@ struct HealthState {
     broker: Connection,
     /// Why rejected messages cannot be published, if that fails.
     rejects: Option<String>,
+    /// How many partitions the last poll has passed over.
+    failed_partitions: usize,
     is_data_lost: bool,
     is_draining: bool,
 }
@@ -70,6 +72,7 @@ pub struct Missing {
     /// - `store` or `broker`: there is no connection.
     /// - `service`: the process is shutting down.
     /// - `rejected`: messages cannot be published to `recadero.rejected`.
+    /// - `partitions`: some partitions of the store are damaged or down.
     /// - `data`: the store has lost its data. The process stays ready, so that administrators reach the API.
     pub what: &'static str,
     /// The affected roles.
@@ -128,7 +131,15 @@ impl Health {
             needed_by: vec!["router", "deliverer", "api"],
             detail: "Redis has lost its data; bring it back, or run `recadero adopt`".to_owned(),
         });
-        Readiness { ready: missing.is_empty(), missing, degraded: degraded.chain(lost).collect() }
+        let partitions = (state.failed_partitions > 0).then(|| Missing {
+            what: "partitions",
+            needed_by: vec!["deliverer"],
+            detail: format!(
+                "cannot poll {} of the partitions for due lanes; the log names them",
+                state.failed_partitions
+            ),
+        });
+        Readiness { ready: missing.is_empty(), missing, degraded: degraded.chain(lost).chain(partitions).collect() }
     }
 
     /// Whether one role can do its work. What only other roles lack is listed as degraded. For a role that the process
@@ -159,6 +170,7 @@ impl Sink for Health {
             TelemetryEvent::Store { connected, detail } => self.state().store = connection(connected, detail),
             TelemetryEvent::Broker { connected, detail } => self.state().broker = connection(connected, detail),
             TelemetryEvent::RejectsHeld { detail, .. } => self.state().rejects = detail.map(str::to_owned),
+            TelemetryEvent::PartitionsPolled { failed } => self.state().failed_partitions = *failed,
             TelemetryEvent::DataLost { loss } => self.state().is_data_lost = loss.is_some(),
             _ => {}
         }

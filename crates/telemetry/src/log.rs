@@ -370,6 +370,8 @@ impl Sink for LogSink {
             | TelemetryEvent::Endpoints { .. }
             | TelemetryEvent::PacedEndpoints { .. }
             | TelemetryEvent::Gauges { .. }
+            | TelemetryEvent::EgressOutages { .. }
+            | TelemetryEvent::PartitionsPolled { .. }
             | TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::Memory { .. }

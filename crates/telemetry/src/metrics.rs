@@ -8,6 +8,7 @@
 mod archive;
 mod buckets;
 mod by_event_type;
+mod egress;
 mod factory;
 mod freshness;
 mod memory;
@@ -32,6 +33,7 @@ use recadero_core::settings::subscription::SkipReason;
 use self::archive::ArchiveMetrics;
 use self::buckets::{ATTEMPT_BUCKETS, LATENCY_BUCKETS, REQUEST_BUCKETS, STORE_BUCKETS};
 use self::by_event_type::ByEventType;
+use self::egress::EgressMetrics;
 use self::factory::{Factory, options};
 use self::freshness::Freshness;
 use self::memory::MemoryMetrics;
@@ -101,6 +103,7 @@ pub struct Metrics {
     servers: ServerMetrics,
     stored_data: StoredDataMetrics,
     archive: ArchiveMetrics,
+    egress: EgressMetrics,
     process: ProcessMetrics,
     role_processes: IntGaugeVec,
     freshness: Freshness,
@@ -243,6 +246,7 @@ impl Metrics {
             servers: ServerMetrics::new(&make),
             stored_data: StoredDataMetrics::new(&make),
             archive: ArchiveMetrics::new(&make),
+            egress: EgressMetrics::new(&make),
             process: ProcessMetrics::new(&registry),
             role_processes: make.register(IntGaugeVec::new(
                 options("role_processes", "Processes of the installation with a role, by whether it works in them"),
@@ -425,6 +429,8 @@ impl Sink for Metrics {
             | TelemetryEvent::NoWorkspaces { .. } => {
                 self.stored_data.record(event);
             }
+            TelemetryEvent::EgressOutages { faults } => self.egress.set(faults),
+            TelemetryEvent::PartitionsPolled { .. } => {}
             TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::ArchiveLost { .. }

@@ -54,6 +54,9 @@ impl Explanation {
             FailureReason::Tls => by_tls_remark(texts, remark),
             FailureReason::Timeout => texts.timeout,
             FailureReason::Dns => texts.dns,
+            FailureReason::Connect if matches!(remark, Some(Remark::TunnelRefused { status: 403 | 407 })) => {
+                texts.denied_by_proxy
+            }
             FailureReason::Connect => texts.connect,
             FailureReason::Protocol => texts.protocol,
             FailureReason::Blocked => texts.blocked,

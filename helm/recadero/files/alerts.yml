@@ -431,13 +431,13 @@ groups:
       - alert: RecaderoManyEndpointsDisabled
         # Endpoints of different customers fail independently. If many fail at once, the cause may be on our side.
         expr: |
-          sum by (namespace, job) (increase(recadero_endpoints_disabled_total{job="recadero",reason="quota"}[15m])) > 5
+          sum by (namespace, job) (increase(recadero_endpoints_disabled_total{job="recadero",reason=~"quota|exhausted|gone"}[15m])) > 5
           and
-          sum by (namespace, job) (increase(recadero_endpoints_disabled_total{job="recadero",reason="quota"}[15m]))
+          sum by (namespace, job) (increase(recadero_endpoints_disabled_total{job="recadero",reason=~"quota|exhausted|gone"}[15m]))
           > 0.02 * sum by (namespace, job) (recadero_endpoints{job="recadero",status="enabled"})
         labels: {severity: critical}
         annotations:
-          summary: The error quota has disabled many endpoints at once.
+          summary: Many endpoints were disabled automatically at once.
           description: >-
             {{ $value | humanize }} endpoints were disabled in 15 minutes, more than 2 % of all enabled ones. The cause
             may be on our side: DNS, egress, certificates or a proxy.
@@ -458,18 +458,22 @@ groups:
             affected, the cause is on our side of the network.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoattemptsfaileverywhere
       - alert: RecaderoEgressUnavailable
-        # A waiting lane is postponed every few seconds. The short window lets a single lost packet pass.
+        # The short windows let a single lost packet pass. Postponed attempts stand in for the gauge where a process makes no
+        # controls.
         expr: |
+          max by (namespace, job, reason, stage, cause) (max_over_time(recadero_egress_outage{job="recadero"}[2m])) > 0
+          or on (namespace, job, reason)
           sum by (namespace, job, reason) (
-            rate(recadero_deliveries_postponed_total{job="recadero",reason=~"proxy|name_servers"}[2m])
+            rate(recadero_deliveries_postponed_total{job="recadero",reason=~"proxy|name_servers|connect|tls"}[2m])
           ) > 0
         for: 3m
         labels: {severity: critical}
         annotations:
-          summary: Deliveries wait, because the egress proxy or the name servers are down.
+          summary: A deliverer cannot reach receivers because of an outage on our side.
           description: >-
-            {{ $labels.job }} postpones attempts (reason: {{ $labels.reason }}). Events wait in order, and no endpoint
-            is disabled. The limits on backlogs still apply.
+            {{ $labels.job }} postpones attempts (reason: {{ $labels.reason }}{{ with $labels.stage }}, stage: {{ . }},
+            cause: {{ $labels.cause }}{{ end }}). Events wait in order, and no endpoint is disabled. The limits on
+            backlogs still apply.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoegressunavailable
       - alert: RecaderoDelivererIdle
         # Only deliverers have permits. One has almost no attempts in flight, another has hundreds.

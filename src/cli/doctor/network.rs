@@ -116,6 +116,8 @@ fn describe(shortage: Shortage) -> &'static str {
         Shortage::NameServers => {
             "no name server answers; check RECADERO_NAME_SERVERS, or /etc/resolv.conf, and that port 53 is allowed"
         }
+        Shortage::Connect => advice(FailureReason::Connect),
+        Shortage::Tls => advice(FailureReason::Tls),
         Shortage::Lookups | Shortage::Descriptors | Shortage::Ports | Shortage::Memory => {
             "no free file descriptors or ports for a connection; raise the limits"
         }

@@ -104,6 +104,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
     ("recovery", &["5m", "5m,15m,60m,6h", "off"], &["5", "5m;15m", "0s", "73h", "5m,off"]),
     ("recover-by-default", &["true", "false"], &["always"]),
     ("gentle-enable", &["true", "false"], &["slowly"]),
+    ("egress-controls", &["true", "false"], &["sometimes"]),
     ("verify-urls", &["true", "false"], &["always"]),
     (
         "signature",

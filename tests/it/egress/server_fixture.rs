@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 
-use hickory_resolver::proto::op::Message;
+use hickory_resolver::proto::op::{Message, ResponseCode};
 use hickory_resolver::proto::rr::rdata::A;
 use hickory_resolver::proto::rr::{RData, Record, RecordType};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader, copy_bidirectional};
@@ -21,6 +21,8 @@ pub enum ProxyState {
     Working,
     /// Answers 407.
     Unauthorized,
+    /// Answers with this status for the addresses that begin with this text.
+    Denying(u16, &'static str),
     /// Closes each connection at once, like a load balancer without a backend.
     Closing,
 }
@@ -86,6 +88,11 @@ async fn serve(stream: TcpStream, state: ProxyState) -> std::io::Result<()> {
     if matches!(state, ProxyState::Unauthorized) {
         return stream.write_all(b"HTTP/1.1 407 Proxy Authentication Required\r\n\r\n").await;
     }
+    if let ProxyState::Denying(status, denied) = state
+        && target.starts_with(denied)
+    {
+        return stream.write_all(format!("HTTP/1.1 {status} Denied\r\n\r\n").as_bytes()).await;
+    }
     if target.starts_with(FORBIDDEN) {
         return stream.write_all(b"HTTP/1.1 403 Forbidden\r\n\r\n").await;
     }
@@ -103,6 +110,14 @@ pub struct NameServer {
 impl NameServer {
     /// It ignores queries for the names for which `answers` is false.
     pub async fn start(answers: impl Fn(&str) -> bool + Send + 'static) -> Self {
+        Self::with_codes(60, move |name, _| answers(name).then_some(ResponseCode::NoError)).await
+    }
+
+    /// It answers with the code that `code` returns for a name and a type, if any. Addresses are valid for `ttl` seconds.
+    pub async fn with_codes(
+        ttl: u32,
+        code: impl Fn(&str, RecordType) -> Option<ResponseCode> + Send + 'static,
+    ) -> Self {
         let socket = UdpSocket::bind("127.0.0.1:0").await.unwrap();
         let address = socket.local_addr().unwrap().to_string();
         let task = tokio::spawn(async move {
@@ -110,12 +125,12 @@ impl NameServer {
             while let Ok((length, from)) = socket.recv_from(&mut buffer).await {
                 let question = Message::from_vec(&buffer[..length]).unwrap();
                 let query = question.queries[0].clone();
-                if !answers(&query.name().to_ascii().trim_end_matches('.').to_lowercase()) {
-                    continue;
-                }
+                let name = query.name().to_ascii().trim_end_matches('.').to_lowercase();
+                let Some(code) = code(&name, query.query_type()) else { continue };
                 let mut answer = Message::response(question.metadata.id, question.metadata.op_code);
-                if query.query_type() == RecordType::A {
-                    answer.add_answer(Record::from_rdata(query.name().clone(), 60, RData::A(A::new(127, 0, 0, 1))));
+                answer.metadata.response_code = code;
+                if code == ResponseCode::NoError && query.query_type() == RecordType::A {
+                    answer.add_answer(Record::from_rdata(query.name().clone(), ttl, RData::A(A::new(127, 0, 0, 1))));
                 }
                 answer.add_query(query);
                 socket.send_to(&answer.to_vec().unwrap(), from).await.unwrap();

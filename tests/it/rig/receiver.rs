@@ -153,6 +153,7 @@ type Script = Arc<dyn Fn(&Request) -> Response + Send + Sync>;
 
 /// A running receiver on 127.0.0.1. Dropping it ends its thread and connections.
 pub struct Receiver {
+    host: Ipv4Addr,
     port: Port,
     state: Arc<State>,
     runtime: Option<Runtime>,
@@ -168,15 +169,21 @@ struct State {
 impl Receiver {
     /// Starts a receiver. `script` returns the response to each request.
     pub async fn start(script: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Self {
-        Self::start_with_priority(script, false).await
+        Self::start_at(Ipv4Addr::LOCALHOST, script).await
+    }
+
+    /// Starts a receiver at another loopback address.
+    pub async fn start_at(host: Ipv4Addr, script: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Self {
+        Self::start_with_priority(host, script, false).await
     }
 
     /// Starts a receiver that belongs to an attacker. Its thread has the lowest priority; see `lower_priority`.
     pub async fn of_attacker(script: impl Fn(&Request) -> Response + Send + Sync + 'static) -> Self {
-        Self::start_with_priority(script, true).await
+        Self::start_with_priority(Ipv4Addr::LOCALHOST, script, true).await
     }
 
     async fn start_with_priority(
+        host: Ipv4Addr,
         script: impl Fn(&Request) -> Response + Send + Sync + 'static,
         is_attacker: bool,
     ) -> Self {
@@ -185,7 +192,7 @@ impl Receiver {
             requests: Mutex::default(),
             connections: AtomicUsize::new(0),
         };
-        let mut receiver = Self { port: Port::take(), state: Arc::new(state), runtime: None, is_attacker };
+        let mut receiver = Self { host, port: Port::take(), state: Arc::new(state), runtime: None, is_attacker };
         receiver.restart().await;
         receiver
     }
@@ -225,7 +232,7 @@ impl Receiver {
         let mut listener = None;
         // The runtime closes its listener in the background.
         until("the receiver's port is free", Duration::from_secs(60), async || {
-            listener = std::net::TcpListener::bind((Ipv4Addr::LOCALHOST, port)).ok();
+            listener = std::net::TcpListener::bind((self.host, port)).ok();
             listener.is_some()
         })
         .await;
@@ -237,7 +244,7 @@ impl Receiver {
 
     /// `http://127.0.0.1:PORT`.
     pub fn url(&self) -> String {
-        format!("http://127.0.0.1:{}", self.port())
+        format!("http://{}:{}", self.host, self.port())
     }
 
     /// The port, the same after a restart.

@@ -131,11 +131,12 @@ async fn a_sharded_redis_behind_a_proxy_gets_a_call_for_each_partition() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_refused_poll_is_logged_and_makes_the_process_unready() {
-    let service = Service::start(&[]).await;
-    service.redis.cli(&["SET", "recadero:{p0007}:due_healthy", "a string"]).await;
+    // With further partitions, the process would only be degraded.
+    let service = Service::start(&[("RECADERO_PARTITIONS", "1")]).await;
+    service.redis.cli(&["SET", "recadero:{p0000}:due_healthy", "a string"]).await;
     until_reported(&service.process, "store", &["poll", "WRONGTYPE"]).await;
     assert!(count_log_lines(&service.process, &["WARN", "poll", "WRONGTYPE"]) > 0, "{}", service.process.log());
-    service.redis.cli(&["DEL", "recadero:{p0007}:due_healthy"]).await;
+    service.redis.cli(&["DEL", "recadero:{p0000}:due_healthy"]).await;
     until_ready(&service.process).await;
 }
 

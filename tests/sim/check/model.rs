@@ -264,6 +264,7 @@ impl Model {
                 (self.on_schedule, self.may_repeat) = (false, true);
                 self.process(process).reply_lost_ms = Some(entry.at_ms);
             }
+            TraceEvent::EgressOutage { .. } | TraceEvent::ReceiverDied { .. } => self.on_schedule = false,
             TraceEvent::StoreOutage { active: true } => {
                 (self.on_schedule, self.may_repeat) = (false, true);
                 self.outages.push(Pause { start: at, start_ms: entry.at_ms, end: None });

@@ -160,6 +160,7 @@ impl Service {
         omissions: &Omissions,
     ) -> Vec<Endpoint> {
         let result = self.store.endpoints_among(workspace, ids).await;
+        self.check_egress(result.as_deref().unwrap_or_default()).await;
         if !matches!(result, Err(StoreError::Refused(_))) {
             return omissions.unless_failed(result, || StorePart::Workspace(workspace.clone())).unwrap_or_default();
         }

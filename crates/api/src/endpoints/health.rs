@@ -9,6 +9,8 @@ use recadero_texts::Locale;
 use serde::Serialize;
 use utoipa::ToSchema;
 
+use crate::Service;
+
 /// More events than the rate allows are only reported if the oldest one has waited for this long. Any burst looks the
 /// same at first.
 const OVERLOAD_AGE_MIN_MS: u64 = 60_000;
@@ -29,6 +31,8 @@ pub enum HealthState {
     Recovering,
     /// The endpoint is disabled or paused.
     Stopped,
+    /// An outage on the platform's side.
+    Postponed,
 }
 
 /// The health of an endpoint.
@@ -44,12 +48,14 @@ pub struct Health {
 }
 
 impl Health {
-    /// Describes the health of an endpoint at a time (Unix milliseconds).
-    pub fn of(endpoint: &Endpoint, now_ms: u64) -> Self {
+    /// Describes the health of an endpoint that was just read.
+    pub fn of(endpoint: &Endpoint, service: &Service) -> Self {
+        let now_ms = service.now_ms();
         let (health, events) = (&endpoint.health, endpoint.backlog_events);
         let state = match endpoint.status() {
             EndpointStatus::Disabled if health.probe.is_some() => HealthState::Recovering,
             EndpointStatus::Disabled | EndpointStatus::Paused => HealthState::Stopped,
+            EndpointStatus::Enabled if service.is_postponed(endpoint) => HealthState::Postponed,
             EndpointStatus::Enabled if health.probe.is_some() => HealthState::Failing,
             EndpointStatus::Enabled if events == 0 || !health.pace.delays_events(now_ms) => HealthState::Ok,
             EndpointStatus::Enabled if health.pace.start.is_some() => HealthState::Starting,
@@ -72,6 +78,9 @@ impl Health {
     fn detail(&self) -> Option<String> {
         let backlog_time = self.backlog_time.map(|time| Locale::En.duration(time));
         match (self.state, backlog_time) {
+            (HealthState::Postponed, _) => {
+                Some("delayed by an outage on the platform's side; the events wait in order".to_owned())
+            }
             (HealthState::Failing, _) => Some("waiting for the endpoint to recover".to_owned()),
             (HealthState::Recovering, _) => Some("disabled, and tried again automatically".to_owned()),
             (HealthState::Starting, _) => Some("just enabled, so events are sent slowly at first".to_owned()),
@@ -112,6 +121,7 @@ pub struct HealthView {
     /// - `starting`: the endpoint was enabled, and its events are sent slowly at first.
     /// - `failing`: the endpoint has an outage. Single events are tried, and the others wait until one is delivered.
     /// - `recovering`: the endpoint is disabled, and is tried again automatically.
+    /// - `postponed`: events wait because of an outage on the platform's side. No failure is counted.
     /// - `stopped`: the endpoint is disabled or paused.
     #[schema(value_type = String)]
     state: HealthState,

@@ -183,7 +183,7 @@ impl EndpointView {
     /// Shows an endpoint without its secret.
     pub fn of(endpoint: Endpoint, service: &Service) -> Self {
         let now_ms = service.now_ms();
-        let (status, health) = (endpoint.status(), Health::of(&endpoint, now_ms));
+        let (status, health) = (endpoint.status(), Health::of(&endpoint, service));
         let overlap_until_ms = endpoint.config.secrets.overlap_until_ms(now_ms);
         let policy = endpoint.config.policy_under(&service.policy);
         #[rustfmt::skip]

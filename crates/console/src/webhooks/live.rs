@@ -98,7 +98,7 @@ impl Live {
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         let state = State::find(service, workspace, endpoint).await?;
         let attempts = service.attempts(workspace, &endpoint.id, &Filter::default(), None, ATTEMPTS).await?;
-        let health = Health::of(endpoint, service.now_ms());
+        let health = Health::of(endpoint, service);
         let round_trip_ms =
             limiting_round_trip_ms(endpoint, &health, &attempts, service.now_ms()).filter(|_| state != State::Retrying);
         let may_hide_failures = attempts.iter().any(|attempt| may_hide_failures(&attempt.row));

@@ -25,6 +25,8 @@ pub enum State {
     Dropped,
     /// Nothing fails, but in the last 24 hours its conditions have excluded every event that they apply to.
     Excluding,
+    /// Events wait because of an outage on the platform's side.
+    Postponed,
     /// An event has failed and will be retried.
     Retrying,
     /// The endpoint is unavailable, or its last event was not delivered.
@@ -39,10 +41,11 @@ pub enum State {
 
 impl State {
     /// All states, in the order in which they can be selected.
-    pub const ALL: [Self; 10] = [
+    pub const ALL: [Self; 11] = [
         Self::Healthy,
         Self::Dropped,
         Self::Excluding,
+        Self::Postponed,
         Self::Retrying,
         Self::Failing,
         Self::DisabledAutomatically,
@@ -54,6 +57,9 @@ impl State {
 
     /// The state of an endpoint.
     pub async fn find(service: &Service, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Self, Problem> {
+        if service.is_postponed(endpoint) {
+            return Ok(Self::Postponed);
+        }
         let state = Self::of(endpoint);
         // The last attempt says nothing about the other lanes.
         let has_other_lanes = endpoint.config.lanes > 1 && endpoint.backlog_events > 0;
@@ -95,6 +101,7 @@ impl State {
             Self::Healthy => "healthy",
             Self::Dropped => "dropped",
             Self::Excluding => "excluding",
+            Self::Postponed => "postponed",
             Self::Retrying => "retrying",
             Self::Failing => "failing",
             Self::DisabledAutomatically => "disabled-automatically",
@@ -110,6 +117,7 @@ impl State {
             Self::Healthy => texts.state.healthy,
             Self::Dropped => texts.state.dropped,
             Self::Excluding => texts.exclusions.state,
+            Self::Postponed => texts.state.postponed,
             Self::Retrying => texts.state.retrying,
             Self::Failing => texts.state.failing,
             Self::DisabledAutomatically => texts.state.disabled_automatically,
@@ -151,6 +159,7 @@ impl StateWithCause {
                 (String::new(), delivery)
             }
             State::Excluding => (texts.exclusions.title.to_owned(), None),
+            State::Postponed => (texts.state.by_platform.to_owned(), None),
             State::Retrying | State::Failing => (failure().unwrap_or_default(), next),
             State::DisabledAutomatically => (disable_cause(texts, endpoint).to_owned(), since),
             State::DisabledManually | State::Unverified => (String::new(), since),

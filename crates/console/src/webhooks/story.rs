@@ -79,7 +79,7 @@ impl Story {
         state: State,
     ) -> Result<Self, Problem> {
         let path = endpoint_path(page, workspace, endpoint);
-        let is_about_failure = !matches!(state, State::Paused | State::Unverified);
+        let is_about_failure = !matches!(state, State::Paused | State::Unverified | State::Postponed);
         let mut story = Self {
             texts: page.texts,
             state,
@@ -118,6 +118,7 @@ impl Story {
             State::Healthy => (texts.healthy, None),
             State::Dropped => (missing.as_str(), Some(texts.missing_next)),
             State::Excluding => (page.texts.exclusions.title, None),
+            State::Postponed => (texts.postponed, Some(texts.postponed_next)),
             State::Retrying => (texts.retrying, None),
             State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
             State::Failing if was_last_attempt(service, endpoint) => (texts.dropped, None),

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::egress::Reach;
 use super::remark::Remark;
 use crate::settings::subscription::SkipReason;
 pub use crate::settings::success::SuccessRule;
@@ -114,6 +115,9 @@ pub struct Transport {
     /// The cause of the failure, if any, and the notes, as types.
     #[doc(hidden)]
     pub remarks: Vec<Remark>,
+    /// How far a new connection got.
+    #[doc(hidden)]
+    pub reach: Reach,
 }
 
 #[doc(hidden)]
@@ -211,16 +215,28 @@ pub enum Shortage {
     Ports,
     /// Kernel memory for sockets.
     Memory,
-    /// The egress proxy cannot be reached, or refuses the credentials.
+    /// The egress proxy cannot be reached, or opens no tunnels.
     Proxy,
-    /// The name servers answer no query.
+    /// The name servers answer no query, or do not resolve names that worked.
     NameServers,
+    /// Hosts that worked accept no connection.
+    Connect,
+    /// TLS fails with hosts that worked.
+    Tls,
 }
 
 impl Shortage {
     /// All values.
-    pub const ALL: [Self; 6] =
-        [Self::Lookups, Self::Descriptors, Self::Ports, Self::Memory, Self::Proxy, Self::NameServers];
+    pub const ALL: [Self; 8] = [
+        Self::Lookups,
+        Self::Descriptors,
+        Self::Ports,
+        Self::Memory,
+        Self::Proxy,
+        Self::NameServers,
+        Self::Connect,
+        Self::Tls,
+    ];
 
     /// The name on the wire.
     pub fn as_str(self) -> &'static str {
@@ -231,12 +247,14 @@ impl Shortage {
             Self::Memory => "memory",
             Self::Proxy => "proxy",
             Self::NameServers => "name_servers",
+            Self::Connect => "connect",
+            Self::Tls => "tls",
         }
     }
 
-    /// Whether a server is down. Unlike a resource, it is not worth waiting for within an attempt.
+    /// Whether a server or the network is down. Unlike a resource, it is not worth waiting for within an attempt.
     pub fn is_outage(self) -> bool {
-        matches!(self, Self::Proxy | Self::NameServers)
+        matches!(self, Self::Proxy | Self::NameServers | Self::Connect | Self::Tls)
     }
 }
 

@@ -35,6 +35,8 @@ pub enum Remark {
     NoPublicAddress,
     #[error("could not connect: {0}")]
     Connect(String),
+    #[error("the tunnel through the platform's proxy was unsuccessful: it answers {status}")]
+    TunnelRefused { status: u16 },
     #[error("the server does not speak TLS on this port")]
     NotTls,
     #[error("invalid server certificate: the issuer is unknown, or an intermediate certificate is missing")]

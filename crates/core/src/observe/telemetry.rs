@@ -11,6 +11,7 @@ use super::store_status::{MigrationStep, StoreError, StorePart};
 use super::trace::{NoTraces, Traces};
 use crate::attempts::attempt::{FailureReason, Outcome, Shortage};
 use crate::attempts::batch::BatchLabel;
+use crate::attempts::egress::Fault;
 use crate::attempts::endpoint_status::EndpointStatus;
 use crate::events::event::Event;
 use crate::ids::{EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
@@ -258,6 +259,12 @@ pub enum TelemetryEvent<'a> {
     },
     /// An event returned to its lane without an attempt, because this process lacked a resource.
     Postponed { lane: &'a LaneId, event_id: &'a EventId, traceparent: Option<&'a str>, shortage: Shortage },
+    /// The outages of this deliverer's egress. Empty once they have ended.
+    #[doc(hidden)]
+    EgressOutages { faults: &'a [Fault] },
+    /// A poll of all partitions has passed over this many, because they are damaged or their node is down.
+    #[doc(hidden)]
+    PartitionsPolled { failed: usize },
     /// A waiting event left its lane without an attempt.
     Skipped {
         lane: &'a LaneId,

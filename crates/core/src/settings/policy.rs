@@ -38,6 +38,8 @@ pub struct Policy {
     pub recover_by_default: bool,
     /// Whether events are sent slowly at first after an endpoint was enabled.
     pub gentle_enable: bool,
+    /// Whether controls decide if a failure before the request is an outage of our own network.
+    pub egress_controls: bool,
     /// Whether a new URL must answer a challenge before it gets events.
     pub verify_urls: bool,
     /// The signature that requests have besides Recadero's own.
@@ -247,6 +249,7 @@ impl Default for Policy {
             limits: Limits::default(),
             memory_max: None,
             evict_behind: true,
+            egress_controls: true,
             id_conflicts: IdConflicts::Discard,
             user_agent: None,
             archive: None,

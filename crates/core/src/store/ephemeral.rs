@@ -1,7 +1,7 @@
 //! Short texts that expire. Some must be used only once, such as idempotency keys and one-time codes. Others end when
 //! their text is deleted, such as console sessions.
 //!
-//! All of them follow one rule, so they share the same operations: the first caller wins. Keys are digests, so neither
+//! They share the same operations. Keys are digests, so neither
 //! a client's idempotency key nor a code can be read from the store.
 
 use std::fmt;
@@ -19,6 +19,13 @@ pub trait EphemeralStore: Send + Sync {
     /// text is returned.
     async fn put_if_absent(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<Option<String>>;
 
+    /// Stores a text for this duration, in place of any other. With the default, the key has no text for a moment.
+    #[doc(hidden)]
+    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
+        self.get_and_delete(key).await?;
+        self.put_if_absent(key, text, duration).await.map(drop)
+    }
+
     /// Returns a text, or `None` if it does not exist or has expired.
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>>;
 
@@ -35,6 +42,12 @@ impl EphemeralKey {
     /// Derives a key from its parts. Different parts always give different keys. The first part is the kind of text.
     pub fn of(parts: &[&str]) -> Self {
         Self(sha256::hex(sha256::digest(&[&sha256::with_lengths(parts)])))
+    }
+
+    /// The key that has a text while attempts are postponed because of an egress outage, and no deliverer is spared.
+    #[doc(hidden)]
+    pub fn egress_outage() -> Self {
+        Self::of(&["egress outage"])
     }
 
     /// The key, as 64 hexadecimal digits.

@@ -46,12 +46,7 @@ pub async fn record<S: EphemeralStore + ?Sized>(
     if notice.kind != NoticeKind::Disabled || channel == Channel::Amqp {
         return Ok(());
     }
-    let (key, text) = (key(&notice.id, channel), status.as_str());
-    if store.put_if_absent(&key, text, KEPT_FOR).await?.is_some_and(|earlier| earlier != text) {
-        store.get_and_delete(&key).await?;
-        store.put_if_absent(&key, text, KEPT_FOR).await?;
-    }
-    Ok(())
+    store.put(&key(&notice.id, channel), status.as_str(), KEPT_FOR).await
 }
 
 /// Returns the result for an endpoint that was disabled in this enable epoch. `None` if the notice was not tried yet, or if

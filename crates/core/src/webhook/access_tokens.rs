@@ -13,6 +13,7 @@ use url::{ParseError, Url};
 
 use super::authorization;
 use crate::attempts::attempt::Shortage;
+use crate::attempts::egress::Reach;
 use crate::attempts::remark::Remark;
 pub use crate::attempts::remark::TOKEN_SERVER;
 use crate::credentials::receiver_auth::{ClientAuth, OAuth2Client};
@@ -32,6 +33,9 @@ pub struct AccessTokens {
     /// Why the last fetch has failed, as a type. It is only used while `last` is locked.
     #[doc(hidden)]
     pub last_cause: Mutex<Option<Remark>>,
+    /// How far the connection of the last fetch got.
+    #[doc(hidden)]
+    pub last_reach: Mutex<Reach>,
     /// Not part of `last`, because it is read during a fetch.
     shortage: std::sync::Mutex<Option<Shortage>>,
 }
@@ -87,6 +91,7 @@ impl AccessTokens {
             body: body.finish().into(),
             last: Mutex::new(None),
             last_cause: Mutex::new(None),
+            last_reach: Mutex::default(),
             shortage: std::sync::Mutex::default(),
         })
     }

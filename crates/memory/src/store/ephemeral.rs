@@ -24,6 +24,15 @@ impl EphemeralStore for MemoryStore {
         Ok(None)
     }
 
+    async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        state.ephemeral_texts.retain(|_, present| present.expires_ms > now_ms);
+        let expires_ms = now_ms.saturating_add(millis(duration));
+        state.ephemeral_texts.insert(key.clone(), EphemeralText { text: text.to_owned(), expires_ms });
+        Ok(())
+    }
+
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>> {
         let state = self.lock();
         let present = state.ephemeral_texts.get(key).filter(|present| present.expires_ms > state.now_ms);

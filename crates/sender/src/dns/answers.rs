@@ -14,9 +14,10 @@ use lru::LruCache;
 use tokio::time::Instant;
 
 use super::control::Control;
+use crate::resolve::ADDRESSES_MAX;
 
 /// The maximum number of cached names, and how long an answer is kept at most.
-const NAMES_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+pub const NAMES_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
 const TTL_MAX: Duration = Duration::from_secs(30);
 
 /// A name is silent if there is no answer for this long. The query has been repeated by then.
@@ -53,6 +54,15 @@ impl AnswerCache {
     /// Begins a lookup. If it ends or is cancelled without an answer, the name may be marked as silent.
     pub fn begin<'a>(&'a self, host: &'a str, control: &'a Control) -> PendingLookup<'a> {
         PendingLookup { cache: self, control, host, started_at: Instant::now(), is_answered: false }
+    }
+
+    /// Puts addresses ahead of the cached ones of a name.
+    pub fn add(&self, host: &str, late: &[IpAddr]) {
+        if let Some((_, CachedAnswer::Addresses(addresses))) = self.lock().peek_mut(host) {
+            addresses.retain(|address| !late.contains(address));
+            addresses.splice(..0, late.iter().copied());
+            addresses.truncate(ADDRESSES_MAX);
+        }
     }
 
     fn insert(&self, host: &str, answer: CachedAnswer, ttl: Duration) {

@@ -142,6 +142,7 @@ impl Control {
     }
 }
 
-fn is_local(name: &Name) -> bool {
+/// Whether hickory answers for a name without a query.
+pub fn is_local(name: &Name) -> bool {
     name.iter().next_back().is_some_and(|top| LOCAL_DOMAINS.iter().any(|local| top.eq_ignore_ascii_case(local)))
 }

@@ -110,6 +110,20 @@ impl Lookup for SystemLookup {
             None => false,
         }
     }
+
+    async fn late_addresses(&self, host: &str) -> Vec<IpAddr> {
+        match self.dns() {
+            Some(dns) => dns.late_addresses(host).await,
+            None => Vec::new(),
+        }
+    }
+
+    async fn control(&self, host: &str) -> Option<io::Result<Vec<IpAddr>>> {
+        match self.dns() {
+            Some(dns) => dns.control(host).await,
+            None => SystemResolver.control(host).await,
+        }
+    }
 }
 
 #[cfg(test)]

@@ -34,6 +34,14 @@ texts! {
         /// Unfolds the lanes that wait for a retry.
         retries { en: "Events that will be retried", es: "Eventos que se reintentarán" }
         unavailable { en: "Your server is unavailable", es: "Tu servidor no está disponible" }
+        postponed {
+            en: "Events are delayed by a problem on the platform's side",
+            es: "Los eventos se retrasan por un problema de la plataforma",
+        }
+        postponed_next {
+            en: "You do not need to do anything. They wait in order, and we send them when our network works again.",
+            es: "No tienes que hacer nada. Esperan en orden y los enviaremos cuando nuestra red vuelva a funcionar.",
+        }
         unavailable_next {
             en: "We retry one event. The others wait until it is delivered.",
             es: "Reintentamos un evento. Los demás esperan hasta que se entregue.",

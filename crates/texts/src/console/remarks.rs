@@ -22,6 +22,7 @@ fn remark(of: &Remark) -> String {
         Remark::PingTimeout => "el servidor dejó de responder a los pings de HTTP/2".into(),
         Remark::NoPublicAddress => "el nombre de host no tiene una dirección pública".into(),
         Remark::Connect(words) => format!("no se pudo conectar: {words}"),
+        Remark::TunnelRefused { status } => format!("el proxy de la plataforma no abrió el túnel: respondió {status}"),
         Remark::NotTls => "el servidor no usa TLS en este puerto".into(),
         Remark::UnknownIssuer => {
             "certificado del servidor no válido: el emisor es desconocido o falta un certificado intermedio".into()

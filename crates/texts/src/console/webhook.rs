@@ -11,6 +11,7 @@ texts! {
         new { en: "New", es: "Nuevo" }
         healthy { en: "Healthy", es: "Operativo" }
         dropped { en: "Events missing", es: "Faltan eventos" }
+        postponed { en: "Delayed", es: "Con retraso" }
         retrying { en: "Retrying", es: "Reintentando" }
         failing { en: "Failing", es: "Con fallos" }
         disabled_automatically { en: "Disabled automatically", es: "Deshabilitado automáticamente" }
@@ -19,6 +20,7 @@ texts! {
         paused { en: "Paused", es: "En pausa" }
         no_attempts { en: "No events yet", es: "Aún sin eventos" }
         by_quota { en: "Too many failures", es: "Demasiados fallos" }
+        by_platform { en: "A problem on the platform's side", es: "Un problema de la plataforma" }
         by_gone { en: "HTTP 410 Gone", es: "HTTP 410 Gone" }
         by_event { en: "An event failed every attempt", es: "Un evento agotó sus intentos" }
         not_in_plan { en: "Webhooks are not in your plan", es: "Tu plan no incluye webhooks" }

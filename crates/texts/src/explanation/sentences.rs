@@ -276,6 +276,18 @@ texts! {
                 "Revisa cómo está escrita la URL y el registro DNS de su nombre de host.",
             ],
         }
+        denied_by_proxy -> Sentences {
+            en: [
+                "The platform's proxy refused to connect to your server.",
+                "Its rules probably do not allow the address or the port of the URL.",
+                "Use a public address and the port 443, or ask the platform's support to allow this destination.",
+            ],
+            es: [
+                "El proxy de la plataforma rechazó la conexión con tu servidor.",
+                "Es probable que sus reglas no permitan la dirección o el puerto de la URL.",
+                "Usa una dirección pública y el puerto 443, o pide al soporte de la plataforma que permita este destino.",
+            ],
+        }
         connect -> Sentences {
             en: [
                 "No connection to your server could be opened.",

@@ -12,6 +12,7 @@ promises! {
     a_text_can_be_read_until_it_is_taken_or_expires,
     a_text_can_be_taken_once,
     a_text_expires,
+    a_text_that_is_put_again_replaces_the_first_and_its_expiry,
 }
 
 const SHORT: Duration = Duration::from_millis(1);
@@ -66,4 +67,15 @@ async fn a_text_expires(open: &Open) {
     assert_eq!(fixture.store.get_and_delete(&name("b")).await.expect("take"), None);
     assert_eq!(fixture.store.put_if_absent(&name("a"), "other", MINUTE).await.expect("keep"), None);
     assert_eq!(fixture.store.get_and_delete(&name("a")).await.expect("take").as_deref(), Some("other"));
+}
+
+async fn a_text_that_is_put_again_replaces_the_first_and_its_expiry(open: &Open) {
+    let fixture = StoreFixture::open(open).await;
+    for text in ["first", "second"] {
+        fixture.store.put(&name("a"), text, MINUTE).await.expect("put");
+        fixture.advance(MINUTE - SHORT);
+        assert_eq!(fixture.store.get(&name("a")).await.expect("get").as_deref(), Some(text));
+    }
+    fixture.advance(SHORT);
+    assert_eq!(fixture.store.get(&name("a")).await.expect("get"), None);
 }

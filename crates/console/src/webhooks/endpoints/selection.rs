@@ -46,10 +46,11 @@ impl crate::widgets::sort::Column for Column {
 }
 
 /// The states by urgency.
-const BY_URGENCY: [State; 10] = [
+const BY_URGENCY: [State; 11] = [
     State::Failing,
     State::DisabledAutomatically,
     State::Retrying,
+    State::Postponed,
     State::Dropped,
     State::Excluding,
     State::Unverified,

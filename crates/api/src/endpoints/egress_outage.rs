@@ -1,0 +1,67 @@
+//! Whether an endpoint's events wait because of an outage on the platform's side.
+//!
+//! The deliverers only say that there is one. It concerns the endpoints whose next attempt is overdue.
+//!
+//! Rejected: a record per endpoint. An outage would write one for every lane, every few seconds.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use recadero_core::attempts::endpoint_status::EndpointStatus;
+use recadero_core::clock::millis;
+use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::records::Endpoint;
+
+use crate::Service;
+
+/// An attempt is overdue this long after it could have begun.
+const OVERDUE_AFTER_MS: u64 = 2_000;
+
+/// The shortest time between two questions to the store.
+const ASK_INTERVAL_MS: u64 = 1_000;
+
+/// How long an outage is shown after the store has reported it. A request shows its endpoints within this time.
+const SHOWN_FOR_MS: u64 = 5_000;
+
+/// How long a request waits for the answer. It may come from another node than the workspace's.
+const ASK_TIME_MAX: Duration = Duration::from_millis(500);
+
+/// What this process has last heard, in monotonic milliseconds.
+#[derive(Default)]
+pub(crate) struct EgressOutage {
+    next_question_ms: AtomicU64,
+    shown_until_ms: AtomicU64,
+}
+
+impl Service {
+    /// Asks the store about an outage, if one could explain why any of these endpoints waits.
+    pub(crate) async fn check_egress(&self, endpoints: &[Endpoint]) {
+        let EgressOutage { next_question_ms, shown_until_ms } = &self.egress_outage;
+        let at_ms = millis(self.clock.monotonic());
+        if at_ms < next_question_ms.load(Ordering::Relaxed) || !endpoints.iter().any(|it| is_overdue(it, self.now_ms()))
+        {
+            return;
+        }
+        let answer = tokio::time::timeout(ASK_TIME_MAX, self.store.get(&EphemeralKey::egress_outage())).await;
+        let is_outage = matches!(answer, Ok(Ok(Some(_))));
+        shown_until_ms.store(if is_outage { at_ms + SHOWN_FOR_MS } else { 0 }, Ordering::Relaxed);
+        next_question_ms.store(at_ms + ASK_INTERVAL_MS, Ordering::Relaxed);
+    }
+
+    /// Whether an outage on the platform's side delays an endpoint that was just read.
+    pub fn is_postponed(&self, endpoint: &Endpoint) -> bool {
+        let is_outage = millis(self.clock.monotonic()) < self.egress_outage.shown_until_ms.load(Ordering::Relaxed);
+        is_outage && is_overdue(endpoint, self.now_ms())
+    }
+}
+
+fn is_overdue(endpoint: &Endpoint, now_ms: u64) -> bool {
+    let (EndpointStatus::Enabled, Some(oldest_ms)) = (endpoint.status(), endpoint.oldest_ms) else { return false };
+    let mut due_ms = oldest_ms;
+    if let Some(last) = &endpoint.last_attempt {
+        let paced_ms = last.at_ms + endpoint.health.pace.interval_us / 1_000;
+        // The next attempt of a slow receiver takes about as long as the last one.
+        due_ms = due_ms.max(last.next_attempt_ms.unwrap_or(paced_ms)) + last.row.duration_ms;
+    }
+    now_ms > due_ms + OVERDUE_AFTER_MS && !endpoint.is_in_pause(now_ms)
+}

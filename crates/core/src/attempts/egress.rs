@@ -1,0 +1,205 @@
+//! Tells an outage of our own network from the failure of a receiver (contract, section 3, *Egress outages*).
+//!
+//! An attempt passes [stages](Stage) before the receiver has the request. A failure there only raises a suspicion. It is
+//! decided by *controls*: lookups or connections, without a request, to [witnesses].
+//!
+//! Rejected: the share of attempts that fail. One customer can produce any number of failures, and a quiet installation
+//! has too few attempts.
+
+pub mod witnesses;
+
+use std::time::Duration;
+
+use super::attempt::Shortage;
+
+/// For how long after controls have failed an attempt that begins is still excused. A network does not return for all
+/// hosts at once, and resolvers remember an error for some seconds.
+pub const EXCUSED_FOR: Duration = Duration::from_secs(10);
+
+/// For how long controls that have passed also decide for a host whose previous failure was its own. This bounds the
+/// controls that dead receivers cause.
+const PASS_VALID_FOR: Duration = Duration::from_secs(5);
+
+/// A step of an attempt before its request is sent.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Stage {
+    /// Resolving the host name.
+    Lookup,
+    /// Opening a connection without a proxy.
+    Connect,
+    /// Opening a tunnel through the egress proxy.
+    Tunnel,
+    /// The TLS handshake.
+    Tls,
+}
+
+impl Stage {
+    /// All values.
+    pub const ALL: [Self; 4] = [Self::Lookup, Self::Connect, Self::Tunnel, Self::Tls];
+
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Lookup => "lookup",
+            Self::Connect => "connect",
+            Self::Tunnel => "tunnel",
+            Self::Tls => "tls",
+        }
+    }
+
+    /// Why attempts are postponed during an outage at this stage.
+    pub fn shortage(self) -> Shortage {
+        match self {
+            Self::Lookup => Shortage::NameServers,
+            Self::Connect => Shortage::Connect,
+            Self::Tunnel => Shortage::Proxy,
+            Self::Tls => Shortage::Tls,
+        }
+    }
+}
+
+/// How a stage has failed.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Cause {
+    /// Nothing has answered in time.
+    NoAnswer,
+    /// The connection or the tunnel was refused.
+    Refused,
+    /// The proxy has answered 407.
+    Unauthorized,
+    /// Any other error, such as `SERVFAIL`, a missing route or an invalid certificate.
+    Error,
+}
+
+impl Cause {
+    /// All values.
+    pub const ALL: [Self; 4] = [Self::NoAnswer, Self::Refused, Self::Unauthorized, Self::Error];
+
+    /// The name on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::NoAnswer => "no_answer",
+            Self::Refused => "refused",
+            Self::Unauthorized => "unauthorized",
+            Self::Error => "error",
+        }
+    }
+}
+
+/// Where and how the way to a host has ended.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[allow(missing_docs, reason = "the types say it")]
+pub struct Fault {
+    pub stage: Stage,
+    pub cause: Cause,
+}
+
+/// Where a host is.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Network {
+    /// It has a public address.
+    Public,
+    /// Only `RECADERO_ALLOW_NETS` permits its addresses.
+    Private,
+}
+
+/// What a new connection or a control has found on its way to a host. Empty if an existing connection was used.
+#[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
+pub struct Reach {
+    /// Known once the host has addresses.
+    pub network: Option<Network>,
+    /// `None` if it has passed all stages.
+    pub fault: Option<Fault>,
+}
+
+/// What may be broken on our side. Each suspicion has its own controls.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Suspicion {
+    /// A stage, on the way to the hosts of a network.
+    Stage(Stage, Option<Network>),
+    /// Our credentials for the proxy. Some proxies also answer 407 for a destination that they deny.
+    ProxyCredentials,
+    /// The proxy or the name servers as a whole. The sender proves that by itself, and controls show how long it lasts.
+    Server(Stage),
+}
+
+impl Suspicion {
+    /// The suspicion that a failure raises.
+    pub fn of(fault: Fault, network: Option<Network>) -> Self {
+        match fault.cause {
+            Cause::Unauthorized => Self::ProxyCredentials,
+            Cause::NoAnswer | Cause::Refused | Cause::Error => Self::Stage(fault.stage, network),
+        }
+    }
+
+    /// The stage up to which its controls go.
+    pub fn stage(self) -> Stage {
+        match self {
+            Self::Stage(stage, _) | Self::Server(stage) => stage,
+            Self::ProxyCredentials => Stage::Tunnel,
+        }
+    }
+
+    /// Whether a host in this network says anything about the suspicion. A private one does not vouch for a public one.
+    pub fn concerns(self, network: Option<Network>) -> bool {
+        !matches!((self, network), (Self::Stage(_, Some(Network::Public)), Some(Network::Private)))
+    }
+}
+
+/// Whose failure it is.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Verdict {
+    /// The witnesses fail too.
+    Ours,
+    /// The witnesses work.
+    Theirs,
+    /// There are too few witnesses.
+    NoEvidence,
+}
+
+/// What is known about a suspicion. Times are monotonic.
+#[derive(Clone, Default, Debug)]
+pub struct Evidence {
+    /// When the last controls began, and what they found.
+    last_controls: Option<(Duration, Verdict)>,
+    /// When the failure was last shown to be ours.
+    confirmed_at: Option<Duration>,
+}
+
+impl Evidence {
+    /// Takes in controls that began at `began_at` and have ended `now`.
+    pub fn record(&mut self, verdict: Verdict, began_at: Duration, now: Duration) {
+        self.last_controls = Some((began_at, verdict));
+        if verdict == Verdict::Ours {
+            self.confirmed_at = Some(now);
+        }
+    }
+
+    /// When the last controls began.
+    pub fn controlled_at(&self) -> Option<Duration> {
+        self.last_controls.map(|(at, _)| at)
+    }
+
+    /// The verdict on a failed attempt that began at `began_at`, or `None` if it needs fresh controls. `was_theirs` says
+    /// whether the previous failure of its host was counted.
+    pub fn verdict(&self, began_at: Duration, was_theirs: bool) -> Option<Verdict> {
+        if self.excuses(began_at) {
+            return Some(Verdict::Ours);
+        }
+        let (at, verdict) = self.last_controls?;
+        let valid_for = if was_theirs { PASS_VALID_FOR } else { Duration::ZERO };
+        (began_at <= at + valid_for).then_some(verdict)
+    }
+
+    /// Whether there is an outage: it was confirmed lately, and no controls have passed since.
+    pub fn is_outage(&self, now: Duration) -> bool {
+        self.excuses(now) && !matches!(self.last_controls, Some((_, Verdict::Theirs)))
+    }
+
+    fn excuses(&self, began_at: Duration) -> bool {
+        self.confirmed_at.is_some_and(|at| began_at <= at + EXCUSED_FOR)
+    }
+}
+
+#[cfg(test)]
+mod tests;

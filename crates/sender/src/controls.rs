@@ -1,0 +1,73 @@
+//! Controls: lookups and connections without a request, which show whether this process can reach a host. They take the
+//! way of an attempt, through the guard and the proxy.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use http::Uri;
+use recadero_core::attempts::egress::witnesses::Witness;
+use recadero_core::attempts::egress::{Reach, Stage};
+use recadero_core::webhook::guard::Guard;
+use rustls::ClientConfig;
+use rustls::client::Resumption;
+use tokio::time::timeout;
+use tower_service::Service;
+
+use crate::attempt_context::AttemptContext;
+use crate::classify::{cause_of, classify};
+use crate::connect::Connector;
+use crate::error::{ConnectTimeout, SendError};
+use crate::resolve::lookup_permits::LookupPermits;
+use crate::resolve::{Lookup, Resolver};
+use crate::route::{Route, network_of};
+
+/// How long a control may take. It allows for one lost packet.
+const TIME_MAX: Duration = Duration::from_secs(2);
+
+/// Controls have their own permits for lookups, because attempts use up theirs in an outage.
+const LOOKUPS_MAX: usize = 128;
+
+/// Makes controls.
+pub struct Controls {
+    guard: Arc<Guard>,
+    lookup: Arc<dyn Lookup>,
+    route: Route,
+    connector: Connector,
+}
+
+impl Controls {
+    /// Creates controls that use the route and the certificates of attempts.
+    pub fn new(guard: Arc<Guard>, lookup: Arc<dyn Lookup>, route: Route, mut tls: ClientConfig) -> Self {
+        let permits = Arc::new(LookupPermits::new(LOOKUPS_MAX, LOOKUPS_MAX));
+        let route = route.with_resolver(Resolver::new(guard.clone(), lookup.clone(), permits));
+        // A resumed session would skip the check of the certificate.
+        tls.resumption = Resumption::disabled();
+        Self { guard, lookup, connector: Connector::new(route.clone(), &tls, TIME_MAX), route }
+    }
+
+    /// See [`Sender::control`](recadero_core::webhook::Sender::control).
+    pub async fn make(&self, witness: &Witness, stage: Stage) -> Option<(Reach, String)> {
+        let url = witness.origin.url();
+        self.guard.check(url).ok()?;
+        let context = AttemptContext::new(witness.workspace.clone(), None);
+        let going = context.clone().scope(self.go(Uri::try_from(url.as_str()).ok()?, stage, &context));
+        let result = timeout(TIME_MAX, going).await.unwrap_or_else(|_| Some(Err(ConnectTimeout(TIME_MAX).into())));
+        Some(match result? {
+            Ok(()) => (context.reach(None), String::new()),
+            Err(error) => (context.reach(Some(cause_of(&*error)?)), classify(&*error).1.to_string()),
+        })
+    }
+
+    async fn go(&self, origin: Uri, stage: Stage, context: &AttemptContext) -> Option<Result<(), SendError>> {
+        Some(match stage {
+            Stage::Lookup => {
+                context.progress().stage = Some(Stage::Lookup);
+                let addresses = self.lookup.control(origin.host()?).await?;
+                context.progress().network = addresses.as_deref().ok().map(network_of);
+                addresses.map(drop).map_err(SendError::from)
+            }
+            Stage::Connect | Stage::Tunnel => self.route.clone().call(origin).await.map(drop),
+            Stage::Tls => self.connector.clone().call(origin).await.map(drop),
+        })
+    }
+}

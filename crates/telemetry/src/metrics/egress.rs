@@ -1,0 +1,27 @@
+//! The gauge of a deliverer's egress outages.
+
+use prometheus::IntGaugeVec;
+use recadero_core::attempts::egress::{Cause, Fault, Stage};
+
+use super::factory::{Factory, options};
+
+pub struct EgressMetrics(IntGaugeVec);
+
+impl EgressMetrics {
+    pub fn new(make: &Factory<'_>) -> Self {
+        let help = "1 while this deliverer cannot reach receivers because of an outage on our side";
+        let metrics =
+            Self(make.register(IntGaugeVec::new(options("egress_outage", help), &["reason", "stage", "cause"])));
+        metrics.set(&[]);
+        metrics
+    }
+
+    pub fn set(&self, faults: &[Fault]) {
+        for stage in Stage::ALL {
+            for cause in Cause::ALL {
+                let labels = [stage.shortage().as_str(), stage.as_str(), cause.as_str()];
+                self.0.with_label_values(&labels).set(faults.contains(&Fault { stage, cause }).into());
+            }
+        }
+    }
+}
