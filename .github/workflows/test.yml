@@ -1,4 +1,4 @@
-# The two tiers of tests/run, and the minimum version of Rust. This workflow has not run on GitHub.
+# The tiers of tests/run, and the minimum version of Rust. This workflow has not run on GitHub.
 name: test
 
 on:
@@ -33,7 +33,7 @@ jobs:
       - uses: taiki-e/install-action@nextest
       - run: rustup component add clippy rustfmt
       - if: github.event_name == 'push' || github.event_name == 'pull_request'
-        run: tests/run
+        run: .ci/run
       - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
         run: tests/run --all
 

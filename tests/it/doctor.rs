@@ -12,7 +12,7 @@ use crate::rig::ca::Ca;
 use crate::rig::cluster::Cluster;
 use crate::rig::ports::Port;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{ADMIN_TOKEN, run};
+use crate::rig::recadero::{ADMIN_TOKEN, PARTITIONS, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::smtp::{self, Smtp};
@@ -128,7 +128,7 @@ async fn what_is_wrong_with_redis_is_named() {
     let (primary, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let replica = Redis::start(Options { replica_of: Some(primary.port()), ..Options::default() }).await;
     let version = SCHEMA_VERSION.to_string();
-    primary.cli(&["HSET", "recadero:meta", "schema", &version, "partitions", "8"]).await;
+    primary.cli(&["HSET", "recadero:meta", "schema", &version, "partitions", "2"]).await;
     primary.cli(&["CONFIG", "SET", "maxmemory-policy", "volatile-lru"]).await;
     let info: String = redis::from_redis_value(primary.cli(&["INFO", "memory"]).await).unwrap();
     let used = info.lines().find_map(|line| line.strip_prefix("used_memory:")).unwrap();
@@ -159,7 +159,7 @@ async fn what_is_wrong_with_redis_is_named() {
     );
     for words in [
         &["problem redis", "maxmemory-policy is volatile-lru", "noeviction"][..],
-        &["problem redis", "8 partitions, not 64", "RECADERO_PARTITIONS"],
+        &["problem redis", &format!("2 partitions, not {}", *PARTITIONS), "RECADERO_PARTITIONS"],
         &["problem redis memory is", "raise maxmemory"],
         &["problem redis", "RECADERO_DURABILITY=disk requires appendonly yes"],
         &["warning redis the append-only file is off", "set appendonly yes"],

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use crate::faults::installation::Installation;
 use crate::rig::publish::{EXCHANGE, Publisher, headers};
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
+use crate::rig::recadero::{ADMIN_TOKEN, PARTITIONS, Process, run};
 use crate::rig::receiver::Receiver;
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
@@ -162,7 +162,7 @@ async fn workspace_ids_with_punctuation_and_event_ids_with_dots_work_from_the_fi
 #[tokio::test]
 async fn wildcards_and_such_ids_need_format_4() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let process = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_ENTITLED_PLANS", "*").serve().await;
     for (path, body, expected) in [
         ("acme/endpoints", json!({"url": "http://127.0.0.1:9/", "events": ["message.*"]}), 409),

@@ -8,7 +8,7 @@ use serde_json::json;
 use crate::faults::installation::{Installation, create_endpoint, key, metric, set_plan};
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{Process, run};
+use crate::rig::recadero::{PARTITIONS, Process, run};
 use crate::rig::receiver::Receiver;
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
@@ -49,7 +49,7 @@ async fn an_empty_store_starts_in_the_newest_format_and_processes_of_every_role_
 #[tokio::test]
 async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doctor_say_so() {
     let (redis, _rabbit, installation) = start().await;
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let process = installation.serve().await;
     assert_eq!((meta(&redis).await["schema"].as_str(), gauges(&process).await), ("3", (3.0, 1.0)));
     let line = process.log().lines().find(|line| line.contains("store format")).map(str::to_owned).unwrap();
@@ -69,7 +69,7 @@ async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doct
 #[tokio::test]
 async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_run() {
     let (redis, _rabbit, installation) = start().await;
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let process = installation.serve().await;
     set_plan(&process, "acme").await;
     let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
@@ -105,7 +105,7 @@ async fn a_request_that_needs_format_4_is_refused_with_the_command_until_it_has_
 #[tokio::test]
 async fn a_timeout_of_an_endpoint_is_refused_until_the_format_is_5() {
     let (redis, _rabbit, installation) = start().await;
-    redis.cli(&["HSET", "recadero:meta", "schema", "4", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "4", "partitions", &PARTITIONS]).await;
     let process = installation.serve().await;
     set_plan(&process, "acme").await;
     let (list, url) = ("/v1/workspaces/acme/endpoints", "http://127.0.0.1:9/");
@@ -124,7 +124,7 @@ async fn a_timeout_of_an_endpoint_is_refused_until_the_format_is_5() {
 #[tokio::test]
 async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_read() {
     let (redis, rabbit, installation) = start().await;
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let installation = installation.with("RECADERO_LOG_ATTEMPTS", "1");
     let (process, receiver) = (installation.serve().await, Receiver::ok().await);
     set_plan(&process, "w0").await;
@@ -170,7 +170,8 @@ async fn bodies_and_summaries_are_compact_from_format_4_on_and_both_forms_are_re
 }
 
 pub fn store_options(redis: &Redis) -> recadero::store::redis::Options {
-    let options = recadero::config::StoreOptions::from_pairs([("redis-url", redis.url().as_str())]);
+    let options =
+        recadero::config::StoreOptions::from_pairs([("redis-url", redis.url().as_str()), ("partitions", &PARTITIONS)]);
     recadero::cli::serve::store_options(&options.check("test").unwrap(), &Default::default())
 }
 
@@ -180,7 +181,7 @@ async fn migrate_refuses_while_a_process_is_registered_that_cannot_serve_the_new
     let (redis, _rabbit, installation) = start().await;
     for format in ["3", "4"] {
         let process = format!("{} {format} 0.1.9 - recadero-api@old", u64::MAX >> 20);
-        redis.cli(&["HSET", "recadero:meta", "schema", format, "partitions", "64", "process:a", &process]).await;
+        redis.cli(&["HSET", "recadero:meta", "schema", format, "partitions", &PARTITIONS, "process:a", &process]).await;
         let (status, output) = run(&["migrate", "--no-old-processes"], &installation.variables()).await;
         assert!(status == 1 && output.contains("recadero-api@old (version 0.1.9)"), "{output}");
         assert_eq!(meta(&redis).await["schema"], format);

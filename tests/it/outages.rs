@@ -5,6 +5,7 @@ use serde_json::{Value, json};
 use crate::faults::installation::{Installation, OutcomeQueue, create_endpoint, set_plan};
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
+use crate::rig::recadero::PARTITIONS;
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::until;
@@ -73,7 +74,7 @@ async fn with_hold_one_bad_event_stops_the_endpoint_until_it_is_skipped() {
 #[tokio::test]
 async fn in_format_3_nothing_is_held_and_the_log_and_the_api_say_so() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let installation = Installation::new(&redis.url(), rabbit.url()).with(QUICK_RETRIES.0, QUICK_RETRIES.1);
     let process = installation.with("RECADERO_ON_EXHAUSTED", "hold").serve().await;
     assert!(process.log().contains("RECADERO_ON_EXHAUSTED has no effect"), "{}", process.log());
@@ -94,7 +95,7 @@ async fn in_format_3_nothing_is_held_and_the_log_and_the_api_say_so() {
 #[tokio::test]
 async fn in_format_3_a_test_event_is_sent_and_marked_but_not_logged() {
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", "64"]).await;
+    redis.cli(&["HSET", "recadero:meta", "schema", "3", "partitions", &PARTITIONS]).await;
     let process = Installation::new(&redis.url(), rabbit.url()).serve().await;
     let receiver = Receiver::start(|_| Response::ok()).await;
     set_plan(&process, "w0").await;

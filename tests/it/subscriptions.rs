@@ -57,3 +57,30 @@ async fn waiting_events_of_unsubscribed_types_are_skipped() {
     service.call_endpoint(&endpoint, "POST", "/events/waiting/resend", Value::Null).await;
     assert_eq!(request_ids(&receiver.wait_for(3, TIMEOUT).await), ["retried", "wanted", "waiting"]);
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_endpoint_gets_the_event_types_that_it_was_added_with() {
+    let (service, receiver) = (Service::start(&[]).await, Receiver::ok().await);
+    service.connect_with("acme", json!({"url": receiver.url(), "events": ["comment.created"]})).await;
+    service.publisher.event("message.sent", "acme", "other", b"{}").await;
+    service.publisher.event("comment.created", "acme", "wanted", b"{}").await;
+    assert_eq!(receiver.wait_for(1, TIMEOUT).await[0].header("webhook-id"), Some("wanted"));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn only_a_workspace_on_the_advanced_plan_or_higher_has_webhooks() {
+    let (service, receiver) = (Service::start(&[]).await, Receiver::ok().await);
+    let body = json!({"url": receiver.url(), "events": ["*"]});
+    for (plan, status) in [("free", 403), ("advanced", 201), ("enterprise", 201)] {
+        let path = format!("/v1/workspaces/{plan}");
+        service.call("PUT", &path, json!({"plan": plan})).await;
+        assert_eq!(service.process.api("POST", &format!("{path}/endpoints"), Some(&body)).await.0, status, "{plan}");
+        service.publisher.event("message.sent", plan, plan, b"{}").await;
+    }
+    let requests = receiver.wait_for(2, TIMEOUT).await;
+    let mut ids: Vec<_> = requests.iter().map(|request| request.header("webhook-id").unwrap()).collect();
+    ids.sort_unstable();
+    assert_eq!(ids, ["advanced", "enterprise"]);
+}

@@ -9,14 +9,11 @@ use recadero_core::ids::{Partition, WorkspaceId};
 use serde_json::json;
 
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::Process;
+use crate::rig::recadero::{PARTITIONS, Process};
 use crate::rig::receiver::Receiver;
 use crate::rig::until;
 
 use super::{TIMEOUT, ms};
-
-/// The default of `RECADERO_PARTITIONS`.
-const PARTITIONS: u16 = 64;
 
 /// An installation, defined by the variables that all of its processes have.
 #[derive(Clone)]
@@ -111,7 +108,7 @@ pub async fn metric(process: &Process, name: &str, labels: &str) -> f64 {
 /// A Redis key in the partition of a tenant.
 pub fn key(tenant: usize, name: &str) -> String {
     let workspace = WorkspaceId::parse(&format!("w{tenant}")).unwrap();
-    format!("recadero:{{p{:04}}}:{name}", Partition::of(&workspace, PARTITIONS).0)
+    format!("recadero:{{p{:04}}}:{name}", Partition::of(&workspace, PARTITIONS.parse().unwrap()).0)
 }
 
 /// The number of successful attempts of a process.

@@ -11,7 +11,7 @@ use super::proxy::Proxy;
 use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{ADMIN_TOKEN, Process, run};
+use crate::rig::recadero::{ADMIN_TOKEN, PARTITIONS, Process, run};
 use crate::rig::receiver::Receiver;
 use crate::rig::redis::{Aof, Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
@@ -159,7 +159,10 @@ async fn an_empty_redis_costs_no_event_and_everything_continues_when_its_disk_is
     assert!(page.contains("Redis has lost its data"), "{page}");
     let options = crate::formats::store_options(&site.redis);
     let findings = recadero::store::redis::inspect(options, &recadero::clock::Clock::system()).await;
-    assert!(findings.iter().any(|it| it.text.starts_with("64 of 64 partitions have lost")), "{findings:?}");
+    assert!(
+        findings.iter().any(|it| it.text.starts_with(&format!("{0} of {0} partitions have lost", *PARTITIONS))),
+        "{findings:?}"
+    );
 
     site.redis.swap_disk(Some(disk)).await;
     let ledger = traffic.stop().await;

@@ -32,11 +32,13 @@ pub struct Guarded {
     status: Option<i32>,
 }
 
-/// Panics in a plain `cargo test`, which must pass on a machine without servers, Python and Node.
+/// Panics in a plain `cargo test` and among the quick tests, which must pass without servers, Python and Node.
 pub fn require_servers() {
     if !cfg!(feature = "testing") {
         panic!("this test needs servers: pass `--features testing`, and mark it as CONTRIBUTING.md says");
     }
+    let is_quick = std::env::var_os("RECADERO_TEST_QUICK").is_some();
+    assert!(!is_quick, "this test needs servers: mark it as CONTRIBUTING.md says, or list it in tests/slow.txt");
 }
 
 /// Creates a command that runs `program` under a guard. Add arguments and variables, and pass it to [`Guarded::start`].

@@ -84,6 +84,7 @@ else
     arguments="$arguments -dist_listen false -start_epmd false -erl_epmd_port 1"
 fi
 
+# By default, the one scheduler of every node is bound to the first core. The bind type `u` lets nodes use all of them.
 exec env -i PATH="$PATH" HOME="$directory" LANG=C.UTF-8 \
     ERL_EPMD_PORT="${RIG_EPMD:-1}" \
     ERL_FLAGS="-start_epmd false" \
@@ -99,5 +100,6 @@ exec env -i PATH="$PATH" HOME="$directory" LANG=C.UTF-8 \
     RABBITMQ_LOG_BASE="$directory/logs" \
     RABBITMQ_PID_FILE="$directory/pid" \
     RABBITMQ_ALLOW_INPUT=1 \
+    RABBITMQ_SCHEDULER_BIND_TYPE=u \
     RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-sname $node $arguments" \
     "$server" -noinput

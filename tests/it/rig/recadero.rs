@@ -22,6 +22,11 @@ static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
     std::env::var_os("RECADERO_TEST_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_recadero").into()).into()
 });
 
+/// The number of partitions in a test that sets none. An idle process polls each of them, so this is less than the default.
+/// The tests of the ten rules and the long tier set `RECADERO_TEST_PARTITIONS` to the default.
+pub static PARTITIONS: LazyLock<String> =
+    LazyLock::new(|| std::env::var("RECADERO_TEST_PARTITIONS").unwrap_or_else(|_| "8".to_owned()));
+
 /// Variables of every process. They allow receivers on 127.0.0.1 that use plain HTTP. A test can override them.
 const DEFAULTS: [(&str, &str); 4] = [
     ("RECADERO_ADMIN_TOKENS", ADMIN_TOKEN),
@@ -190,7 +195,7 @@ impl Process {
 }
 
 /// Runs `recadero` until it exits. Returns the exit status and the output, from standard output and standard error.
-/// Only the given variables are set.
+/// Only the given variables and the number of partitions are set.
 pub async fn run(arguments: &[&str], variables: &[(&str, &str)]) -> (i32, String) {
     run_within(STARTUP_TIMEOUT, arguments, variables).await
 }
@@ -215,6 +220,7 @@ fn launch(
 ) -> Guarded {
     let mut command = guard::command(directory.path(), program);
     remove_inherited_variables(&mut command);
+    command.env("RECADERO_PARTITIONS", &*PARTITIONS);
     command.args(arguments).envs(variables.iter().map(|(name, value)| (name, value)));
     Guarded::start("recadero", command, &directory.path().join("log"))
 }

@@ -15,7 +15,7 @@ use super::{count_log_lines, until_ready, until_reported};
 use crate::rig::ports::Port;
 use crate::rig::publish::Publisher;
 use crate::rig::rabbit::Rabbit;
-use crate::rig::recadero::{Process, run};
+use crate::rig::recadero::{PARTITIONS, Process, run};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::Redis;
 use crate::rig::until;
@@ -209,7 +209,15 @@ async fn an_event_that_cannot_be_decrypted_does_not_delay_those_before_it() {
 
 fn options(url: String, durability: Durability) -> Options {
     let (policy, encryption, access) = (Policy::default(), Encryption::default(), Access::default());
-    Options { url, prefix: "recadero".to_owned(), partitions: 64, durability, policy, encryption, access }
+    Options {
+        url,
+        prefix: "recadero".to_owned(),
+        partitions: PARTITIONS.parse().unwrap(),
+        durability,
+        policy,
+        encryption,
+        access,
+    }
 }
 
 /// Checks that `doctor` finds a problem with these words, and leaves no key behind.
