@@ -299,6 +299,8 @@ class FourthRelease(Promises, unittest.TestCase):
 
 class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
     dump = FOURTH_WITH_ARCHIVE
+    # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
+    known_differences = [OWN_VERSION, r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"]
 
     def test_the_archive_exports_what_the_release_exported(self):
         self.assertGreater(len(self.old["exported"]), 100)
