@@ -197,7 +197,7 @@ bugs! {
     trims_unstored TrimsUnstored 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
     cuts_in_silence CutsInSilence 600_000_003,
-    no_stored_witnesses NoStoredWitnesses 700_000_000,
-    failing_witnesses FailingWitnesses 700_000_001,
+    no_stored_witnesses NoStoredWitnesses 700_000_002,
+    failing_witnesses FailingWitnesses 700_000_085,
     cut_off_keeps_lanes CutOffKeepsLanes 700_000_002,
 }

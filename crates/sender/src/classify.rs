@@ -37,18 +37,15 @@ pub fn classify(error: &(dyn Error + 'static)) -> (FailureReason, Remark) {
     classify_known(error).unwrap_or_else(|| (FailureReason::Protocol, Remark::Other(quote(root_cause(error)))))
 }
 
-/// How the opening of a connection has failed. `None` if the guard has stopped it, which says nothing about the network.
-pub fn cause_of(error: &(dyn Error + 'static)) -> Option<Cause> {
-    if let Some(ResolveError::Blocked(_)) = find_cause(error) {
-        return None;
-    }
-    Some(match (find_cause(error), find_cause(error).map(io::Error::kind)) {
+/// How the opening of a connection has failed.
+pub fn cause_of(error: &(dyn Error + 'static)) -> Cause {
+    match (find_cause(error), find_cause(error).map(io::Error::kind)) {
         (Some(TunnelRefused(407)), _) => Cause::Unauthorized,
         (Some(_), _) | (_, Some(io::ErrorKind::ConnectionRefused)) => Cause::Refused,
         (_, Some(io::ErrorKind::TimedOut)) => Cause::NoAnswer,
         _ if find_cause::<ConnectTimeout>(error).is_some() => Cause::NoAnswer,
         _ => Cause::Error,
-    })
+    }
 }
 
 /// Whether the connection has ended without a word from the other side. A proxy that stops has the same effect.

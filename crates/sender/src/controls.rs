@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use http::Uri;
+use recadero_core::attempts::attempt::FailureReason;
 use recadero_core::attempts::egress::witnesses::Witness;
 use recadero_core::attempts::egress::{Reach, Stage};
 use recadero_core::webhook::guard::Guard;
@@ -30,7 +31,7 @@ const LOOKUPS_MAX: usize = 128;
 /// Makes controls.
 pub struct Controls {
     guard: Arc<Guard>,
-    lookup: Arc<dyn Lookup>,
+    resolver: Resolver,
     route: Route,
     connector: Connector,
 }
@@ -39,10 +40,11 @@ impl Controls {
     /// Creates controls that use the route and the certificates of attempts.
     pub fn new(guard: Arc<Guard>, lookup: Arc<dyn Lookup>, route: Route, mut tls: ClientConfig) -> Self {
         let permits = Arc::new(LookupPermits::new(LOOKUPS_MAX, LOOKUPS_MAX));
-        let route = route.with_resolver(Resolver::new(guard.clone(), lookup.clone(), permits));
+        let resolver = Resolver::new(guard.clone(), lookup, permits);
+        let route = route.with_resolver(resolver.clone());
         // A resumed session would skip the check of the certificate.
         tls.resumption = Resumption::disabled();
-        Self { guard, lookup, connector: Connector::new(route.clone(), &tls, TIME_MAX), route }
+        Self { guard, resolver, connector: Connector::new(route.clone(), &tls, TIME_MAX), route }
     }
 
     /// See [`Sender::control`](recadero_core::webhook::Sender::control).
@@ -52,17 +54,20 @@ impl Controls {
         let context = AttemptContext::new(witness.workspace.clone(), None);
         let going = context.clone().scope(self.go(Uri::try_from(url.as_str()).ok()?, stage, &context));
         let result = timeout(TIME_MAX, going).await.unwrap_or_else(|_| Some(Err(ConnectTimeout(TIME_MAX).into())));
-        Some(match result? {
-            Ok(()) => (context.reach(None), String::new()),
-            Err(error) => (context.reach(Some(cause_of(&*error)?)), classify(&*error).1.to_string()),
-        })
+        let Err(error) = result? else { return Some((context.reach(None), String::new())) };
+        let (reason, remark) = classify(&*error);
+        // A filtering resolver gives forbidden addresses to names that worked. Any other such name shows nothing.
+        if reason == FailureReason::Blocked && (stage != Stage::Lookup || witness.worked_ms.is_none()) {
+            return None;
+        }
+        Some((context.reach(Some(cause_of(&*error))), remark.to_string()))
     }
 
     async fn go(&self, origin: Uri, stage: Stage, context: &AttemptContext) -> Option<Result<(), SendError>> {
         Some(match stage {
             Stage::Lookup => {
                 context.progress().stage = Some(Stage::Lookup);
-                let addresses = self.lookup.control(origin.host()?).await?;
+                let addresses = self.resolver.control(origin.host()?).await?;
                 context.progress().network = addresses.as_deref().ok().map(network_of);
                 addresses.map(drop).map_err(SendError::from)
             }

@@ -390,7 +390,7 @@ impl HttpSender {
             transport.connect_times = context.connect_times();
             transport.reach = context.reach(match &response {
                 None if !start.has_begun() => Some(Cause::NoAnswer),
-                Some(Err(error)) if !start.has_begun() => classify::cause_of(&**error),
+                Some(Err(error)) if !start.has_begun() => Some(classify::cause_of(&**error)),
                 _ => None,
             });
         }

@@ -104,13 +104,23 @@ impl Resolver {
                 self.lookup.lookup(host).await
             }
         };
-        let mut addresses = answer.map_err(|error| match shortage::of(&error) {
+        let addresses = answer.map_err(|error| match shortage::of(&error) {
             Some(shortage) => ResolveError::Postponed(shortage),
             None if error.get_ref().is_some_and(|cause| cause.is::<NameServersDown>()) => {
                 ResolveError::Postponed(Shortage::NameServers)
             }
             None => ResolveError::Unresolved(error),
         })?;
+        self.permitted(addresses)
+    }
+
+    /// Like [`Self::resolve`], for [`Lookup::control`].
+    pub(crate) async fn control(&self, host: &str) -> Option<Result<Vec<IpAddr>, ResolveError>> {
+        let answer = self.lookup.control(host).await?;
+        Some(answer.map_err(ResolveError::Unresolved).and_then(|addresses| self.permitted(addresses)))
+    }
+
+    fn permitted(&self, mut addresses: Vec<IpAddr>) -> Result<Vec<IpAddr>, ResolveError> {
         addresses.truncate(ADDRESSES_MAX);
         let mut blocked = None;
         addresses.retain(|address| match self.guard.check_ip(*address) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use recadero_archive::Location;
+use recadero_archive::{Error, Location};
 use recadero_core::observe::finding::{Finding, Severity};
 
 const TIME_MAX: Duration = Duration::from_secs(15);
@@ -14,6 +14,7 @@ pub async fn check_storage(location: &Location) -> Finding {
         Ok(Ok(())) => {
             return Finding::new(Severity::Ok, "archive", format!("{location} can be written, listed and read"));
         }
+        Ok(Err(error @ Error::Roots { .. })) => return Finding::new(Severity::Problem, "archive", error.to_string()),
         Ok(Err(error)) => error.to_string().replace(['\n', '\r'], " "),
         Err(_) => "it does not answer in time".to_owned(),
     };

@@ -75,13 +75,42 @@ async fn the_dead_receivers_of_three_workspaces_are_disabled_and_cause_few_contr
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
-async fn without_controls_refused_connections_are_counted() {
-    let service = Service::start(&[STRICT[0], STRICT[1], ("RECADERO_EGRESS_CONTROLS", "false")]).await;
+async fn without_controls_an_outage_is_counted_and_a_later_process_with_them_still_recognises_it() {
+    let delays = ("RECADERO_RETRY_DELAYS", "10ms,10ms,10ms,10ms");
+    let mut service = Service::start(&[delays, ("RECADERO_EGRESS_CONTROLS", "false")]).await;
     let mut customers = Customers::by_address(&service, 1).await;
     customers.warm_up(&service).await;
     customers.receivers.iter_mut().for_each(Receiver::stop);
     customers.publish(&service, 1..2).await;
-    until_disabled(&service, &customers.endpoints[5]).await;
+    for endpoint in &customers.endpoints {
+        service.until_endpoint(endpoint, "the event is dropped", |shown| shown["dropped"]["events"] == 1).await;
+    }
+    assert_eq!(service.process.term(TIMEOUT).await, 0);
+    service.process = service.start_another(&[delays]).await;
+    customers.publish(&service, 2..3).await;
+    customers.until_told(&service).await;
+    assert_eq!(service.failures("w6").await, 5);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn forbidden_addresses_for_names_that_worked_are_our_outage_also_among_many_idle_workspaces() {
+    let names = NameServer::start(|_| true).await;
+    let variables = [STRICT[0], STRICT[1], ("RECADERO_NAME_SERVERS", &names.address())];
+    let mut service = Service::start(&variables).await;
+    for number in 0..33 {
+        service.set_advanced_plan(&format!("idle{number}")).await;
+    }
+    let customers = Customers::by_name(&service).await;
+    customers.warm_up(&service).await;
+    assert_eq!(service.process.term(TIMEOUT).await, 0);
+    service.process = service.start_another(&[&variables[..], &[("RECADERO_ALLOW_NETS", "")]].concat()).await;
+    publish(&service, "w6", "1").await;
+    customers.until_told(&service).await;
+    let log = service.process.log();
+    let line = log.lines().find(|line| line.contains("egress outage")).expect(&log);
+    assert!(line.contains("RECADERO_ALLOW_NETS") && line.contains("w1"), "{line}");
+    assert!(customers.receivers.iter().all(|receiver| receiver.connections() == 1), "controls pass the guard");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

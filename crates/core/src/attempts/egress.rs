@@ -103,6 +103,15 @@ pub enum Network {
     Private,
 }
 
+/// The port of a host, as far as it selects witnesses. Rare ports are not told apart: one customer could own all hosts there.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub enum Port {
+    /// 443, which a firewall may block alone.
+    Https,
+    /// Any other.
+    Other,
+}
+
 /// What a new connection or a control has found on its way to a host. Empty if an existing connection was used.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Reach {
@@ -116,7 +125,7 @@ pub struct Reach {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum Suspicion {
     /// A stage, on the way to the hosts of a network.
-    Stage(Stage, Option<Network>),
+    Stage(Stage, Option<Network>, Port),
     /// Our credentials for the proxy. Some proxies also answer 407 for a destination that they deny.
     ProxyCredentials,
     /// The proxy or the name servers as a whole. The sender proves that by itself, and controls show how long it lasts.
@@ -125,24 +134,24 @@ pub enum Suspicion {
 
 impl Suspicion {
     /// The suspicion that a failure raises.
-    pub fn of(fault: Fault, network: Option<Network>) -> Self {
+    pub fn of(fault: Fault, network: Option<Network>, port: Port) -> Self {
         match fault.cause {
             Cause::Unauthorized => Self::ProxyCredentials,
-            Cause::NoAnswer | Cause::Refused | Cause::Error => Self::Stage(fault.stage, network),
+            Cause::NoAnswer | Cause::Refused | Cause::Error => Self::Stage(fault.stage, network, port),
         }
     }
 
     /// The stage up to which its controls go.
     pub fn stage(self) -> Stage {
         match self {
-            Self::Stage(stage, _) | Self::Server(stage) => stage,
+            Self::Stage(stage, ..) | Self::Server(stage) => stage,
             Self::ProxyCredentials => Stage::Tunnel,
         }
     }
 
     /// Whether a host in this network says anything about the suspicion. A private one does not vouch for a public one.
     pub fn concerns(self, network: Option<Network>) -> bool {
-        !matches!((self, network), (Self::Stage(_, Some(Network::Public)), Some(Network::Private)))
+        !matches!((self, network), (Self::Stage(_, Some(Network::Public), _), Some(Network::Private)))
     }
 }
 

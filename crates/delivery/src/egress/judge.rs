@@ -26,7 +26,7 @@ const CONTROL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How long a failed attempt waits for its verdict. Its lease lasts at least six seconds longer than the attempt.
 const VERDICT_WAIT_MAX: Duration = Duration::from_secs(4);
 
-/// How long the store is searched for witnesses, and through how many further workspaces each time.
+/// How long the store is searched for witnesses, and how many further workspaces are read at once.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
 const SEARCHED_WORKSPACES_MAX: usize = 32;
 
@@ -36,6 +36,8 @@ pub struct Outage {
     pub fault: Fault,
     /// The fault in words. `None` if the sender has found it, which writes its own line to the log.
     pub detail: Option<String>,
+    /// The workspaces whose witness hosts have failed the last controls.
+    pub witnesses: Vec<WorkspaceId>,
 }
 
 /// Decides whose failures are.
@@ -80,7 +82,7 @@ impl Judge {
     /// Takes in that the sender has found the proxy or the name servers down.
     pub fn record_postponed(&self, Postponed(shortage): Postponed) {
         if let Some(stage) = Stage::ALL.into_iter().find(|stage| stage.shortage() == shortage) {
-            self.record_server_down(Outage { fault: Fault { stage, cause: Cause::NoAnswer }, detail: None });
+            self.record_server_down(Fault { stage, cause: Cause::NoAnswer }, None);
         }
     }
 
@@ -94,7 +96,7 @@ impl Judge {
     ) -> Result<(), Postponed> {
         let reach = attempted.transport.reach;
         let Some(fault) = reach.fault else { return Ok(()) };
-        let suspicion = Suspicion::of(fault, reach.network);
+        let suspicion = Suspicion::of(fault, reach.network, origin.port());
         let was_theirs = self.state().witnesses.record_failure(origin, workspace);
         let verdict_of = move |evidence: &Evidence| evidence.verdict(began_at, was_theirs);
         if verdict_of(&self.evidence(suspicion)).is_none() {
@@ -105,7 +107,7 @@ impl Judge {
         match verdict_of(&self.evidence(suspicion)).unwrap_or(Verdict::NoEvidence) {
             Verdict::Ours => {}
             Verdict::NoEvidence if suspicion == Suspicion::ProxyCredentials => {
-                self.record_server_down(Outage { fault, detail: Some(attempted.detail()) });
+                self.record_server_down(fault, Some(attempted.detail()));
             }
             Verdict::Theirs | Verdict::NoEvidence => {
                 self.state().witnesses.record_theirs(origin);
@@ -143,7 +145,8 @@ impl Judge {
         let known = self.state().witnesses.panel(suspicion);
         if !known.is_full || evidence.is_outage(began_at) {
             // Without the store, the known witnesses decide.
-            let _ = timeout(SEARCH_TIME_MAX, self.search_witnesses(known)).await;
+            let _ =
+                timeout(SEARCH_TIME_MAX, self.search_witnesses(suspicion, evidence.controlled_at().is_none())).await;
         }
         let panel = self.state().witnesses.panel(suspicion);
         let (verdict, outage) = self.control(suspicion, &panel).await;
@@ -166,7 +169,7 @@ impl Judge {
             self.state().witnesses.add(Witness { network: reach.network, ..witness.clone() });
             match reach.fault {
                 _ if !suspicion.concerns(reach.network) => {}
-                Some(fault) => failures.push(Outage { fault, detail: Some(detail) }),
+                Some(fault) => failures.push((witness.workspace.clone(), fault, detail)),
                 None => passed += 1,
             }
             // A witness that hangs does not delay a verdict that it cannot change.
@@ -174,11 +177,27 @@ impl Judge {
                 return (Verdict::Theirs, None);
             }
         }
-        (panel.verdict(passed, failures.len()), failures.into_iter().next())
+        let verdict = panel.verdict(passed, failures.len());
+        let witnesses = failures.iter().map(|(workspace, ..)| workspace.clone()).collect();
+        (
+            verdict,
+            failures.into_iter().next().map(|(_, fault, detail)| Outage { fault, detail: Some(detail), witnesses }),
+        )
     }
 
-    /// Compares the known witnesses with the store, and looks for more.
-    async fn search_witnesses(&self, known: Panel) {
+    /// Compares the known witnesses with the store, and looks for more. The first search goes on until it has enough.
+    async fn search_witnesses(&self, suspicion: Suspicion, is_first: bool) {
+        loop {
+            self.search_page(suspicion).await;
+            let state = self.state();
+            if !is_first || state.searched_until.is_none() || state.witnesses.panel(suspicion).can_decide() {
+                return;
+            }
+        }
+    }
+
+    async fn search_page(&self, suspicion: Suspicion) {
+        let known = self.state().witnesses.panel(suspicion);
         let mut workspaces: BTreeSet<_> = known.witnesses.into_iter().map(|witness| witness.workspace).collect();
         workspaces.extend(self.state().witnesses.failing_workspaces().cloned());
         let after = self.state().searched_until.take();
@@ -194,8 +213,9 @@ impl Judge {
         join_all(workspaces.into_iter().map(read)).await;
     }
 
-    fn record_server_down(&self, outage: Outage) {
-        self.record(Suspicion::Server(outage.fault.stage), Verdict::Ours, Some(outage), self.clock.monotonic());
+    fn record_server_down(&self, fault: Fault, detail: Option<String>) {
+        let outage = Outage { fault, detail, witnesses: Vec::new() };
+        self.record(Suspicion::Server(fault.stage), Verdict::Ours, Some(outage), self.clock.monotonic());
     }
 
     fn record(&self, suspicion: Suspicion, verdict: Verdict, outage: Option<Outage>, began_at: Duration) {
@@ -205,6 +225,8 @@ impl Judge {
         if verdict == Verdict::Ours && !case.evidence.is_outage(now) {
             case.outage = outage;
             self.outage_began.notify_one();
+        } else if let (Some(known), Some(outage)) = (&mut case.outage, outage) {
+            known.witnesses = outage.witnesses;
         }
         case.evidence.record(verdict, began_at, now);
     }

@@ -11,8 +11,12 @@ use url::Url;
 /// How many endpoints of a workspace are read.
 const ENDPOINTS_MAX: usize = 8;
 
-/// An endpoint is no witness after this many attempts without an answer. Fewer can be the beginning of an outage.
+/// After this many attempts without an answer, a host counts like one that has never worked. Fewer can be the beginning of
+/// an outage.
 const UNANSWERED_MAX: usize = 4;
+
+/// After this many, it is no witness. An outage can have caused fewer before any process made controls.
+const ATTEMPTS_MAX: usize = 32;
 
 /// The witnesses of one workspace.
 pub struct StoredWitnesses {
@@ -35,11 +39,9 @@ pub async fn read(store: &dyn Store, workspace: WorkspaceId) -> Result<StoredWit
         let mut answered = endpoint.last_attempt;
         let is_failing = answered.as_ref().is_some_and(|last| last.row.status.is_none());
         if is_failing {
-            let attempts = store.attempts(&workspace, &endpoint.id, None, UNANSWERED_MAX).await?;
-            answered = attempts.into_iter().find(|attempt| attempt.row.status.is_some());
-            if answered.is_none() {
-                continue;
-            }
+            let attempts = store.attempts(&workspace, &endpoint.id, None, ATTEMPTS_MAX).await?;
+            let Some(unanswered) = attempts.iter().position(|attempt| attempt.row.status.is_some()) else { continue };
+            answered = attempts.into_iter().take(UNANSWERED_MAX).nth(unanswered);
         }
         let config = &endpoint.config;
         let answered = answered.filter(|attempt| config.url_in(attempt.row.config_version) == Some(&config.url));
@@ -58,7 +60,9 @@ pub async fn read(store: &dyn Store, workspace: WorkspaceId) -> Result<StoredWit
 impl StoredWitnesses {
     pub fn add_to(self, witnesses: &mut Witnesses) {
         if self.is_complete {
-            let origins: Vec<_> = self.found.iter().map(|(witness, _)| witness.origin.clone()).collect();
+            // One that has failed often is added anew, without the time at which it worked.
+            let kept = self.found.iter().filter(|(witness, is_failing)| witness.worked_ms.is_some() || !is_failing);
+            let origins: Vec<_> = kept.map(|(witness, _)| witness.origin.clone()).collect();
             witnesses.keep_only(&self.workspace, &origins);
         }
         for (witness, is_failing) in self.found {

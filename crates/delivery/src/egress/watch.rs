@@ -78,12 +78,13 @@ fn cut_off_key(member: &str) -> EphemeralKey {
     EphemeralKey::of(&["cut off", member])
 }
 
-fn log(Outage { fault, detail }: &Outage) {
+fn log(Outage { fault, detail, witnesses }: &Outage) {
     if let Some(detail) = detail {
         tracing::warn!(
             stage = fault.stage.as_str(),
             cause = fault.cause.as_str(),
             detail,
+            witnesses = Vec::from_iter(witnesses.iter().map(|workspace| workspace.as_str())).join(" "),
             "egress outage; requests are postponed; try `recadero doctor --egress URL`"
         );
     }

@@ -2,7 +2,7 @@ use super::witnesses::{Origin, Witness, Witnesses};
 use super::*;
 use crate::ids::WorkspaceId;
 
-const CONNECT: Suspicion = Suspicion::Stage(Stage::Connect, Some(Network::Public));
+const CONNECT: Suspicion = Suspicion::Stage(Stage::Connect, Some(Network::Public), Port::Https);
 
 fn witness(workspace: &str, host: &str) -> Witness {
     Witness {
@@ -14,8 +14,8 @@ fn witness(workspace: &str, host: &str) -> Witness {
     }
 }
 
-/// One workspace and host per letter: works, has Died, has died and raised a Suspicion, is Private and works, or has Never
-/// worked.
+/// One workspace and host per letter: works, has Died, has died and raised a Suspicion, is Private and works, works on an
+/// Other port, or has Never worked.
 fn verdict_among(hosts: &str, suspicion: Suspicion) -> Verdict {
     let mut witnesses = Witnesses::default();
     for (number, kind) in hosts.chars().enumerate() {
@@ -24,13 +24,14 @@ fn verdict_among(hosts: &str, suspicion: Suspicion) -> Verdict {
         match kind {
             's' => assert!(!witnesses.record_failure(&witness.origin, &witness.workspace)),
             'p' => witness.network = Some(Network::Private),
+            'o' => witness = self::witness(&name, &format!("{name}:8443")),
             'n' => witness.worked_ms = None,
             _ => {}
         }
         witnesses.add(witness);
     }
     let panel = witnesses.panel(suspicion);
-    let passed = panel.witnesses.iter().filter(|it| it.workspace.as_str().starts_with(['w', 'p'])).count();
+    let passed = panel.witnesses.iter().filter(|it| it.workspace.as_str().starts_with(['w', 'p', 'o'])).count();
     panel.verdict(passed, panel.witnesses.len() - passed)
 }
 
@@ -58,9 +59,18 @@ fn hosts_that_have_never_worked_show_an_outage_only_if_nothing_works() {
 #[test]
 fn a_private_address_does_not_vouch_for_a_public_one() {
     assert_eq!(verdict_among("ssspppp", CONNECT), Verdict::Ours);
-    assert_eq!(verdict_among("ssspppp", Suspicion::Stage(Stage::Lookup, None)), Verdict::Ours);
+    assert_eq!(verdict_among("ssspppp", Suspicion::Stage(Stage::Lookup, None, Port::Https)), Verdict::Ours);
     assert_eq!(verdict_among("sppp", CONNECT), Verdict::NoEvidence);
-    assert_eq!(verdict_among("ssspppp", Suspicion::Stage(Stage::Connect, Some(Network::Private))), Verdict::Theirs);
+    assert_eq!(
+        verdict_among("ssspppp", Suspicion::Stage(Stage::Connect, Some(Network::Private), Port::Https)),
+        Verdict::Theirs
+    );
+}
+
+#[test]
+fn another_port_does_not_vouch_for_443() {
+    assert_eq!(verdict_among("sssoooo", CONNECT), Verdict::Ours);
+    assert_eq!(["ssoooo", "nnnooo"].map(|hosts| verdict_among(hosts, CONNECT)), [Verdict::Theirs; 2]);
 }
 
 #[test]

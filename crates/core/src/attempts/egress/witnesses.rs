@@ -1,14 +1,14 @@
 //! The hosts that controls go to: those that worked lately, or else those with no failure on record.
 //!
 //! A witness has no age limit. It leaves when a more recent one needs its place, or when the store shows that its endpoint is
-//! gone or keeps failing. An outage records no failures, so the witnesses outlast it.
+//! gone or disabled. An outage records no failures, so the witnesses outlast it.
 
 use std::num::NonZeroUsize;
 
 use lru::LruCache;
 use url::{Host, Url};
 
-use super::{Network, Stage, Suspicion, Verdict};
+use super::{Network, Port, Stage, Suspicion, Verdict};
 use crate::ids::WorkspaceId;
 
 /// The fewest witnesses that can show an outage. Each has another workspace and another host.
@@ -37,6 +37,11 @@ impl Origin {
         Self(url)
     }
 
+    /// The kind of its port.
+    pub fn port(&self) -> Port {
+        if self.0.port_or_known_default() == Some(443) { Port::Https } else { Port::Other }
+    }
+
     /// Its scheme, host and port.
     pub fn url(&self) -> &Url {
         &self.0
@@ -50,7 +55,7 @@ pub struct Witness {
     pub workspace: WorkspaceId,
     pub origin: Origin,
     pub network: Option<Network>,
-    /// When it last answered a request, in Unix milliseconds. `None` if it has had none.
+    /// When it last answered a request, in Unix milliseconds. `None` if it has had none, or has failed often since.
     pub worked_ms: Option<u64>,
     /// Whether it may refuse a handshake without the endpoint's client certificate.
     pub wants_certificate: bool,
@@ -144,11 +149,18 @@ impl Witnesses {
                 let witnesses: Vec<_> = others.take(PANEL_MAX).cloned().collect();
                 return Panel { is_full: witnesses.len() == PANEL_MAX, witnesses, needed: 1, needs_all: true };
             }
-            Suspicion::Stage(_, Some(network)) => network,
+            Suspicion::Stage(_, Some(network), _) => network,
             // Internal names still resolve when the resolver has lost its upstream.
-            Suspicion::Stage(_, None) | Suspicion::Server(_) => Network::Public,
+            Suspicion::Stage(_, None, _) | Suspicion::Server(_) => Network::Public,
         };
-        let alike = self.choose(able().filter(|it| it.network.is_none_or(|own| own == network)).collect());
+        let in_network = || able().filter(|it| it.network.is_none_or(|own| own == network));
+        if let Suspicion::Stage(.., Port::Https) = suspicion {
+            let on_port = self.choose(in_network().filter(|it| it.origin.port() == Port::Https).collect());
+            if on_port.can_decide() && !on_port.needs_all {
+                return on_port;
+            }
+        }
+        let alike = self.choose(in_network().collect());
         if alike.can_decide() { alike } else { self.choose(able().collect()) }
     }
 
