@@ -83,7 +83,7 @@ async fn order_is_kept_while_the_console_is_used() {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn a_process_that_joins_later_gets_a_share_of_the_lanes_and_order_is_kept() {
-    let report = bench(&["--events", "20000", "--workspaces", "50", "--joins-after", "1"]).await;
+    let report = bench(&["--events", "20000", "--workspaces", "50", "--joins-after", "1", "--partitions", "64"]).await;
     assert_eq!(report["order"]["right"], true);
     assert_eq!(report["deliveries"], 20_000);
     let share = report["joined"]["share"].as_f64().unwrap_or_else(|| panic!("{report}"));

@@ -24,7 +24,9 @@ async fn two_workers_whose_clocks_are_two_hours_apart_keep_order_retries_and_quo
     })
     .await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url()).with("RECADERO_RETRY_DELAYS", "50ms,50ms,50ms");
+    let installation = Installation::new(&redis.url(), rabbit.url())
+        .with_many_partitions()
+        .with("RECADERO_RETRY_DELAYS", "50ms,50ms,50ms");
     let (slow, fast) = (
         installation.clone().with("RECADERO_TEST_CLOCK_AHEAD", "-3600"),
         installation.with("RECADERO_TEST_CLOCK_AHEAD", "3600"),

@@ -32,6 +32,11 @@ impl Installation {
             .with("RECADERO_LOG", "info")
     }
 
+    /// For tests in which each of several processes must get work. With few partitions, one can own those of all workspaces.
+    pub fn with_many_partitions(self) -> Self {
+        self.with("RECADERO_PARTITIONS", "64")
+    }
+
     /// Adds or replaces a variable.
     pub fn with(mut self, name: &str, value: &str) -> Self {
         self.0.retain(|(present, _)| present != name);

@@ -34,7 +34,7 @@ async fn servers(delay: Duration) -> (Redis, Rabbit, Receiver) {
 #[tokio::test]
 async fn killing_one_of_two_processes_repeats_at_most_one_event_per_lane() {
     let (redis, rabbit, receiver) = servers(ms(20)).await;
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    let installation = Installation::new(&redis.url(), rabbit.url()).with_many_partitions();
     let (mut one, two) = tokio::join!(installation.serve(), installation.serve());
     create_endpoints(&two, &receiver, &LANES).await;
     let traffic = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), sized(2_000, 20_000)));
@@ -80,7 +80,7 @@ async fn a_sigterm_drains_without_any_repeat() {
 #[tokio::test]
 async fn a_rolling_restart_under_traffic_loses_and_repeats_nothing() {
     let (redis, rabbit, receiver) = servers(RESPONSE_DELAY).await;
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    let installation = Installation::new(&redis.url(), rabbit.url()).with_many_partitions();
     let (mut one, mut two) = tokio::join!(installation.serve(), installation.serve());
     create_endpoints(&two, &receiver, &LANES).await;
     let plan = TrafficPlan { pause: ms(500), ..TrafficPlan::new(LANES.len(), sized(2_000, 20_000)) };

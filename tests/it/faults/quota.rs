@@ -54,6 +54,7 @@ async fn the_31st_failure_arriving_on_two_processes_at_once_disables_and_notifie
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     // There are so few permits that neither process can attempt the event at all endpoints.
     let installation = Installation::new(&redis.url(), rabbit.url())
+        .with_many_partitions()
         .with("RECADERO_TIMEOUT", "5s")
         .with("RECADERO_RETRY_DELAYS", "30s,60s,90s")
         .with("RECADERO_QUOTA_LIMIT", "30")

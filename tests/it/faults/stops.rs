@@ -18,7 +18,7 @@ const LANES: [u16; 6] = [1, 1, 1, 1, 1, 4];
 async fn a_deliverer_stopped_in_mid_post_past_its_lease_repeats_one_event_per_lane_at_most() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(100))).await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    let installation = Installation::new(&redis.url(), rabbit.url()).with_many_partitions();
     let router = installation.clone().with("RECADERO_ROLES", "router,api").serve().await;
     create_endpoints(&router, &receiver, &LANES).await;
     let deliverers = installation.with("RECADERO_ROLES", "deliverer");

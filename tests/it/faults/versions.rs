@@ -50,7 +50,7 @@ async fn scripts(redis: &Redis) -> usize {
 async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order() {
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
-    let installation = Installation::new(&redis.url(), rabbit.url());
+    let installation = Installation::new(&redis.url(), rabbit.url()).with_many_partitions();
     let other = installation.clone().with("RECADERO_TEST_SCRIPTS", "another release's");
     // The old release creates the data that the new release finds.
     let old = match binary("RECADERO_TEST_OLD") {
@@ -99,6 +99,7 @@ async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_
     let receiver = Receiver::start(|_| Response::ok().after(ms(10))).await;
     let (redis, rabbit) = tokio::join!(Redis::start(Options::default()), Rabbit::shared());
     let installation = Installation::new(&redis.url(), rabbit.url())
+        .with_many_partitions()
         .with("RECADERO_GENTLE_ENABLE", "false")
         .with("RECADERO_TIMEOUT", "5s")
         .with("RECADERO_RETRY_DELAYS", &["300ms"; 16].join(","))
