@@ -205,8 +205,8 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::AgeLimitDropsAttempted,
         file: "crates/memory/src/store/maintenance.rs",
-        correct: "!was_attempted && !lane.is_leased(now_ms)",
-        wrong: "!was_attempted",
+        correct: "!is_retried && !lane.is_leased(now_ms)",
+        wrong: "!is_retried",
     },
     Patch {
         bug: Bug::DropLosesEntry,

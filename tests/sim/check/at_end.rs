@@ -13,6 +13,7 @@ pub fn check(model: &mut Model) {
         let mut problems = Vec::new();
         check_order(model, &id, &mut problems);
         check_accounting(&model.endpoints[&id], &model.settings, &mut problems);
+        check_expiry(model, &id, &mut problems);
         check_routing(model, &id, &mut problems);
         check_notices(model, &id, &mut problems);
         for (invariant, text) in problems {
@@ -66,6 +67,21 @@ pub fn precedes(model: &Model, earlier: (&DeliveryKey, &Delivery), later: (&Deli
         (Some(resent), None) => later_event.consumed.is_some_and(|consumed| resent < consumed),
         (None, Some(resent)) => earlier_event.acked.is_some_and(|acked| acked < resent),
         (Some(earlier), Some(later)) => earlier < later,
+    }
+}
+
+/// An event of a disabled endpoint expires even if it was tried.
+fn check_expiry(model: &Model, id: &str, problems: &mut Problems) {
+    const MAINTAINED_WITHIN_MS: u64 = 120_000;
+    let endpoint = &model.endpoints[id];
+    if endpoint.disabled.is_none() || endpoint.deleted || endpoint.restored.is_some() {
+        return;
+    }
+    for lease in model.leases.iter().filter(|lease| lease.endpoint == id && lease.recorded) {
+        let is_overdue = lease.granted_ms + model.settings.backlog_age_ms + MAINTAINED_WITHIN_MS < model.now_ms;
+        if is_overdue && endpoint.deliveries[&lease.delivery].state == DeliveryState::Pending {
+            problems.push((Invariant::Accounting, format!("{:?} waits beyond the age limit", lease.delivery)));
+        }
     }
 }
 

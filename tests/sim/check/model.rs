@@ -417,7 +417,8 @@ impl Model {
     }
 
     /// Backlog limits never drop an event whose delivery is in progress. For the limits on the number and size of events,
-    /// that is any event that was ever claimed. For the limit on their age, it is one with a recorded attempt, or with a
+    /// that is any event that was ever claimed. For the limit on their age, it is one with a recorded attempt while the
+    /// endpoint may send, or with a
     /// request whose lease has not ended. Without a request, the lane may have been given back. A restoration can put other
     /// events in front of it.
     fn apply_limit(&mut self, endpoint_id: &str, event: &str, reason: &str) {
@@ -426,10 +427,13 @@ impl Model {
         let (restored, _) = self.endpoints[endpoint_id].restored.unwrap_or_default();
         let is_for_event = |lease: &&Lease| lease.endpoint == endpoint_id && lease.delivery == key;
         let mut leases = self.leases.iter().filter(is_for_event).filter(|lease| lease.at > restored);
+        let Endpoint { disabled, workspace, .. } = &self.endpoints[endpoint_id];
+        let may_send = disabled.is_none() && self.plans.get(workspace).is_some_and(|(entitled, _)| *entitled);
         let in_progress = match reason {
             "backlog_age" => leases.any(|lease| {
-                lease.recorded
-                    || lease.requested_ms.is_some()
+                lease.recorded && may_send
+                    || !lease.recorded
+                        && lease.requested_ms.is_some()
                         && lease.granted_ms + lease.timeout_ms + LEASE_MARGIN_MS > self.now_ms
             }),
             _ => leases.next().is_some(),

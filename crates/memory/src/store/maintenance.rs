@@ -42,9 +42,8 @@ impl MaintenanceStore for MemoryStore {
                 endpoint.forget_later_times(&mut workspace.error_quota, now_ms);
                 if may_expire {
                     expire(endpoint, retention, &mut operation);
-                } else {
-                    endpoint.resume_recovery(&mut operation);
                 }
+                endpoint.resume_recovery(&mut operation);
                 maintain_endpoint(endpoint, retention, &operation);
                 if may_expire && warn_of_expiry(endpoint, &mut operation) {
                     step.expiring_certificates.push((endpoint.workspace.clone(), endpoint.id.clone()));
@@ -144,11 +143,12 @@ fn expire(endpoint: &mut EndpointState, retention: Retention, operation: &mut Op
     let max_age_ms = millis(policy.limits.backlog_age);
     let restored_ms = endpoint.dropped_list.restored_ms;
     let is_expired = |event: &QueuedEvent| event.at_ms.max(restored_ms).saturating_add(max_age_ms) <= now_ms;
-    let was_never_attempted = |lane: &Lane| {
-        let was_attempted = lane.current.as_ref().is_some_and(|current| current.was_attempted);
-        !was_attempted && !lane.is_leased(now_ms)
+    let may_send = endpoint.may_send();
+    let may_head_expire = |lane: &Lane| {
+        let is_retried = may_send && lane.current.as_ref().is_some_and(|current| current.was_attempted);
+        !is_retried && !lane.is_leased(now_ms)
     };
-    endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, was_never_attempted);
+    endpoint.drop_events(DropReason::BacklogAge, operation, is_expired, may_head_expire);
     endpoint.dropped_list.expire(now_ms, millis(policy.limits.dropped_retention));
     endpoint.warn_of_expiring_drops(operation);
     let log_age_ms = millis(retention.log_age(policy.limits.log_age));

@@ -177,14 +177,15 @@ local function rank(endpoint, events, oldest_ms, paced)
   end
 end
 
-local function was_never_tried(lane) return not is_leased(lane) and lane.is_tried == 0 end
+-- A head that was tried is left to its retries, unless the endpoint is disabled or paused.
+local function may_head_expire(lane) return not is_leased(lane) and (lane.is_tried == 0 or not may_send(lane.endpoint)) end
 
 -- Plans the visits for the waiting and the dropped events. Healthy lanes change without a request, so they are watched.
 local function plan_for_events(endpoint)
   local list = dropped_list(endpoint)
   for _, lane in ipairs(endpoint.lanes) do
     if lane.waiting_events > 0 and not is_stuck(lane) then plan(endpoint, now) end
-    local first = lane.waiting_events > 0 and clock.may_expire and first_droppable(lane, was_never_tried)
+    local first = lane.waiting_events > 0 and clock.may_expire and first_droppable(lane, may_head_expire)
     if first then plan(endpoint, math.max(first.at_ms, list.restored_ms) + policy.backlog_age_ms) end
   end
   if clock.may_expire and policy.may_hold == 1 and list.unwarned_since_ms > 0 then
@@ -219,7 +220,7 @@ local function maintain(endpoint, version)
   if endpoint.is_restricted == 1 then health_of(endpoint) end
   if shorten_waits(endpoint, clock) then clock.has_shortened_waits = true end
   forget_later_times(endpoint)
-  if clock.is_suspended then resume_recovery(endpoint) end
+  resume_recovery(endpoint)
   local list = dropped_list(endpoint)
   local function is_expired(event)
     if not clock.may_expire then return false end
@@ -229,7 +230,7 @@ local function maintain(endpoint, version)
     return true
   end
   if sum_backlog(endpoint.lanes) > 0 then
-    endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, was_never_tried)
+    endpoint.expired_events = drop_oldest(endpoint, rest, 'backlog_age', true, is_expired, may_head_expire)
     rest = rest - endpoint.expired_events
   else
     call('DEL', endpoint.resent)

@@ -15,6 +15,7 @@ promises! {
     the_last_attempt_disables_the_endpoint_and_the_event_stays_first,
     the_event_also_stays_when_the_quota_or_a_410_disables_the_endpoint,
     a_held_event_can_be_skipped,
+    a_held_event_expires_like_the_others,
     an_endpoint_that_holds_an_event_recovers_automatically,
     an_event_that_is_no_longer_wanted_does_not_stop_its_endpoint,
 }
@@ -91,4 +92,16 @@ async fn an_event_that_is_no_longer_wanted_does_not_stop_its_endpoint(open: &Ope
     let result = fail_last(&fixture, &lease, 500).await;
     assert!(matches!(result.next_step, NextStep::Ready) && !result.dropped, "{result:?}");
     assert_eq!(reason(&fixture).await, None);
+}
+
+async fn a_held_event_expires_like_the_others(open: &Open) {
+    let (fixture, lease) = leased(open, Policy::default()).await;
+    fail_last(&fixture, &lease, 500).await;
+    let limits = Policy::default().limits;
+    fixture.advance(limits.backlog_age);
+    fixture.run_maintenance().await;
+    assert_eq!((fixture.endpoint("ep_a").await.backlog_events, fixture.dropped("ep_a").await.len()), (0, 2));
+    fixture.advance(limits.dropped_retention);
+    fixture.run_maintenance().await;
+    assert_eq!(fixture.store.payload(&ws("w"), &ep("ep_a"), &ev("1")).await.expect("payload"), None);
 }

@@ -88,14 +88,6 @@ impl EndpointState {
         self.dropped_list.warnings.times_mut().into_iter().for_each(correct);
     }
 
-    /// A probe that fails during a jump ends the automatic recovery, because the endpoint seems to be disabled for too long.
-    pub fn resume_recovery(&mut self, operation: &mut Operation<'_>) {
-        if self.disabled.is_some() && self.health.probe.is_none() {
-            self.schedule_recovery(operation);
-            self.choose_prober(operation);
-        }
-    }
-
     /// Returns whether a wait was shortened, and whether the tokens are void.
     fn shorten_health_waits(&mut self, now_ms: u64, limit_ms: u64, retry_ms: u64, token_limit_ms: u64) -> (bool, bool) {
         let mut is_shortened = false;

@@ -31,6 +31,8 @@ pub struct EndpointState {
     pub config: Arc<Config>,
     /// The fingerprint of the client certificate of whose expiry the owner was warned last.
     pub warned_certificate: Option<String>,
+    /// The enable epoch in which an unfinished restore or hand-over has ended the automatic recovery.
+    pub recovery_ended_in: Option<u64>,
     /// Whether the workspace's plan does not include webhooks.
     pub is_paused: bool,
     pub disabled: Option<Disabled>,
@@ -69,6 +71,7 @@ impl EndpointState {
             generations: LaneGenerations::new(config.lanes),
             config: Arc::new(config),
             warned_certificate: None,
+            recovery_ended_in: None,
             lanes: BTreeMap::new(),
             last_seq: 0,
             backlog_events: 0,

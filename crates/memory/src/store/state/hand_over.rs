@@ -27,7 +27,7 @@ impl EndpointState {
         let is_unfinished =
             self.dropped_list.first_seq().into_iter().chain(self.first_seq()).any(|seq| seq <= last_seq);
         if is_unfinished {
-            self.health.probe = None;
+            self.end_recovery();
         }
         self.end_empty_generations(operation);
         if is_unfinished {

@@ -235,6 +235,20 @@ impl EndpointState {
         });
     }
 
+    /// Ends the automatic recovery for this enable epoch.
+    pub fn end_recovery(&mut self) {
+        self.health.probe = None;
+        self.recovery_ended_in = Some(self.enable_epoch);
+    }
+
+    /// Schedules a recovery that has ended too early, because the last probe failed while the clock was far ahead.
+    pub fn resume_recovery(&mut self, operation: &mut Operation<'_>) {
+        if self.disabled.is_some() && self.health.probe.is_none() && self.recovery_ended_in != Some(self.enable_epoch) {
+            self.schedule_recovery(operation);
+            self.choose_prober(operation);
+        }
+    }
+
     /// Enables the endpoint. Lanes that wait become ready as well, and start a new retry cycle.
     pub fn enable(&mut self, reason: EnableReason, operation: &mut Operation<'_>) {
         self.enable_epoch += 1;

@@ -47,7 +47,9 @@ impl EndpointState {
             }
         }
         if !request.only_counts {
-            self.health.probe.take_if(|_| next.is_some());
+            if next.is_some() {
+                self.end_recovery();
+            }
             self.choose_prober(operation);
         }
         let progress = next.map_or(RestoreProgress::Done { gone: self.gone().events }, RestoreProgress::Below);

@@ -83,12 +83,3 @@ local function forget_later_times(endpoint)
     end
   end
 end
-
--- A probe that fails during a jump ends the automatic recovery, because the endpoint seems to be disabled for too long.
-local function resume_recovery(endpoint)
-  if endpoint.is_enabled == 1 then return end
-  local health = health_of(endpoint)
-  if health.can_recover == 0 or health.is_probing == 1 then return end
-  local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms')
-  schedule_recovery(endpoint, fields[1], tonumber(fields[2]))
-end

@@ -37,6 +37,16 @@ local function schedule_recovery(endpoint, reason, disabled_ms)
   save_health(endpoint)
 end
 
+-- Schedules a recovery that has ended too early: the last probe failed in a process without waits, or while the clock was
+-- far ahead.
+local function resume_recovery(endpoint)
+  if endpoint.is_enabled == 1 or policy.recovery_waits_ms == '' then return end
+  local health = health_of(endpoint)
+  if health.can_recover == 0 or health.is_probing == 1 then return end
+  local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms', 'recovery_ended_in')
+  if tonumber(fields[3]) ~= endpoint.enable_epoch then schedule_recovery(endpoint, fields[1], tonumber(fields[2])) end
+end
+
 -- Records why and since when an endpoint is disabled.
 local function set_disabled(endpoint, reason)
   call('HSET', endpoint.key, 'disabled_reason', reason, 'disabled_ms', now_text)

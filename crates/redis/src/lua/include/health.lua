@@ -205,8 +205,9 @@ local function admit(lane, makes_attempt, is_repeat)
   return STEP_NEXT
 end
 
--- Ends the automatic recovery of a disabled endpoint.
+-- Ends the automatic recovery of a disabled endpoint for this enable epoch.
 local function end_recovery(endpoint)
+  call('HSET', endpoint.key, 'recovery_ended_in', endpoint.enable_epoch)
   local health = health_of(endpoint)
   if health.is_probing == 0 then return end
   health.is_probing, health.prober, health.not_before_ms = 0, '', 0

@@ -27,7 +27,7 @@ end
 -- The limits from which the times of visits follow.
 local function planned_limits()
   return policy.backlog_age_ms .. ' ' .. policy.dropped_retention_ms .. ' ' .. policy.log_age_ms .. ' ' .. policy.may_hold
-    .. ' ' .. policy.default_plan .. policy.entitled_plans
+    .. ' ' .. policy.default_plan .. policy.entitled_plans .. ' ' .. policy.recovery_waits_ms
 end
 
 -- Lists a workspace in its partition. One that was empty has no visits to plan.
