@@ -266,7 +266,16 @@ impl CommitQueue {
             pending.commit.ended_ago = now.saturating_sub(pending.ended_at);
         }
         let commits: Vec<Commit> = pending.iter().map(|pending| pending.commit.clone()).collect();
-        self.components.store.commit(&commits).await
+        let results = self.components.store.commit(&commits).await?;
+        // A failover can set a lane back to an earlier event of the same token, which nobody would send until the lease ends.
+        let mut returns = Vec::new();
+        for (commit, result) in commits.iter().zip(&results) {
+            if matches!(result.next_step, NextStep::Lost) {
+                returns.push(self.components.store.give_back(&commit.lane, commit.token));
+            }
+        }
+        futures_util::future::join_all(returns).await;
+        Ok(results)
     }
 
     fn group(&self, partition: Partition) -> &GroupQueue {

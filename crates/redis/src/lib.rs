@@ -12,7 +12,8 @@
 //! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`.
 //! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
 //! - `format` says which releases can use the data, and [`migrate`] brings it to the newest format.
-//! - `identity` notices that the data is lost, and `adoption` continues with other data.
+//! - `identity` notices that the data is lost, and `adoption` continues with other data. `numbering` keeps numbers unique
+//!   when a failover has lost the last writes.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
@@ -183,8 +184,11 @@ impl RedisStore {
         array(self.connections.send(command).await?)?.into_iter().map(string).collect()
     }
 
-    /// Reports how long an operation takes, and whether it keeps failing.
+    /// Reports how long an operation takes, and whether it keeps failing. It begins after an announced failover.
     async fn timed<T>(&self, operation: StoreOperation, result: impl Future<Output = Result<T>>) -> Result<T> {
+        if !matches!(operation, StoreOperation::Heartbeat | StoreOperation::Persist) {
+            self.connections.connector().wait_for_failover().await;
+        }
         let started_at = self.clock.monotonic();
         let result = result.await;
         let now = self.clock.monotonic();

@@ -24,10 +24,7 @@ pub(super) async fn start(
         // A task of its own, because a primary that hangs must not delay the news of its successor.
         let connections = connections.clone();
         tokio::spawn(stop.clone().run_until_cancelled_owned(async move {
-            loop {
-                tokio::time::sleep(WATCH_EVERY).await;
-                let _ = connections.connector().follow_sentinels().await;
-            }
+            connections.connector().follow_sentinels().await;
         }));
     }
     if !connections.is_one_server() {

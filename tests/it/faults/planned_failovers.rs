@@ -16,7 +16,7 @@ use super::upstream::{Traffic, TrafficPlan};
 use super::{TIMEOUT, sized};
 use crate::rig::rabbit::Rabbit;
 use crate::rig::recadero::Process;
-use crate::rig::receiver::Receiver;
+use crate::rig::receiver::{Receiver, Response};
 use crate::rig::redis::{Options, Redis};
 use crate::rig::redis_cluster::RedisCluster;
 use crate::rig::sentinel::Sentinel;
@@ -29,13 +29,13 @@ const CHANGED_WORKSPACES: usize = 64;
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinel_failovers_with_one_replica_lose_nothing() {
-    with_sentinels(1, sized(1, 20)).await;
+    with_sentinels(1, sized(1, 20), Load::Traffic).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn sentinel_failovers_with_two_replicas_lose_nothing() {
-    with_sentinels(2, sized(1, 20)).await;
+    with_sentinels(2, sized(1, 20), Load::Traffic).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -50,7 +50,18 @@ async fn cluster_failovers_with_two_replicas_lose_nothing() {
     with_cluster(2, sized(3, 20)).await;
 }
 
-async fn with_sentinels(replicas: usize, failovers: usize) {
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_sentinel_failover_with_a_backlog_repeats_about_one_event_per_lane() {
+    with_sentinels(1, sized(1, 20), Load::Backlog).await;
+}
+
+enum Load {
+    Traffic,
+    Backlog,
+}
+
+async fn with_sentinels(replicas: usize, failovers: usize, load: Load) {
     let mut servers = vec![Redis::start(Options::default()).await];
     for _ in 0..replicas {
         servers.push(start_replica(servers[0].port()).await);
@@ -70,7 +81,11 @@ async fn with_sentinels(replicas: usize, failovers: usize) {
         // The previous primary accepts writes until a Sentinel makes it a replica, after about ten seconds.
         assert_ne!(until_replicated(&servers.iter().collect::<Vec<_>>()).await.port(), before);
     };
-    under_traffic(&format!("redis-sentinel://{}/main", hosts.join(";")), failovers, fail_over).await;
+    let url = format!("redis-sentinel://{}/main", hosts.join(";"));
+    match load {
+        Load::Traffic => under_traffic(&url, failovers, fail_over).await,
+        Load::Backlog => with_backlog(&url, failovers, fail_over).await,
+    }
 }
 
 async fn with_cluster(replicas: usize, failovers: usize) {
@@ -116,6 +131,28 @@ async fn until_replicated<'a>(servers: &[&'a Redis]) -> &'a Redis {
     })
     .await;
     servers[primary.unwrap()]
+}
+
+/// Four lanes never run out of events: the receiver takes 20 ms for each, and 200 per second are added to 1,000.
+async fn with_backlog(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {
+    let lanes = [1; 4];
+    let receiver = Receiver::start(|_| Response::ok().after(Duration::from_millis(20))).await;
+    let rabbit = Rabbit::shared().await;
+    let process = Installation::new(redis_url, rabbit.url()).with("RECADERO_TIMEOUT", "5s").serve().await;
+    create_endpoints(&process, &receiver, &lanes).await;
+    let backlog = TrafficPlan { id_prefix: "backlog", batch: 500, ..TrafficPlan::new(lanes.len(), 1_000) };
+    let mut ledger = Traffic::start(rabbit.url(), backlog).finish().await;
+    let traffic = Traffic::start(rabbit.url(), TrafficPlan { rate: Some(200), ..TrafficPlan::endless(lanes.len()) });
+    for round in 0..failovers {
+        fail_over(round).await;
+    }
+    ledger.0.extend(traffic.stop().await.0);
+    receiver.respond_with(|_| Response::ok());
+    ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+    let findings = ledger.verify(&receiver, &lanes);
+    let setbacks = metric(&process, "store_setbacks_total", "").await as u64;
+    findings.report(&[("failovers", failovers.into()), ("setbacks", setbacks.into())]);
+    assert!(findings.repeats_per_lane_max <= 2 * failovers, "{findings}");
 }
 
 async fn under_traffic(redis_url: &str, failovers: usize, fail_over: impl AsyncFn(usize)) {

@@ -114,10 +114,18 @@ impl Connector {
         matches!(self.target, Target::Sentinels(_))
     }
 
-    /// Asks the Sentinels for the primary. Connections to another server become outdated.
-    pub async fn follow_sentinels(&self) -> Result<()> {
-        let Target::Sentinels(sentinels) = &self.target else { return Ok(()) };
-        sentinels.primary(&self.access).await.map(drop)
+    /// Asks the Sentinels for the primary, for ever. Connections to another server become outdated.
+    pub async fn follow_sentinels(&self) {
+        if let Target::Sentinels(sentinels) = &self.target {
+            sentinels.follow(&self.access).await;
+        }
+    }
+
+    /// Waits for a few seconds at most while a Sentinel is replacing the primary. A Cluster pauses its clients itself.
+    pub async fn wait_for_failover(&self) {
+        if let Target::Sentinels(sentinels) = &self.target {
+            sentinels.wait_for_failover().await;
+        }
     }
 
     /// Asks a Cluster for its nodes. Connections become outdated if the primaries have changed.

@@ -3,6 +3,9 @@
 //! During a failover the Sentinels disagree, and the previous primary accepts writes for about ten more seconds. All
 //! Sentinels are therefore asked, and the one with the newest configuration decides.
 //!
+//! What is written between the promotion and the news of it is lost, and its deliveries repeat. So operations wait from the
+//! moment a Sentinel announces a failover, which is a few tenths of a second before the promotion.
+//!
 //! Rejected:
 //!
 //! - The client library's `SentinelClient`. Its errors do not say which server failed, and its connections cannot have a
@@ -14,12 +17,13 @@ mod report;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt as _, StreamExt as _};
 use recadero_core::store::{Result, StoreError};
 use redis::{RedisResult, Value};
-use tokio::sync::Mutex;
-use tokio::time::{Instant, timeout};
+use tokio::sync::{Mutex, watch};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tokio_util::sync::CancellationToken;
 
 use self::report::Report;
@@ -29,17 +33,31 @@ use super::client::Connection;
 use super::error::is_command_unavailable;
 use super::server::Server;
 use super::slots::Node;
+use super::subscription::subscribe;
 use crate::reply::string;
 
 /// How long to wait for the next Sentinel once one has replied, and once most have.
 const WAIT_FOR_MAJORITY: Duration = Duration::from_secs(1);
 const WAIT_FOR_OTHERS: Duration = Duration::from_millis(200);
 
+/// The pause between two polls, usually and during a failover.
+const POLL_EVERY: Duration = Duration::from_millis(500);
+const POLL_IN_FAILOVER_EVERY: Duration = Duration::from_millis(50);
+
+/// The channel on which a Sentinel announces a failover, and the pause before subscribing again.
+const FAILOVER_CHANNEL: &str = "+try-failover";
+const SUBSCRIBE_AGAIN_AFTER: Duration = Duration::from_secs(5);
+
+/// How long operations wait for a failover. It may never end, and the primary may work.
+const FAILOVER_WAIT_MAX: Duration = Duration::from_secs(4);
+
 /// The Sentinels of the URL.
 pub struct SentinelGroup {
     sentinels: Sentinels,
     /// Locked while the Sentinels are asked, so an older reply never replaces a newer one.
     state: Mutex<State>,
+    /// Since when a Sentinel is replacing the primary.
+    failover: watch::Sender<Option<Instant>>,
 }
 
 struct State {
@@ -63,7 +81,7 @@ impl SentinelGroup {
     pub fn new(sentinels: Sentinels) -> Self {
         let connections = vec![None; sentinels.hosts.len()];
         let state = State { connections, last: None, primary: None, replaced: CancellationToken::new() };
-        Self { sentinels, state: Mutex::new(state) }
+        Self { sentinels, state: Mutex::new(state), failover: watch::Sender::new(None) }
     }
 
     /// The user name in the URL.
@@ -75,6 +93,55 @@ impl SentinelGroup {
     pub async fn primary(&self, access: &Logins) -> Result<(Server, CancellationToken)> {
         let poll = self.poll(access).await?;
         Ok((poll.primary.clone(), poll.replaced.clone()))
+    }
+
+    /// Asks for the primary, for ever. Errors are ignored, because the store's operations report an outage.
+    pub async fn follow(&self, access: &Logins) {
+        let polling = async {
+            let mut failover = self.failover.subscribe();
+            loop {
+                let pause = if failover.borrow_and_update().is_some() { POLL_IN_FAILOVER_EVERY } else { POLL_EVERY };
+                let _ = timeout(pause, failover.changed()).await;
+                let _ = self.poll(access).await;
+            }
+        };
+        let listening: Vec<_> = self.sentinels.hosts.iter().map(|node| self.listen(node, access).boxed()).collect();
+        tokio::join!(biased; join_all(listening), polling);
+    }
+
+    /// Takes in the announcements of a Sentinel, for ever. If the user may not subscribe, polls find a failover later.
+    async fn listen(&self, node: &Node, access: &Logins) {
+        let beginning = format!("master {} ", self.sentinels.service);
+        loop {
+            if let Ok(sentinel) = self.sentinel_at(node, access)
+                && let Ok(mut messages) = subscribe(&sentinel, FAILOVER_CHANNEL, access, CancellationToken::new()).await
+            {
+                while let Some(message) = messages.recv().await {
+                    if message.starts_with(beginning.as_bytes()) {
+                        self.note_failover(true, Instant::now());
+                    }
+                }
+            }
+            sleep(SUBSCRIBE_AGAIN_AFTER).await;
+        }
+    }
+
+    /// Takes in whether a failover was running at some time.
+    fn note_failover(&self, is_running: bool, at: Instant) {
+        self.failover.send_if_modified(|since| {
+            let is_news = since.map_or(is_running, |since| !is_running && since < at);
+            if is_news {
+                *since = is_running.then_some(at);
+            }
+            is_news
+        });
+    }
+
+    /// Waits while a Sentinel is replacing the primary.
+    pub async fn wait_for_failover(&self) {
+        let Some(since) = *self.failover.borrow() else { return };
+        let ended = async { self.failover.subscribe().wait_for(Option::is_none).await.is_ok() };
+        let _ = timeout_at(since + FAILOVER_WAIT_MAX, ended).boxed().await;
     }
 
     /// Connects to the primary.
@@ -131,6 +198,7 @@ impl SentinelGroup {
             }
             Ok(Arc::new(Poll { reports, primary, replaced: state.replaced.clone() }))
         });
+        self.note_failover(poll.as_ref().is_ok_and(|poll| report::agreement(&poll.reports, 1).is_err()), began_at);
         state.last = Some((began_at, poll.clone()));
         poll
     }
@@ -157,10 +225,13 @@ impl SentinelGroup {
         }
     }
 
+    fn sentinel_at(&self, (host, port): &Node, access: &Logins) -> Result<Server> {
+        Server::sentinel_at(host.clone(), *port, access.first.sentinel_tls.unwrap_or(self.sentinels.is_encrypted))
+    }
+
     /// Asks one Sentinel. The connection is kept only if it replies.
-    async fn ask(&self, (host, port): &Node, kept: &mut Option<Connection>, access: &Logins) -> Result<Report> {
-        let is_encrypted = access.first.sentinel_tls.unwrap_or(self.sentinels.is_encrypted);
-        let sentinel = Server::sentinel_at(host.clone(), *port, is_encrypted)?;
+    async fn ask(&self, node: &Node, kept: &mut Option<Connection>, access: &Logins) -> Result<Report> {
+        let sentinel = self.sentinel_at(node, access)?;
         let service = &self.sentinels.service;
         // The Sentinel may have closed the connection since it was used.
         if let Some(mut connection) = kept.take()
