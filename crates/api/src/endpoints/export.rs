@@ -50,7 +50,7 @@ pub struct Export {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Object, required = false)]
     client_certificate: Option<CertificateChange>,
-    /// `enabled`, `disabled` or `unverified`.
+    /// `enabled`, `disabled` or `unverified`. An endpoint that may recover automatically counts as enabled.
     #[schema(value_type = String)]
     status: InitialStatus,
     /// Set if the workspace's plan would not allow the endpoint to be created.
@@ -86,6 +86,8 @@ impl Service {
             status: match endpoint.disabled {
                 None => InitialStatus::Enabled,
                 Some(_) if config.unverified => InitialStatus::Unverified,
+                // An import would disable it as if by hand, and so for good.
+                Some(disabled) if config.recover && disabled.reason.allows_recovery() => InitialStatus::Enabled,
                 Some(_) => InitialStatus::Disabled,
             },
             ignore_plan: self.check_plan(&plan).is_err() || self.check_event_types(&plan, &[], &config.events).is_err(),
