@@ -177,6 +177,7 @@ async fn deliver(store: &MemoryStore, lane: LaneId, now_ms: u64) {
         resend: false,
         config_version: 1,
         kept_whole: false,
+        applied: None,
     };
     store.commit(&[Commit { wants_next: false, ..Commit::of(lease, row, AfterFailure::Drop) }]).await.unwrap();
 }

@@ -229,6 +229,7 @@ fn delivered(lease: &Lease) -> Commit {
         resend: false,
         config_version: 1,
         kept_whole: false,
+        applied: None,
     };
     Commit::of(lease, row, AfterFailure::Drop)
 }

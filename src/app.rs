@@ -29,6 +29,9 @@ use tokio_util::task::TaskTracker;
 /// How often a process without a router checks the connection to RabbitMQ.
 const BROKER_CHECK_INTERVAL: Duration = Duration::from_secs(2);
 
+/// The pause between two checks of lost data while a round ends.
+const DATA_CHECK_PAUSE: Duration = Duration::from_millis(500);
+
 /// Time limit for leaving the group of deliverers, and for background tasks after the grace period.
 const CLOSE_WAIT_MAX: Duration = Duration::from_secs(2);
 
@@ -110,12 +113,22 @@ pub async fn run_with_archive(
         let watching = async {
             round.run_until_cancelled(store.watch_data(is_lost)).await;
             round.cancel();
+            // The round can take seconds to end, and this may be the only process that can tell a backup from the data.
+            while stop.run_until_cancelled(store.watch_data(false)).await.is_some() {
+                tokio::time::sleep(DATA_CHECK_PAUSE).await;
+            }
+            std::future::pending().await
         };
-        tokio::join!(biased; run_round(&options, &components, archive.clone(), is_lost, round.clone()), watching);
+        tokio::select! {
+            biased;
+            () = run_round(&options, &components, archive.clone(), is_lost, round.clone()) => {}
+            () = watching => {}
+        }
         if stop.is_cancelled() {
             return;
         }
-        if is_lost && options.router {
+        // The next routers may get no event, and then say nothing about the store.
+        if options.router && !store.is_data_lost() {
             components.telemetry.emit(&TelemetryEvent::Intake { is_running: true, reason: None, detail: None });
         }
         // The same seed would repeat fencing tokens.

@@ -261,6 +261,16 @@ impl ServeOptions {
     pub fn check_store(&self, command: &str) -> Result<StoreSettings, ConfigError> {
         self.only::<options::Store>().check(command)
     }
+
+    /// The options of Redis and the archive.
+    pub(crate) fn stored_data(&self) -> StoredDataOptions {
+        self.only()
+    }
+
+    /// The options of RabbitMQ.
+    pub(crate) fn amqp(&self) -> AmqpOptions {
+        self.only()
+    }
 }
 
 impl Settings {

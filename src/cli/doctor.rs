@@ -164,7 +164,7 @@ async fn check_servers(options: &Options, settings: &Settings, invalid: &[Config
     let smtp = async { if is_valid("smtp-") { Some(network::check_smtp(settings).await) } else { None } };
     let dns = network::check_dns(settings, options.egress.as_ref());
     let egress = network::check_egress(settings, options.egress.as_ref(), &clock);
-    let archive = async { Some(archive::check_storage(settings.archive.as_ref()?).await) };
+    let archive = archive::check(settings, is_valid("redis-"));
     let (rabbitmq, redis, archive, smtp, dns, egress) = tokio::join!(rabbitmq, redis, archive, smtp, dns, egress);
     rabbitmq.into_iter().chain(redis).chain(archive).chain(smtp).chain([dns, egress]).collect()
 }

@@ -3,6 +3,7 @@
 //! The command uses the HTTP API, so a file is validated like any other request. Rejected: writing to the store, which
 //! would need access to Redis and the service's rules wherever the command runs.
 
+mod allow_recovery;
 mod check;
 mod client;
 mod file;
@@ -45,6 +46,7 @@ pub struct Options {
 enum Command {
     Apply(Apply),
     Export(Export),
+    AllowRecovery(allow_recovery::Options),
 }
 
 /// Shown in the help and in `docs/guides/api.md`.
@@ -61,7 +63,7 @@ const FORMAT: &str = concat!(
 /// Workspaces that are not in the file do not change. If a workspace in the file has a list of `endpoints`, its other
 /// endpoints are deleted; without the list, its endpoints do not change. Endpoints are matched by `external_id`, then by
 /// id, then by URL. The whole file is checked before anything changes. The secrets of new endpoints are printed, unless
-/// they are in the file.
+/// they are in the file. While the service waits for lost data, new endpoints get the ids that the file has.
 #[derive(clap::Args, Clone)]
 #[command(after_long_help = FORMAT)]
 struct Apply {
@@ -111,6 +113,7 @@ impl Api {
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
         Command::Apply(options) => super::block_on(apply(options)),
+        Command::AllowRecovery(options) => super::block_on(allow_recovery::run(options)),
         Command::Export(options) => super::block_on(async {
             let workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
             print!("{}", input::yaml::write(&File { workspaces })?);

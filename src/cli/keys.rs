@@ -49,7 +49,9 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             Some(location) => {
                 let archive =
                     open_archive(location, Arc::new(store.clone()), &settings, &policy, Telemetry::default())?;
-                needed = archive.inventory().await?.keys;
+                // Records move from the journals to the files.
+                needed = store.keys_of_journals().await?;
+                needed.extend(archive.inventory().await?.keys);
                 needed.remove(first);
                 store.rotate_keys_except(&needed.iter().map(String::as_str).collect::<Vec<_>>()).await
             }
@@ -62,7 +64,10 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             println!("no other key is in use");
         }
         for key in &needed {
-            println!("the archive still needs {key}; run `recadero archive clean` or wait a week, then run this again");
+            println!(
+                "the archive still needs {key}; when its waiting records are written, usually within a minute, run \
+                 `recadero archive clean` or wait a week, then run this again"
+            );
         }
         Ok(())
     })

@@ -406,6 +406,7 @@ impl Service {
                     resend: false,
                     config_version: 1,
                     kept_whole: false,
+                    applied: None,
                 },
                 next,
             )

@@ -1,6 +1,9 @@
 //! The archive with real processes (contract, section 5, *Archive*). `tests/api/archive.rs` has its routes and pages.
 
 mod commands;
+mod costs;
+mod damage;
+mod identity;
 mod ledger;
 mod on_virtual_time;
 
@@ -60,6 +63,38 @@ impl Archived {
         lines(&output).collect()
     }
 
+    /// Delivers and archives these events at a new endpoint.
+    async fn with_events(&self, workspace: &str, receiver: &Receiver, count: usize) -> Endpoint {
+        let endpoint = self.service.connect(workspace, &receiver.url()).await;
+        self.deliver(&endpoint, receiver, 0..count).await;
+        self.until_archived(&endpoint).await;
+        endpoint
+    }
+
+    async fn deliver(&self, endpoint: &Endpoint, receiver: &Receiver, numbers: std::ops::Range<usize>) {
+        let requests = receiver.count() + numbers.len();
+        self.publish(&endpoint.workspace, numbers).await;
+        receiver.wait_for(requests, TIMEOUT).await;
+        self.service.until_idle(endpoint).await;
+    }
+
+    async fn until_metric(&self, name: &str, value: f64) {
+        until(&format!("{name} is {value}"), TIMEOUT, async || metric(&self.service.process, name, "").await == value)
+            .await;
+    }
+
+    /// Replays all of the archive, and returns the replay when it is done.
+    async fn replay(&self, endpoint: &Endpoint) -> Value {
+        let request = json!({"archive": true, "filter": {"since": "2020-01-01"}});
+        let mut replay = self.service.call_endpoint(endpoint, "POST", "/replay", request).await;
+        until("the replay is done", TIMEOUT, async || {
+            replay = self.service.call_endpoint(endpoint, "GET", "/replay", Value::Null).await;
+            replay["state"] == "done"
+        })
+        .await;
+        replay
+    }
+
     /// Publishes events with these numbers. Each is of one of three contacts.
     async fn publish(&self, workspace: &str, numbers: std::ops::Range<usize>) {
         let body = |number| json!({"contact": {"id": number % 3}, "text": format!("words of contact {}", number % 3)});
@@ -83,10 +118,11 @@ fn lines(output: &str) -> impl Iterator<Item = Value> {
     output.lines().filter(|line| line.starts_with('{')).map(|line| serde_json::from_str(line).expect(line))
 }
 
-/// The contents of all files below a folder.
+/// The contents of all files with blocks below a folder.
 fn files(folder: &Path) -> Vec<Vec<u8>> {
     let paths = folder.read_dir().unwrap().map(|entry| entry.unwrap().path());
     paths
+        .filter(|path| !path.ends_with("identity.json"))
         .flat_map(|path| if path.is_dir() { files(&path) } else { std::fs::read(path).into_iter().collect() })
         .collect()
 }
@@ -185,4 +221,29 @@ async fn a_process_without_the_option_leaves_no_hole() {
     it.until_archived(&endpoint).await;
     assert_eq!(it.export(&[]).await.iter().filter(|line| line["kind"] == "event").count(), 5);
     assert!(router.log().contains("give all the same RECADERO_ARCHIVE_URL"), "{}", router.log());
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_workspace_that_floods_the_buffer_gives_way_and_its_replay_names_the_gap() {
+    let it = Archived::start(&[("RECADERO_ARCHIVE_BUFFER_BYTES", "32KiB"), ("RECADERO_PARTITIONS", "1")]).await;
+    std::fs::write(it.root(), "").unwrap();
+    let receiver = Receiver::ok().await;
+    let (quiet, flooding) =
+        (it.service.connect("quiet", &receiver.url()).await, it.service.connect("w", &receiver.url()).await);
+    for round in 0..4 {
+        it.deliver(&quiet, &receiver, 5 * round..5 * round + 5).await;
+        it.deliver(&flooding, &receiver, 100 * round..100 * round + 100).await;
+    }
+    let has_lost = async || metric(&it.service.process, "archive_lost_records_total", "").await > 400.0;
+    until("records are given up", TIMEOUT, has_lost).await;
+    std::fs::remove_file(it.root()).unwrap();
+    it.until_archived(&quiet).await;
+
+    let replay = it.replay(&quiet).await;
+    assert_eq!((&replay["resent"], &replay["gaps"]), (&json!(20), &Value::Null));
+    let page = it.service.call_endpoint(&quiet, "GET", "/attempts", Value::Null).await;
+    assert_eq!(page["reach"]["archive"]["gap"], Value::Null);
+    let replay = it.replay(&flooding).await;
+    assert!(replay["resent"].as_u64() < Some(400) && replay["gaps"][0]["until"].is_string(), "{replay}");
 }

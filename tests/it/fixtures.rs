@@ -61,5 +61,6 @@ pub fn attempt_row(lease: &Lease, outcome: Outcome) -> AttemptRow {
         resend: lease.event.resend,
         config_version: 1,
         kept_whole: false,
+        applied: None,
     }
 }

@@ -164,3 +164,36 @@ async fn the_log_is_text_on_a_terminal_unless_a_format_is_set() {
         assert!(line.len() > 20 && line.starts_with('{') == is_json, "{line}");
     }
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn doctor_counts_the_endpoints_that_a_later_preset_leaves_out_and_the_manuals_step_lets_them_recover() {
+    let mut service = Service::start(&[]).await;
+    let receiver = Receiver::start(|_| Response::status(500)).await;
+    let old = service.connect("w", &receiver.url()).await;
+    let dropping = json!({"url": receiver.url(), "events": ["*"], "on_exhausted": "drop"});
+    let dropping = service.connect_with("other", dropping).await;
+    let preset = [("RECADERO_PRESET", "general"), ("RECADERO_RETRY_DELAYS", "10ms"), ("RECADERO_RECOVERY", "1s")];
+    service.process.term(TIMEOUT).await;
+    service.process = service.start_another(&preset).await;
+    service.publisher.event("order.paid", "w", "e", b"{}").await;
+    service.until_endpoint(&old, "it is disabled", |shown| shown["status"] == "disabled").await;
+    receiver.respond_with(|_| Response::ok());
+
+    let warning = async || {
+        let mut options = crate::formats::store_options(&service.redis);
+        options.policy = settings(&[]).policy;
+        let findings = recadero::store::redis::inspect(options, &recadero::clock::Clock::system()).await;
+        findings.into_iter().map(|finding| finding.text).find(|text| text.contains("without recovering"))
+    };
+    assert!(warning().await.unwrap().starts_with("1 of 2 endpoints hold"));
+    let page = include_str!("../../docs/reference/configuration.md");
+    let api = [("RECADERO_API_URL", &*service.process.http()), ("RECADERO_API_TOKEN", ADMIN_TOKEN)];
+    for step in page.lines().filter_map(|line| line.strip_prefix("recadero endpoints ")) {
+        assert!(warning().await.is_some(), "the dry run changes nothing");
+        let (status, output) = run(&Vec::from_iter(["endpoints"].into_iter().chain(step.split(' '))), &api).await;
+        assert!(status == 0 && output.contains(&old.id) && !output.contains(&dropping.id), "{output}");
+    }
+    assert_eq!(warning().await, None);
+    service.until_idle(&old).await;
+}

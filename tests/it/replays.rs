@@ -21,6 +21,7 @@ fn replay_of_all() -> Replay {
         created_ms: 0,
         matched: 20,
         resent: 0,
+        gaps: Vec::new(),
         after: 0,
         until: 20,
     }

@@ -30,7 +30,7 @@ macro_rules! promises {
 }
 
 pub mod backends;
-mod contract;
+pub mod contract;
 mod differential;
 mod operations;
 mod redis_cost;

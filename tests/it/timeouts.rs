@@ -50,3 +50,28 @@ async fn an_attempt_that_outlasts_the_default_lease_is_not_taken_over() {
     service.until_idle(&endpoint).await;
     assert_eq!(receiver.count(), 2, "the event and the test event");
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_row_is_explained_with_the_timeout_and_the_retries_that_applied_to_it() {
+    let mut service = Service::start(&[("RECADERO_TIMEOUT", "1s"), ("RECADERO_RETRY_DELAYS", "10ms")]).await;
+    let receiver = Receiver::start(|_| Response::hang()).await;
+    let endpoint = service.connect("w", &receiver.url()).await;
+    service.publisher.event("message.sent", "w", "e", b"{}").await;
+    receiver.wait_for(2, TIMEOUT).await;
+    service.until_idle(&endpoint).await;
+    let before = service.attempts(&endpoint).await;
+    assert!(before[0]["explanation"].to_string().contains("1 second"), "{before:?}");
+
+    service.process = service.start_another(&[]).await;
+    assert_eq!(service.attempts(&endpoint).await, before);
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
+    let console = format!("{}/console", service.process.http());
+    let sign_in =
+        client.post(format!("{console}/sign-in")).body(format!("token={}", crate::rig::recadero::ADMIN_TOKEN));
+    let cookie = sign_in.send().await.unwrap().headers()["set-cookie"].clone();
+    let page =
+        client.get(format!("{console}/workspaces/w/endpoints/{}/events/e", endpoint.id)).header("cookie", cookie);
+    let page = page.send().await.unwrap().text().await.unwrap();
+    assert!(page.contains("2 of 2") && !page.contains("of 4"), "{page}");
+}

@@ -280,6 +280,18 @@ cases:
     set: {'recadero_archive_lost_records_total{S,instance="a"}': 0x20 500x60}
     at: 25m
     fires: [RecaderoArchiveGap]
+  - name: a replica that is behind takes over
+    set: {'recadero_store_setbacks_total{S,instance="a"}': 0x20 1x60}
+    at: 25m
+    fires: [RecaderoStoreSetBack]
+  - name: the archive is another installation's
+    set: {'recadero_archive_refused{S,instance="a"}': 0x20 1x60}
+    at: 25m
+    fires: [RecaderoArchiveRefused]
+  - name: a file of the archive is damaged
+    set: {'recadero_archive_damaged_files{S,instance="a"}': 0x20 1x60}
+    at: 25m
+    fires: [RecaderoArchiveDamaged]
   - name: each round of cleaning the archive fails
     set: {'recadero_archive_errors_total{S,instance="a",work="clean"}': 0x9 1x9 2x9 3x9 4x9 5x9}
     at: 50m

@@ -18,7 +18,7 @@ from servers import BINARY, free_port
 from stores import Client, Clock, Cluster, Proxy, Sentinel, Store, read_lines, wait_for
 
 IS_FULL = os.environ.get("RECADERO_FAULTS") == "full"
-NEWEST_FORMAT = 5
+NEWEST_FORMAT = 6
 # How many installations are observed at the same time. They mostly wait.
 OBSERVED_AT_ONCE = 4
 # At how many steps `migrate` is killed, unless the long form is selected.
@@ -29,6 +29,8 @@ VARYING = re.compile(r'\["migration_run", "\d+"\]')
 BOOKKEEPING = (":migration", ":durability")
 # The headers that the API shows for an old attempt name the release that shows them.
 OWN_VERSION = r"headers user-agent: 'Recadero/[\d.]+' became 'Recadero/[\d.]+'$"
+# The dump's timeouts happened under another setting, with which the release does not explain them.
+OWN_TIMEOUT = r"explanation what: '.* within 5 seconds\.' became '.* within 300 ms\.'$"
 # The exit statuses for a refused migration, and for options or a release that do not fit the store.
 REFUSED, UNSUITABLE = 1, 2
 UNUSED_PORT = free_port()
@@ -117,7 +119,7 @@ class Promises:
     migrates_meanwhile = False
     final_format = NEWEST_FORMAT
     # The differences that the upgrade guide names, as patterns.
-    known_differences = [OWN_VERSION]
+    known_differences = [OWN_VERSION, OWN_TIMEOUT]
 
     @classmethod
     def upgrade(cls):
@@ -297,10 +299,17 @@ class FourthRelease(Promises, unittest.TestCase):
     dump, migrations, final_format = FOURTH, [], 5
 
 
+class FourthReleaseMigrated(Promises, unittest.TestCase):
+    dump = FOURTH
+
+
 class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
     dump = FOURTH_WITH_ARCHIVE
     # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
-    known_differences = [OWN_VERSION, r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"]
+    known_differences = [
+        *Promises.known_differences,
+        r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]",
+    ]
 
     def test_the_archive_exports_what_the_release_exported(self):
         self.assertGreater(len(self.old["exported"]), 100)

@@ -11,7 +11,9 @@ use async_trait::async_trait;
 use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
-use recadero::store::journal::{ArchivedResend, Erased, Erasure, JournalPart, JournalStatus, JournalStore};
+use recadero::store::journal::{
+    ArchiveLink, ArchivedResend, Erased, Erasure, JournalPart, JournalStatus, JournalStore,
+};
 use recadero::store::{Result, Store};
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::settings::policy::ArchivePolicy;
@@ -109,6 +111,17 @@ impl JournalStore for Connection {
         self.memory().archive_since_ms()
     }
 
+    async fn archive_link(&self) -> Result<ArchiveLink> {
+        self.process.call(self.memory().archive_link()).await
+    }
+
+    async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
+        let memory = self.memory().clone();
+        self.process
+            .call_with_faults("link_archive", async move { memory.link_archive(read, new, since_ms).await })
+            .await
+    }
+
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let journals = self.process.call(async { Ok(self.memory().journal_status(partitions).await) }).await;
         journals.unwrap_or_else(|error| vec![Err(error); partitions.len()])
@@ -128,6 +141,17 @@ impl JournalStore for Connection {
     async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64> {
         let memory = self.memory().clone();
         self.process.call_with_faults("cut_journal", async move { memory.cut_journal(partition, bytes).await }).await
+    }
+
+    async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64> {
+        let (memory, workspace) = (self.memory().clone(), workspace.clone());
+        self.process
+            .call_with_faults("cut_journal", async move { memory.cut_journal_of(&workspace, bytes).await })
+            .await
+    }
+
+    async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>> {
+        self.process.call(self.memory().sample_journal(partition)).await
     }
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {

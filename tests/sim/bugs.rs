@@ -209,6 +209,12 @@ const PATCHES: &[Patch] = &[
         wrong: "!is_retried",
     },
     Patch {
+        bug: Bug::HeldEventStays,
+        file: "crates/memory/src/store/maintenance.rs",
+        correct: "let is_retried = «may_send»",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::DropLosesEntry,
         file: "crates/memory/src/store/state/endpoint.rs",
         correct: "reason != DropReason::BacklogBytes && !event.is_erased()",
@@ -645,8 +651,14 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::CutsInSilence,
         file: "crates/memory/src/store/journal.rs",
-        correct: "«lost.first()», last_ms)",
+        correct: "«lost.first()».zip(",
         wrong: "None",
+    },
+    Patch {
+        bug: Bug::CutMovesPositions,
+        file: "crates/memory/src/store/state/journal.rs",
+        correct: "Some(index) < last_other",
+        wrong: "false",
     },
 ];
 

@@ -70,10 +70,12 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             let hand_over = Action::HandOver { endpoint, choice: 0, events_per_step: 9, steps_max: 9 };
             after_a_drop(vec![(190_000, disable), (191_000, hand_over)])
         }
+        Bug::HeldEventStays => after_a_drop(vec![(5_000, disable)]),
         _ => return None,
     };
     actions.push((220_000, behave(Behaviour::Healthy)));
-    Some(Scenario { actions, jitter: false, ..empty_scenario() })
+    let scenario = Scenario { actions, jitter: false, ..empty_scenario() };
+    Some(if bug == Bug::HeldEventStays { Scenario { backlog_age_s: 30, ..scenario } } else { scenario })
 }
 
 macro_rules! bugs {
@@ -196,6 +198,8 @@ bugs! {
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
     trims_unstored TrimsUnstored 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
+    cut_moves_positions CutMovesPositions 600_000_003,
+    held_event_stays HeldEventStays 58,
     cuts_in_silence CutsInSilence 600_000_003,
     no_stored_witnesses NoStoredWitnesses 700_000_002,
     failing_witnesses FailingWitnesses 700_000_085,

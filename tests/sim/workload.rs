@@ -420,6 +420,7 @@ impl Simulation {
             created_ms: START_UNIX_MS + self.trace.now_ms(),
             matched: dropped.len() as u64,
             resent: 0,
+            gaps: Vec::new(),
             after: 0,
             until: dropped.iter().map(|dropped| dropped.seq).max().unwrap_or(0),
         };

@@ -33,6 +33,7 @@ pub mod matching;
 pub mod public_key;
 mod put;
 mod requests;
+pub(crate) mod restored_ids;
 pub mod rotate;
 mod settings;
 mod shown;

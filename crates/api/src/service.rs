@@ -24,6 +24,7 @@ use crate::access::auth_rate_limiter::AuthRateLimiter;
 use crate::console::demo::Demo;
 use crate::endpoints::SWITCHES;
 use crate::endpoints::egress_outage::EgressOutage;
+use crate::endpoints::restored_ids::StoredIds;
 use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
 use crate::serve::admit::Admission;
@@ -59,6 +60,7 @@ pub struct Service {
     pub(crate) tokens: WorkspaceTokens,
     pub(crate) telemetry: Telemetry,
     pub(crate) egress_outage: EgressOutage,
+    pub(crate) stored_ids: StoredIds,
     pub(crate) limiters: Limiters,
 }
 
@@ -96,6 +98,7 @@ impl Service {
             tokens: api.tokens,
             telemetry: api.telemetry,
             egress_outage: EgressOutage::default(),
+            stored_ids: StoredIds::default(),
             limiters: Limiters {
                 admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),

@@ -24,7 +24,7 @@ use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 use recadero_core::store::replays::ResendableEvent;
 
-use self::stored::{StoredAttempt, StoredEnd, StoredEvent, from_json, to_json};
+use self::stored::{StoredAttempt, StoredEnd, StoredEvent, StoredGap, from_json, to_json};
 use crate::error::{Error, Result};
 use crate::table::Entry;
 
@@ -193,8 +193,9 @@ impl Entry {
         Ok(Erasure { at_ms: self.at_ms, subject: from_json(&self.value)? })
     }
 
-    pub fn gap(&self) -> Result<Gap> {
-        from_json(&self.value)
+    /// A gap, and the only workspace that it concerns.
+    pub fn gap(&self) -> Result<(Gap, Option<WorkspaceId>)> {
+        from_json(&self.value).map(|StoredGap { gap, workspace }| (gap, workspace))
     }
 
     /// The entry of an event without its payload.
@@ -210,8 +211,8 @@ impl Entry {
         Self { value: to_json(&StoredAttempt::from(attempt)).into(), ..self }
     }
 
-    pub fn of_gap(gap: Gap, position: u64) -> Self {
-        Self::new(Key::gaps().number(gap.since_ms), position, gap.until_ms, to_json(&gap))
+    pub fn of_gap(gap: Gap, workspace: Option<WorkspaceId>, position: u64) -> Self {
+        Self::new(Key::gaps().number(gap.since_ms), position, gap.until_ms, to_json(&StoredGap { gap, workspace }))
     }
 
     pub fn of_erasure(workspace: &WorkspaceId, erasure: &Erasure, position: u64) -> Self {

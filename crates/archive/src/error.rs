@@ -26,6 +26,9 @@ pub enum Error {
         /// What is wrong with it.
         cause: String,
     },
+    /// The archive is not the store's.
+    #[error(transparent)]
+    Refused(#[from] Refusal),
     /// The object storage is too slow.
     #[error("the archive's storage does not answer in time")]
     TimedOut,
@@ -46,6 +49,24 @@ pub enum Error {
     /// Writing has failed.
     #[error("cannot write: {0}")]
     Io(#[from] io::Error),
+}
+
+/// Why a store must not use an archive.
+#[derive(Clone, Copy, Debug, thiserror::Error)]
+pub enum Refusal {
+    /// It has another identity, or files that the journals know nothing of.
+    #[error(
+        "the archive belongs to another installation, or to the data that Redis had before a loss or a restore; give this \
+         installation its own RECADERO_ARCHIVE_URL, or take the archive over with `recadero adopt --archive`"
+    )]
+    Foreign,
+    /// The store has written an archive that is not there.
+    #[error(
+        "this installation's archive is missing: there is no valid identity.json at RECADERO_ARCHIVE_URL; correct the URL or \
+         bring the files back. If only that file is gone, run `recadero adopt --archive`; if all are, run the service once \
+         without the URL"
+    )]
+    Missing,
 }
 
 /// The library's own message ends at "error sending request".

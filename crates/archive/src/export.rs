@@ -1,17 +1,17 @@
 //! Reads everything of a period, for `recadero archive export`.
 
-use std::collections::BTreeMap;
 use std::io;
 use std::ops::Range;
 
 use bytes::Bytes;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::store::history::{EventState, PastEvent};
-use recadero_core::store::journal::Gap;
+use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 
 use crate::Archive;
+use crate::damage::PassedOver;
 use crate::entries::{Key, Kind, position_of, workspace_of};
 use crate::error::Result;
 use crate::files::{File, last_position, overlapping};
@@ -33,6 +33,7 @@ pub struct Selection {
 /// A record of the export, or its progress.
 #[derive(Debug)]
 #[allow(missing_docs, reason = "the names say it")]
+#[allow(clippy::large_enum_variant, reason = "only one exists at a time")]
 pub enum Exported<'a> {
     /// A routed event. Its body is empty if it is not kept.
     Event {
@@ -69,6 +70,7 @@ struct Progress {
     /// Of the entries up to each of these positions, those up to the key.
     interrupted: Vec<(u64, Bytes)>,
     privacies: Privacies,
+    passed_over: PassedOver,
 }
 
 impl Progress {
@@ -80,42 +82,47 @@ impl Progress {
 }
 
 impl Archive {
-    /// Passes each record once to `sink`, partition by partition and file by file.
+    /// Passes each record once to `sink`, partition by partition and file by file. A damaged file counts as a gap, and
+    /// is the error at the end.
     pub async fn export(&self, selection: &Selection, sink: &mut Sink<'_>) -> Result<()> {
+        self.require_identity_or_empty_store().await?;
+        let mut is_incomplete = false;
         let own = selection.workspace.as_ref().map(|workspace| Partition::of(workspace, self.parts.partitions));
         for partition in self.partitions().filter(|partition| own.is_none_or(|own| own == *partition)) {
             let status = self.status(partition).await?;
             let period = selection.period.start.max(self.retained_since_ms(&status))..selection.period.end;
             let keys = selection.workspace.as_ref().map_or(Bounds::all().keys, |it| Key::workspace(it).range());
             let bounds = Bounds { keys, period };
-            let mut progress = Progress::default();
+            let mut progress = Progress { privacies: Privacies::since(bounds.period.start), ..Progress::default() };
             let mut listings = 1;
-            let mut gaps = loop {
-                match self.export_partition(partition, &bounds, &mut progress, sink).await {
+            let gaps = loop {
+                match self.export_partition(&status, selection, &bounds, &mut progress, sink).await {
                     Err(error) if error.is_outdated_listing() && listings < LISTINGS_MAX => listings += 1,
                     result => break result?,
                 }
             };
-            gaps.extend(status.last_gap.map(|gap| (gap.since_ms, gap)));
-            for gap in gaps.into_values() {
-                if gap.since_ms < bounds.period.end && gap.until_ms >= bounds.period.start {
-                    sink(Exported::Gap { partition, gap })?;
-                }
+            is_incomplete |= progress.passed_over.has_any();
+            for gap in gaps.into_iter().chain(progress.passed_over.gaps()) {
+                sink(Exported::Gap { partition, gap })?;
             }
             sink(Exported::PartitionDone { waiting_since_ms: status.oldest_ms })?;
         }
-        Ok(())
+        match self.damaged.any_error() {
+            Some(error) if is_incomplete => Err(error),
+            _ => Ok(()),
+        }
     }
 
-    /// Returns the gaps by their beginnings.
+    /// Returns the gaps.
     async fn export_partition(
         &self,
-        partition: Partition,
+        status: &JournalStatus,
+        selection: &Selection,
         bounds: &Bounds,
         progress: &mut Progress,
         sink: &mut Sink<'_>,
-    ) -> Result<BTreeMap<u64, Gap>> {
-        let files = self.list(partition).await?;
+    ) -> Result<Vec<Gap>> {
+        let files = self.list_anew(status).await?;
         for group in overlapping(&files) {
             let last = last_position(group);
             if last > progress.position {
@@ -125,14 +132,7 @@ impl Archive {
                 progress.position = last;
             }
         }
-        let with_notes = files.into_iter().filter(|file| file.label.has_notes).collect();
-        let mut entries = Scan::open(self, with_notes, Bounds::of(Key::gaps().range())).await?;
-        let mut gaps = BTreeMap::new();
-        while let Some(entry) = entries.next().await? {
-            // A gap that has grown is stored again.
-            gaps.insert(entry.number(), entry.gap()?);
-        }
-        Ok(gaps)
+        self.stored_gaps((status, &files), &bounds.period, selection.workspace.as_ref()).await
     }
 
     async fn export_files(
@@ -143,15 +143,18 @@ impl Archive {
         last_key: &mut Bytes,
         sink: &mut Sink<'_>,
     ) -> Result<()> {
-        let mut entries = Scan::open(self, files.to_vec(), bounds.clone()).await?;
+        let mut entries = Scan::open(self, files.to_vec(), bounds.clone(), Some(&progress.passed_over)).await?;
         while let Some(entry) = entries.next().await? {
             let key = entry.key.clone();
-            if matches!(Kind::of(&key), Kind::Event | Kind::Attempt | Kind::End)
-                && !progress.has_written(&key)
-                && let Some(entry) = progress.privacies.of(self, &key).await?.apply(entry)?
-                && let Some(record) = exported(&entry)?
-            {
-                sink(record)?;
+            if matches!(Kind::of(&key), Kind::Event | Kind::Attempt | Kind::End) && !progress.has_written(&key) {
+                let (privacy, hidden_until_ms) = progress.privacies.of(self, &key).await?;
+                if entry.at_ms <= *hidden_until_ms {
+                    progress.passed_over.add(bounds.period.start, *hidden_until_ms);
+                } else if let Some(entry) = privacy.apply(entry)?
+                    && let Some(record) = exported(&entry)?
+                {
+                    sink(record)?;
+                }
             }
             *last_key = key;
         }

@@ -1,7 +1,7 @@
 //! The names of files, and which of them are merged.
 //!
 //! A name is `<first position>-<last position>-<oldest ms>-<newest ms>-<flags>-<id>-<key id>.rca`. The flags are `m` for a
-//! merged file or `s` for a segment, and then `n` if it has notes: erasures or gaps.
+//! merged file or `s` for a segment, and then `n` if it has notes: erasures or gaps. The copy of its notes ends in `.rcn`.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -18,6 +18,7 @@ const MERGED_FILES_MAX: usize = 64;
 const MERGED_BYTES_MAX: u64 = 4 << 30;
 
 const EXTENSION: &str = ".rca";
+const EXTENSION_OF_COPY: &str = ".rcn";
 
 /// What the name of a file says.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -40,16 +41,26 @@ pub struct File {
     pub path: Path,
     pub size: u64,
     pub label: Label,
+    /// The path and the size of the copy of its notes. A copy whose file is gone counts as a file itself.
+    pub copy: Option<(Path, u64)>,
 }
 
 impl Label {
     pub fn name(&self) -> String {
+        self.stem() + EXTENSION
+    }
+
+    pub fn name_of_copy(&self) -> String {
+        self.stem() + EXTENSION_OF_COPY
+    }
+
+    fn stem(&self) -> String {
         let Self { positions, oldest_ms, newest_ms, id, .. } = self;
         let (first, last) = (positions.start(), positions.end());
         let kind = if self.is_merged { "m" } else { "s" };
         let notes = if self.has_notes { "n" } else { "" };
         let key = self.key.as_deref().unwrap_or_default();
-        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}-{id:016x}-{key}{EXTENSION}")
+        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}-{id:016x}-{key}")
     }
 
     /// The label of the file into which these are merged. `None` without any.
@@ -75,7 +86,9 @@ impl Label {
 
 impl File {
     pub fn parse(path: Path, size: u64) -> Option<Self> {
-        let fields: Vec<_> = path.filename()?.strip_suffix(EXTENSION)?.splitn(7, '-').collect();
+        let name = path.filename()?;
+        let stem = name.strip_suffix(EXTENSION).or_else(|| name.strip_suffix(EXTENSION_OF_COPY))?;
+        let fields: Vec<_> = stem.splitn(7, '-').collect();
         let [first, last, oldest_ms, newest_ms, flags, id, key] = fields[..] else { return None };
         let hexadecimal = |digits| u64::from_str_radix(digits, 16).ok();
         let label = Label {
@@ -87,7 +100,11 @@ impl File {
             id: hexadecimal(id)?,
             key: (!key.is_empty()).then(|| key.to_owned()),
         };
-        Some(Self { path, size, label })
+        Some(Self { path, size, label, copy: None })
+    }
+
+    pub fn copy(&self) -> Option<Self> {
+        self.copy.clone().map(|(path, size)| Self { path, size, label: self.label.clone(), copy: None })
     }
 }
 
@@ -172,7 +189,7 @@ mod tests {
         let (oldest_ms, newest_ms) = (minutes.start() * MINUTE_MS, minutes.end() * MINUTE_MS);
         let label =
             Label { positions: minutes, oldest_ms, newest_ms, is_merged: false, has_notes: false, id: 7, key: None };
-        File { path: label.name().into(), size, label }
+        File { path: label.name().into(), size, label, copy: None }
     }
 
     fn planned(files: &[File], minute: u64) -> Vec<usize> {

@@ -3,17 +3,17 @@
 use std::collections::{BTreeSet, VecDeque};
 use std::time::Duration;
 
-use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
-use recadero_core::store::archive::ERASURE_DEADLINE;
 use tokio::time::Instant;
 
+use crate::due::is_pass_due;
 use crate::entries::{Key, workspace_of};
-use crate::error::Result;
-use crate::files::{DAY_MS, File, Label, plan_merges};
+use crate::error::{Error, Result};
+use crate::files::{File, Label, overlapping, plan_merges};
+use crate::notes::FileWriter;
 use crate::storage::LISTING_TIME_MAX;
-use crate::table::{Bounds, Scan, Writer};
+use crate::table::{Bounds, Scan};
 use crate::view::Privacies;
 use crate::{Archive, Owner};
 
@@ -21,8 +21,17 @@ use crate::{Archive, Owner};
 const FIRST_PAUSE: Duration = Duration::from_secs(30);
 const ROUND_PAUSE: Duration = Duration::from_secs(10 * 60);
 
-/// A pass has this long to end before the deadline of the erasures that it is for.
-const PASS_MS: u64 = DAY_MS;
+/// A round begins no pass after this time, so that passes which are due together do not hold up the merges.
+const PASSES_BEGIN_WITHIN: Duration = Duration::from_secs(5 * 60);
+
+/// Whether the files of a partition are cleaned, besides those that are merged.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Pass {
+    Later,
+    IfDue,
+    /// For a command. It may lack the service's retention, so nothing expires.
+    Forced,
+}
 
 /// What a cleaning has done so far.
 #[derive(Clone, Copy, Default, Debug)]
@@ -56,12 +65,17 @@ impl Archive {
     /// Keeps the files of the owner's partitions in order, for ever.
     pub(crate) async fn keep_house(&self, owner: &dyn Owner) {
         tokio::time::sleep(FIRST_PAUSE).await;
+        let mut partitions: Vec<_> = self.partitions().collect();
         loop {
+            let began_at = Instant::now();
             let mut replaced = Replaced::default();
-            for partition in self.partitions() {
+            // Each partition is at times the first, even if the merges alone take long.
+            partitions.rotate_left(1);
+            for &partition in &partitions {
+                let pass = if began_at.elapsed() < PASSES_BEGIN_WITHIN { Pass::IfDue } else { Pass::Later };
                 if owner.owns(partition)
                     && self.journal().is_ok()
-                    && let Err(error) = self.tidy(partition, false, &mut replaced, &mut Cleaned::default()).await
+                    && let Err(error) = self.tidy(partition, pass, &mut replaced, &mut Cleaned::default()).await
                 {
                     self.report(ArchiveWork::Clean, &error);
                 }
@@ -74,24 +88,26 @@ impl Archive {
     }
 
     /// Removes all that is erased from the files now, and encrypts them with the first key. The service can
-    /// run meanwhile. `report` gets the progress.
+    /// run meanwhile. `report` gets the progress. A damaged file stays as it is, and is the error at the end.
     pub async fn clean(&self, report: &(dyn Fn(&Cleaned) + Sync)) -> Result<Cleaned> {
+        self.require_identity().await?;
         let mut cleaned = Cleaned::default();
         let mut replaced = Replaced::default();
         let mut failure = None;
         for partition in self.partitions() {
-            if let Err(error) = self.tidy(partition, true, &mut replaced, &mut cleaned).await {
+            if let Err(error) = self.tidy(partition, Pass::Forced, &mut replaced, &mut cleaned).await {
                 failure.get_or_insert(error);
             }
             cleaned.partitions += 1;
             report(&cleaned);
         }
         self.delete_replaced(&mut replaced, true).await?;
-        failure.map_or(Ok(cleaned), Err)
+        failure.or_else(|| self.damaged.any_error()).map_or(Ok(cleaned), Err)
     }
 
     /// Lists all files.
     pub async fn inventory(&self) -> Result<Inventory> {
+        self.require_identity().await?;
         let mut inventory = Inventory::default();
         for partition in self.partitions() {
             for File { size, label, .. } in self.list(partition).await? {
@@ -103,32 +119,44 @@ impl Archive {
         Ok(inventory)
     }
 
-    /// Merges the files of a partition that are due. Once a week, or if `is_forced`, it also cleans the others. A file that
-    /// fails does not keep it from the rest.
+    /// Merges the files of a partition that are due. A pass also cleans the others. A file that fails
+    /// does not keep it from the rest.
     async fn tidy(
         &self,
         partition: Partition,
-        is_forced: bool,
+        pass: Pass,
         replaced: &mut Replaced,
         cleaned: &mut Cleaned,
     ) -> Result<()> {
+        self.check_identity().await?;
         let status = self.status(partition).await?;
         let now_ms = self.now_ms(&status);
-        let is_pass = is_forced || now_ms.abs_diff(status.cleaned_ms) >= millis(ERASURE_DEADLINE) - PASS_MS;
-        let mut files = self.list(partition).await?;
+        let is_pass = match pass {
+            Pass::Later => false,
+            Pass::IfDue => is_pass_due(partition, self.parts.partitions, status.cleaned_ms, now_ms),
+            Pass::Forced => true,
+        };
+        let mut files = self.list_anew(&status).await?.to_vec();
         cleaned.files += files.len() as u64;
-        // A command may lack the service's retention, so it deletes nothing.
-        let retained_since_ms = if is_forced { 0 } else { self.retained_since_ms(&status) };
+        let retained_since_ms = if pass == Pass::Forced { 0 } else { self.retained_since_ms(&status) };
         let expired: Vec<_> = files.extract_if(.., |file| file.label.newest_ms < retained_since_ms).collect();
         // An erasure is in a file that is at least as new as those that it covers, so they go first.
         for file in &expired {
             self.delete(file).await?;
         }
         self.delete_abandoned(partition).await?;
-        let mut privacies = Privacies::default();
+        files.retain(|file| self.damaged.error_of(&file.path).is_none());
+        if overlapping(&files).len() < files.len() {
+            // If the last merge could not delete its files, each further one would only add a copy.
+            self.try_deleting(partition).await?;
+        }
+        let mut groups = plan_merges(&files, now_ms);
+        groups.retain(|group| is_pass || group.len() > 1);
+        let mut privacies =
+            Privacies::since(groups.iter().flatten().map(|file| file.label.oldest_ms).min().unwrap_or(0));
         let mut failure = None;
-        for group in plan_merges(&files, now_ms) {
-            match self.rewrite_if_due(partition, &group, is_pass, &mut privacies).await {
+        for mut group in groups {
+            match self.rewrite_intact(partition, &mut group, is_pass, &mut privacies).await {
                 Ok(false) => {}
                 Ok(true) => {
                     cleaned.rewritten += group.len() as u64;
@@ -161,6 +189,24 @@ impl Archive {
         Ok(())
     }
 
+    /// Like [`Self::rewrite_if_due`], but takes the files that turn out to be damaged out of the group.
+    async fn rewrite_intact(
+        &self,
+        partition: Partition,
+        files: &mut Vec<File>,
+        is_pass: bool,
+        privacies: &mut Privacies,
+    ) -> Result<bool> {
+        loop {
+            match self.rewrite_if_due(partition, files, is_pass, privacies).await {
+                Err(Error::Unreadable { file, .. }) if files.iter().any(|it| it.path.as_ref() == file) => {
+                    files.retain(|it| it.path.as_ref() != file);
+                }
+                result => return result,
+            }
+        }
+    }
+
     /// Writes the successor of several files, or of one that a pass has to clean. Returns whether it did.
     async fn rewrite_if_due(
         &self,
@@ -176,11 +222,13 @@ impl Archive {
             return Ok(false);
         }
         let Some(label) = Label::of_merge(files, self.next_file_id(), key) else { return Ok(false) };
-        let mut entries = Scan::open(self, files.to_vec(), Bounds::all()).await?;
-        let mut writer = Writer::new(self, &self.folder(partition), label)?;
+        let mut entries = Scan::open(self, files.to_vec(), Bounds::all(), None).await?;
+        let mut writer = FileWriter::new(self, partition, label)?;
         let copy = async {
             while let Some(entry) = entries.next().await? {
-                if let Some(entry) = privacies.of(self, &entry.key).await?.apply(entry)? {
+                // What is only hidden stays: the damaged file may be restored.
+                let (privacy, _) = privacies.of(self, &entry.key).await?;
+                if let Some(entry) = privacy.apply(entry)? {
                     writer.push(entry).await?;
                 }
             }
@@ -196,9 +244,9 @@ impl Archive {
 
     /// Whether a file has something that the privacy of its workspace would change. It reads only the workspaces with rules.
     async fn has_erased_data(&self, file: &File, privacies: &mut Privacies) -> Result<bool> {
-        let mut entries = Scan::open(self, vec![file.clone()], Bounds::all()).await?;
+        let mut entries = Scan::open(self, vec![file.clone()], Bounds::all(), None).await?;
         while let Some(entry) = entries.next().await? {
-            let privacy = privacies.of(self, &entry.key).await?;
+            let (privacy, _) = privacies.of(self, &entry.key).await?;
             if !privacy.covers(file.label.oldest_ms) {
                 entries.seek(&Key::workspace(&WorkspaceId::trusted(workspace_of(&entry.key))).range().end);
             } else if privacy.apply(entry.clone())? != Some(entry) {

@@ -12,16 +12,22 @@
 //!   files by key. Writers therefore need no lock: a crash or a second writer leaves at worst a duplicate.
 //! - A file is deleted only by whoever has merged it into another one, or after its retention.
 //! - Every reader applies the `privacy` of a workspace, whether or not the files have been cleaned yet.
+//! - Nothing is read, written or deleted unless the archive has the `identity` that the store remembers.
+//! - Readers and merges pass over a file with `damage`. Erasures are `notes`, which are stored twice.
 //!
 //! `docs/design.md#archive` has the reasons.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod damage;
+mod due;
 mod entries;
 mod error;
 mod export;
 mod files;
 mod housekeeping;
+mod identity;
+mod notes;
 mod privacy;
 mod queries;
 mod replays;
@@ -30,8 +36,9 @@ mod table;
 mod view;
 mod writer;
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use recadero_core::clock::Clock;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
@@ -43,10 +50,13 @@ use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};
 use tokio_util::sync::CancellationToken;
 
-pub use self::error::Error;
+use self::damage::DamagedFiles;
 use self::error::Result;
+pub use self::error::{Error, Refusal};
 pub use self::export::{Exported, Selection};
 pub use self::housekeeping::{Cleaned, Inventory};
+use self::identity::LastCheck;
+use self::notes::KnownErasures;
 pub use self::storage::{Location, Storage};
 use self::table::Cache;
 use self::view::Listings;
@@ -54,6 +64,10 @@ use self::view::Listings;
 /// The number of requests that read the archive at the same time, and a workspace's share of them.
 const READS_MAX: usize = 8;
 const READS_PER_WORKSPACE_MAX: usize = 2;
+
+/// The pause between two reports of the archive's state, and the time limit of the checks for one.
+const WATCH_EVERY: Duration = Duration::from_secs(3);
+const WATCH_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// What an archive is made of.
 #[allow(missing_docs, reason = "the names say it")]
@@ -85,6 +99,9 @@ pub struct Archive {
     parts: Parts,
     cache: Cache,
     listings: Listings,
+    last_check: LastCheck,
+    damaged: DamagedFiles,
+    known_erasures: KnownErasures,
     reads: KeyedPermits<WorkspaceId>,
     /// The number of files that this process has begun.
     files: AtomicU64,
@@ -97,6 +114,9 @@ impl Archive {
             parts,
             cache: Cache::default(),
             listings: Listings::default(),
+            last_check: LastCheck::default(),
+            damaged: DamagedFiles::default(),
+            known_erasures: KnownErasures::default(),
             reads: KeyedPermits::new(READS_MAX, READS_PER_WORKSPACE_MAX),
             files: AtomicU64::new(0),
         }
@@ -105,14 +125,41 @@ impl Archive {
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances
     /// replays, and stores what waits before it returns.
     pub async fn run(&self, owner: Option<&dyn Owner>, stop: &CancellationToken) {
+        // The store may have other data than in an earlier run.
+        self.last_check.forget();
         let owned_work = async {
             if let Some(owner) = owner {
                 tokio::join!(biased; self.write(owner), self.keep_house(owner), self.replay(owner));
             }
         };
-        stop.run_until_cancelled(async { tokio::join!(biased; self.limit_journals(), owned_work) }).await;
+        stop.run_until_cancelled(async {
+            tokio::join!(biased; self.limit_journals(), self.watch(owner.is_some()), owned_work)
+        })
+        .await;
         if owner.is_some() {
             self.write_before_exit().await;
+        }
+    }
+
+    /// Reports whether the archive is the store's and whether files are damaged, for ever.
+    async fn watch(&self, may_write: bool) {
+        loop {
+            if self.journal().is_ok() {
+                let _ = tokio::time::timeout(WATCH_TIME_MAX, async {
+                    match self.check_identity_at_times(may_write).await {
+                        Ok(()) => self.forget_repaired_files().await,
+                        Err(error @ Error::Refused(_)) => self.report(ArchiveWork::Write, &error),
+                        // The work that needs the storage reports this.
+                        Err(_) => {}
+                    }
+                })
+                .await;
+                let is_refused = self.last_check.has_refused();
+                self.parts
+                    .telemetry
+                    .emit(&TelemetryEvent::ArchiveState { is_refused, damaged_files: self.damaged.count() });
+            }
+            tokio::time::sleep(WATCH_EVERY).await;
         }
     }
 
@@ -150,4 +197,9 @@ impl Archive {
             self.parts.telemetry.emit(&TelemetryEvent::ArchiveFailed { work, detail: &error.to_string() });
         }
     }
+}
+
+/// No change under any of the archive's locks can be left half done.
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -1,6 +1,7 @@
 //! What a workspace's erasures and retention leave of its entries. Readers and the cleaning of files share these rules.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
+use std::sync::Arc;
 use std::time::Duration;
 
 use recadero_core::clock::millis;
@@ -12,7 +13,7 @@ use crate::entries::Kind;
 use crate::error::Result;
 use crate::table::Entry;
 
-/// The rules of a workspace. Each time is the last one that is covered, in Unix milliseconds, or 0.
+/// The rules of a workspace. Each time is the last one that is covered, in Unix milliseconds, or 0. Cheap to clone.
 #[derive(Clone, Default, Debug)]
 pub struct Privacy {
     /// Everything is removed.
@@ -20,13 +21,13 @@ pub struct Privacy {
     /// Events lose their payloads.
     payloads_until_ms: u64,
     /// The erased contacts by the key of their hashes.
-    contacts: BTreeMap<u64, HashMap<ContactHash, u64>>,
+    contacts: Arc<BTreeMap<u64, HashMap<ContactHash, u64>>>,
     /// The time of the last erasure of attempts.
     attempts_until_ms: u64,
     /// The erased contacts of the endpoints that these erasures list.
-    logs: BTreeMap<String, ErasedLog>,
-    /// The latest of all these times.
-    until_ms: u64,
+    logs: Arc<BTreeMap<String, ErasedLog>>,
+    /// The time of the last erasure of events.
+    events_until_ms: u64,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -37,27 +38,30 @@ struct ErasedLog {
 }
 
 impl Privacy {
-    /// `retention` is the workspace's current one.
-    pub fn new(mut erasures: Vec<Erasure>, retention: Retention, now_ms: u64) -> Self {
-        let mut privacy = Self::default();
-        privacy.restrict(retention, now_ms);
-        if retention.deletes_payloads {
-            privacy.payloads_until_ms = u64::MAX;
-        }
+    /// Adds erasures that are later than those which it has.
+    pub fn with(mut self, mut erasures: Vec<Erasure>) -> Self {
         erasures.sort_by_key(|erasure| erasure.at_ms);
         for Erasure { at_ms, subject } in erasures {
             match subject {
-                Erased::Workspace => privacy.all_until_ms = privacy.all_until_ms.max(at_ms),
-                Erased::Retention(replaced) => privacy.restrict(replaced, at_ms),
+                Erased::Workspace => self.all_until_ms = self.all_until_ms.max(at_ms),
+                Erased::Retention(replaced) => self.restrict(replaced, at_ms),
                 Erased::Events { key, contact } => {
-                    privacy.contacts.entry(key).or_default().insert(contact, at_ms);
-                    privacy.until_ms = at_ms;
+                    Arc::make_mut(&mut self.contacts).entry(key).or_default().insert(contact, at_ms);
+                    self.events_until_ms = at_ms;
                 }
-                Erased::Attempts(listed) => privacy.erase_attempts(&listed, at_ms),
+                Erased::Attempts(listed) => self.erase_attempts(&listed, at_ms),
             }
         }
-        let times = [privacy.until_ms, privacy.all_until_ms, privacy.payloads_until_ms, privacy.attempts_until_ms];
-        Self { until_ms: times.into_iter().max().unwrap_or(0), ..privacy }
+        self
+    }
+
+    /// Adds the workspace's current retention.
+    pub fn under(mut self, retention: Retention, now_ms: u64) -> Self {
+        self.restrict(retention, now_ms);
+        if retention.deletes_payloads {
+            self.payloads_until_ms = u64::MAX;
+        }
+        self
     }
 
     fn restrict(&mut self, retention: Retention, at_ms: u64) {
@@ -71,20 +75,25 @@ impl Privacy {
     }
 
     fn erase_attempts(&mut self, listed: &BTreeMap<EndpointId, ContactHash>, at_ms: u64) {
-        let names: BTreeSet<&str> = listed.keys().map(EndpointId::as_str).collect();
-        for (_, log) in self.logs.iter_mut().filter(|(endpoint, _)| !names.contains(endpoint.as_str())) {
-            log.unlisted_until_ms = at_ms;
-        }
-        for (endpoint, contact) in listed {
+        let logs = Arc::make_mut(&mut self.logs);
+        let mut names = BTreeSet::new();
+        for (listed_as, contact) in listed {
+            let (endpoint, restored_ms) = listed_as.as_str().split_once('@').unwrap_or((listed_as.as_str(), "0"));
             let unknown = ErasedLog { unlisted_until_ms: self.attempts_until_ms, ..ErasedLog::default() };
-            self.logs.entry(endpoint.to_string()).or_insert(unknown).contacts.insert(*contact, at_ms);
+            let log = logs.entry(endpoint.to_owned()).or_insert(unknown);
+            log.contacts.insert(*contact, at_ms);
+            log.unlisted_until_ms = log.unlisted_until_ms.max(restored_ms.parse().unwrap_or(at_ms));
+            names.insert(endpoint);
+        }
+        for (_, log) in logs.iter_mut().filter(|(endpoint, _)| !names.contains(endpoint.as_str())) {
+            log.unlisted_until_ms = at_ms;
         }
         self.attempts_until_ms = at_ms;
     }
 
     /// Whether any rule covers entries of this time.
     pub fn covers(&self, at_ms: u64) -> bool {
-        at_ms <= self.until_ms
+        at_ms <= self.all_until_ms.max(self.payloads_until_ms).max(self.attempts_until_ms).max(self.events_until_ms)
     }
 
     /// Whether events of this time keep their payloads.

@@ -1,5 +1,6 @@
 //! Answers the requests of the API and the console.
 
+use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -7,6 +8,7 @@ use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery};
 use recadero_core::store::history::PastEvent;
+use recadero_core::store::journal::Gap;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{self, StoreError};
 
@@ -57,12 +59,17 @@ impl archive::Archive for Archive {
         endpoint: &EndpointId,
         after: u64,
         limit: usize,
-    ) -> store::Result<Vec<PastEvent>> {
+    ) -> store::Result<(Vec<PastEvent>, bool)> {
         self.answer(workspace, |view| history(view, endpoint, after, limit)).await
     }
 
     async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<u64> {
         self.answer(workspace, |view| crate::replays::count(view, endpoint, filter)).await
+    }
+
+    async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> store::Result<Vec<Gap>> {
+        let period = &period;
+        self.answer(workspace, |view| async move { Ok(crate::replays::joined(view.gaps(period).await?, period)) }).await
     }
 }
 
@@ -105,6 +112,9 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
             found.event = view.payload(&entry, &mut payloads).await?;
         }
     }
+    if found.event.is_none() && view.passed_over.has_any() {
+        return Err(StoreError::Unavailable("a damaged file of the archive may have the event".to_owned()).into());
+    }
     Ok(found)
 }
 
@@ -120,7 +130,7 @@ async fn attempts(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
         }
     };
     let mut found = ArchivedAttempts::default();
-    for _ in 0..EXAMINED_ATTEMPTS_MAX {
+    for examined in 0.. {
         let entry = match &mut wanted {
             None => entries.next().await?,
             Some(wanted) => match wanted.next() {
@@ -128,21 +138,25 @@ async fn attempts(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_
                 None => None,
             },
         };
-        let Some(entry) = entry else { return Ok(ArchivedAttempts { examined_until: None, ..found }) };
+        let Some(entry) = entry else {
+            found.examined_until = None;
+            break;
+        };
+        let is_full = examined >= EXAMINED_ATTEMPTS_MAX || found.rows.len() >= query.limit;
+        if is_full && found.examined_until != Some(!entry.number()) {
+            break;
+        }
         found.examined_until = Some(!entry.number());
         let Some(entry) = view.privacy.apply(entry)? else { continue };
         let attempt = entry.attempt()?;
         if (query.matches)(&attempt) {
             found.rows.push(attempt);
         }
-        if found.rows.len() >= query.limit {
-            break;
-        }
     }
-    Ok(found)
+    Ok(ArchivedAttempts { is_incomplete: view.passed_over.has_any(), ..found })
 }
 
-async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<Vec<PastEvent>> {
+async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<(Vec<PastEvent>, bool)> {
     let mut ends = view.scan(Key::ends(view.workspace, endpoint).above(after), 0..u64::MAX).await?;
     let mut events: Vec<PastEvent> = Vec::new();
     while let Some(entry) = ends.next().await? {
@@ -153,5 +167,5 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
         }
         events.push(entry.end()?);
     }
-    Ok(events)
+    Ok((events, view.passed_over.has_any()))
 }

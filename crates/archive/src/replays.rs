@@ -1,6 +1,7 @@
 //! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
@@ -8,10 +9,11 @@ use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::history::EventState;
-use recadero_core::store::journal::{ArchivedResend, replay_room};
+use recadero_core::store::journal::{ArchivedResend, Gap, replay_room};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use tokio::time::Instant;
 
 use crate::entries::Key;
 use crate::error::{Error, Result};
@@ -38,12 +40,24 @@ const SEARCH_EVERY: Duration = Duration::from_secs(2);
 /// The pause when no endpoint has room.
 const ROOM_PAUSE: Duration = Duration::from_millis(100);
 
+/// The longest pause after the store has refused events.
+const REFUSAL_PAUSE_MAX: Duration = Duration::from_secs(60);
+
+/// The number of gaps that a replay names. The last one covers all further ones.
+const GAPS_MAX: usize = 20;
+
 /// What a step has done.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Step {
     Advanced,
     /// The endpoint has no room yet.
     Waiting,
+    /// The store has refused the events that were read, probably for their size. They are read again when the backlog is
+    /// down to so many events, or at that time.
+    Refused {
+        backlog_events: u64,
+        until: Instant,
+    },
     /// Nothing is to be done before the next search.
     Idle,
 }
@@ -52,25 +66,26 @@ enum Step {
 #[derive(Default)]
 struct Selected {
     entries: Vec<Entry>,
-    /// The first and the last event that was examined.
-    examined: Option<(Entry, Entry)>,
+    /// The number of the last event that was examined.
+    examined_until: Option<u64>,
     has_more: bool,
 }
 
 impl Archive {
     /// Advances the replays of the owner's partitions, for ever.
     pub(crate) async fn replay(&self, owner: &dyn Owner) {
+        let mut last_steps = BTreeMap::new();
         loop {
-            let search_at = tokio::time::Instant::now() + SEARCH_EVERY;
+            let search_at = Instant::now() + SEARCH_EVERY;
             let mut running = self.replaying(owner).await;
-            while !running.is_empty() && tokio::time::Instant::now() < search_at {
+            while !running.is_empty() && Instant::now() < search_at {
                 let mut steps = Vec::new();
-                for (workspace, endpoint) in &running {
-                    steps.push(self.try_step(owner, workspace, endpoint));
+                for target in &running {
+                    steps.push(self.try_step(owner, &target.0, &target.1, last_steps.get(target).copied()));
                 }
                 let steps: Vec<_> = stream::iter(steps).buffered(STEPS_AT_ONCE).collect().await;
-                let mut results = steps.iter();
-                running.retain(|_| results.next() != Some(&Step::Idle));
+                last_steps = running.iter().cloned().zip(steps.iter().copied()).collect();
+                running.retain(|target| last_steps[target] != Step::Idle);
                 if !steps.contains(&Step::Advanced) {
                     tokio::time::sleep(ROOM_PAUSE).await;
                 }
@@ -94,15 +109,27 @@ impl Archive {
         }
     }
 
-    async fn try_step(&self, owner: &dyn Owner, workspace: &WorkspaceId, endpoint: &EndpointId) -> Step {
-        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, workspace, endpoint)).await;
+    async fn try_step(
+        &self,
+        owner: &dyn Owner,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        last: Option<Step>,
+    ) -> Step {
+        let step = tokio::time::timeout(STEP_TIME_MAX, self.step(owner, workspace, endpoint, last)).await;
         step.unwrap_or(Err(Error::TimedOut)).unwrap_or_else(|error| {
             self.report(ArchiveWork::Read, &error);
             Step::Idle
         })
     }
 
-    async fn step(&self, owner: &dyn Owner, workspace: &WorkspaceId, id: &EndpointId) -> Result<Step> {
+    async fn step(
+        &self,
+        owner: &dyn Owner,
+        workspace: &WorkspaceId,
+        id: &EndpointId,
+        last: Option<Step>,
+    ) -> Result<Step> {
         let store = &self.parts.store;
         let Some(replay) = store.replay(workspace, id).await? else { return Ok(Step::Idle) };
         if replay.state != ReplayState::Running || !replay.filter.archive {
@@ -114,20 +141,27 @@ impl Archive {
         }
         let (events_room, bytes_room) = replay_room(&self.parts.limits);
         let size = (STEP_EVENTS_MAX.min(events_room / 2).max(1), STEP_BYTES_MAX.min(bytes_room / 2));
+        if let Some(refused @ Step::Refused { backlog_events, until }) = last
+            && endpoint.backlog_events > backlog_events
+            && Instant::now() < until
+        {
+            return Ok(refused);
+        }
         if endpoint.backlog_events > 0 && endpoint.backlog_events + size.0 > events_room {
             return Ok(Step::Waiting);
         }
         // The period can reach up to the request, and so can what became of its events.
         let partition = Partition::of(workspace, self.parts.partitions);
         if self.status(partition).await?.archived_until_ms() <= replay.created_ms
-            && self.write_segment(partition).await?
+            && self.write_segments(&[partition]).await?
         {
             return Ok(Step::Advanced);
         }
         let (replay, endpoint) = (&replay, &endpoint);
         let request = self.read(workspace, |view| self.next_request(view, endpoint, replay, size)).await?;
         let Some(ready) = self.journal()?.resend_archived(workspace, id, &request).await? else {
-            return Ok(Step::Waiting);
+            let backlog_events = endpoint.backlog_events.saturating_sub(request.events.len() as u64);
+            return Ok(Step::Refused { backlog_events, until: Instant::now() + REFUSAL_PAUSE_MAX });
         };
         owner.notify_ready(ready);
         if !request.events.is_empty() {
@@ -149,7 +183,7 @@ impl Archive {
         let waiting = self.still_waiting(view.workspace, endpoint, &selected.entries).await?;
         let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
         let mut payloads = view.scan_for(&keys).await?;
-        let mut after = selected.examined.as_ref().map_or(replay.after, |(_, last)| last.number());
+        let mut after = selected.examined_until.unwrap_or(replay.after);
         let mut has_more = selected.has_more;
         let mut events: Vec<QueuedEvent> = Vec::new();
         let mut bytes = 0;
@@ -167,7 +201,13 @@ impl Archive {
             events.push(event);
         }
         let resent = replay.resent + events.len() as u64;
+        let period = replay.filter.period();
+        let mut gaps = [replay.gaps.clone(), view.passed_over.gaps()].concat();
+        if !has_more {
+            gaps.extend(view.gaps(&period).await?);
+        }
         let replay = Replay {
+            gaps: joined(gaps, &period),
             version: replay.version + 1,
             state: if has_more { ReplayState::Running } else { ReplayState::Done },
             matched: if has_more { replay.matched.max(resent) } else { resent },
@@ -201,14 +241,29 @@ impl Archive {
     }
 }
 
-/// Counts the events of a replay. If there are too many to examine, it assumes that the rest of the period is like them.
+/// Counts the events of a replay. If there are too many to examine, it assumes that as many of the others match.
 pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
     let selected = select(&view, endpoint, filter, 0, u64::MAX).await?;
     let count = selected.entries.iter().filter(|queued| view.privacy.keeps_payload(queued.at_ms)).count() as u64;
-    let Some((first, last)) = selected.examined.filter(|_| selected.has_more) else { return Ok(count) };
-    let end_ms = filter.period().end.min(view.status.archived_until_ms());
-    let examined_ms = last.at_ms.saturating_sub(first.at_ms).max(1);
-    Ok(count.max(count.saturating_mul(end_ms.saturating_sub(first.at_ms)) / examined_ms))
+    let Some(after) = selected.examined_until.filter(|_| selected.has_more) else { return Ok(count) };
+    let others = view.estimate(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
+    Ok(count + others * count / EXAMINED_EVENTS_MAX as u64)
+}
+
+/// The parts of these gaps within a period, in order and without overlaps.
+pub fn joined(mut gaps: Vec<Gap>, period: &Range<u64>) -> Vec<Gap> {
+    gaps.retain(|gap| gap.touches(period));
+    gaps.sort_by_key(|gap| gap.since_ms);
+    let mut joined: Vec<Gap> = Vec::new();
+    for gap in gaps {
+        let until_ms = gap.until_ms.min(period.end);
+        let is_full = joined.len() == GAPS_MAX;
+        match joined.last_mut() {
+            Some(last) if is_full || gap.since_ms <= last.until_ms => last.until_ms = last.until_ms.max(until_ms),
+            _ => joined.push(Gap { since_ms: gap.since_ms.max(period.start), until_ms, records: 0 }),
+        }
+    }
+    joined
 }
 
 /// Selects at most `limit` events with a number above `after`, in order.
@@ -228,8 +283,7 @@ async fn select(
     let mut selected = Selected::default();
     for _ in 0..EXAMINED_EVENTS_MAX {
         let Some(entry) = queued.next().await? else { return Ok(selected) };
-        let first = selected.examined.take().map_or_else(|| entry.clone(), |(first, _)| first);
-        selected.examined = Some((first, entry.clone()));
+        selected.examined_until = Some(entry.number());
         let Some(entry) = view.privacy.apply(entry)? else { continue };
         let mut event = entry.queued()?;
         if let Some(ends) = &mut ends {

@@ -79,6 +79,8 @@ impl Location {
                 let builder = AmazonS3Builder::from_env().with_client_options(client_options()?);
                 // As in Amazon's own clients, an endpoint with `http://` needs no further permission.
                 let builder = builder.with_bucket_name(bucket).with_allow_http(true);
+                // Files are deleted one at a time anyway, and some servers lack the other form.
+                let builder = builder.with_disable_bulk_delete(true);
                 Ok(Storage::of(Arc::new(PrefixStore::new(builder.with_retry(retry).build()?, prefix.clone()))))
             }
         }
@@ -148,12 +150,12 @@ impl Storage {
         Ok(())
     }
 
-    /// Writes, lists, reads and deletes a small object with this number.
-    pub async fn try_out(&self, id: u64) -> Result<()> {
+    /// Writes, lists, reads and deletes a small object with this number. Returns whether the storage has kept a version of it.
+    pub async fn try_out(&self, id: u64) -> Result<bool> {
         const CONTENT: &[u8] = b"recadero doctor";
         let folder = Path::from("doctor");
         let path = Path::from(format!("{folder}/{id:016x}"));
-        self.objects.put(&path, CONTENT.into()).await?;
+        let version = self.objects.put(&path, CONTENT.into()).await?.version;
         let listed = self.objects.list(Some(&folder)).try_collect::<Vec<_>>().await;
         let read = self.objects.get_range(&path, 1..CONTENT.len() as u64).await;
         self.objects.delete(&path).await?;
@@ -163,7 +165,7 @@ impl Storage {
                 cause: "it is not there after writing".to_owned(),
             });
         }
-        Ok(())
+        Ok(version.is_some_and(|version| !["", "null"].contains(&version.as_str())))
     }
 }
 
@@ -175,17 +177,45 @@ impl Archive {
 
     /// The files of a partition, by their first positions. Other objects are ignored.
     pub(crate) async fn list(&self, partition: Partition) -> Result<Vec<File>> {
-        let folder = Path::from(self.folder(partition));
-        let listing = self.parts.storage.objects.list(Some(&folder)).try_collect::<Vec<_>>();
-        let objects = tokio::time::timeout(LISTING_TIME_MAX, listing).await.map_err(|_| Error::TimedOut)??;
+        tokio::time::timeout(LISTING_TIME_MAX, self.list_below(self.folder(partition)))
+            .await
+            .map_err(|_| Error::TimedOut)?
+    }
+
+    /// The files of all partitions, whatever their number.
+    pub(crate) async fn list_all(&self) -> Result<Vec<File>> {
+        self.list_below(format!("v{}", table::VERSION)).await
+    }
+
+    async fn list_below(&self, folder: String) -> Result<Vec<File>> {
+        let objects = self.parts.storage.objects.list(Some(&folder.into())).try_collect::<Vec<_>>().await?;
         let mut files: Vec<_> = objects.into_iter().filter_map(|it| File::parse(it.location, it.size)).collect();
         files.sort_by(|one, other| one.path.cmp(&other.path));
+        files.dedup_by(|next, file| {
+            let is_copy = next.label == file.label;
+            if is_copy {
+                file.copy = Some((next.path.clone(), next.size));
+            }
+            is_copy
+        });
         Ok(files)
     }
 
-    /// Deletes a file, unless it is gone.
+    /// Deletes a file and the copy of its notes, unless they are gone.
     pub(crate) async fn delete(&self, file: &File) -> Result<()> {
-        match self.parts.storage.objects.delete(&file.path).await {
+        if let Some((copy, _)) = &file.copy {
+            self.delete_object(copy).await?;
+        }
+        self.delete_object(&file.path).await
+    }
+
+    /// Fails if the storage refuses deletions in a partition's folder.
+    pub(crate) async fn try_deleting(&self, partition: Partition) -> Result<()> {
+        self.delete_object(&format!("{}/nothing", self.folder(partition)).into()).await
+    }
+
+    async fn delete_object(&self, path: &Path) -> Result<()> {
+        match self.parts.storage.objects.delete(path).await {
             Err(object_store::Error::NotFound { .. }) => Ok(()),
             result => Ok(result?),
         }

@@ -20,7 +20,8 @@ mod write;
 use bytes::{Buf, BufMut, Bytes};
 
 pub use self::cache::Cache;
-pub use self::scan::{Bounds, Scan};
+pub use self::read::{estimate, try_block};
+pub use self::scan::{Bounds, OPENED_AT_ONCE, Scan};
 pub use self::write::Writer;
 
 /// The version of the files. It is in the name of their folder too, so no release finds files that it cannot read.
@@ -60,7 +61,7 @@ impl Entry {
 
 /// Where a block is, and the time of the oldest entry in or below it.
 #[derive(Clone, Copy)]
-struct Pointer {
+pub struct Pointer {
     offset: u64,
     bytes: u32,
     oldest_ms: u64,

@@ -2,21 +2,23 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
-use recadero_core::store::journal::JournalStatus;
+use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::queued_event::QueuedEvent;
 
-use crate::Archive;
+use crate::damage::PassedOver;
 use crate::entries::{Key, position_of, workspace_of};
-use crate::error::Result;
-use crate::files::File;
+use crate::error::{Error, Result};
+use crate::files::{File, Label, overlapping};
 use crate::privacy::Privacy;
-use crate::table::{Bounds, Entry, Scan};
+use crate::table::{self, Bounds, Entry, OPENED_AT_ONCE, Scan};
+use crate::{Archive, lock};
 
 /// How long a listing is used if the journal was not trimmed since.
 const LISTING_KEPT: Duration = Duration::from_secs(60);
@@ -26,15 +28,22 @@ const LISTING_KEPT: Duration = Duration::from_secs(60);
 pub struct Listings(Mutex<BTreeMap<Partition, Listing>>);
 
 struct Listing {
-    trims: u64,
+    /// The trims, the position and the last setback of the journal.
+    state: [u64; 3],
     /// In monotonic time.
     listed_at: Duration,
     files: Arc<[File]>,
 }
 
+impl Listing {
+    fn state_of(status: &JournalStatus) -> [u64; 3] {
+        [status.trims, status.position, status.set_back_ms]
+    }
+}
+
 impl Listings {
-    fn lock(&self) -> MutexGuard<'_, BTreeMap<Partition, Listing>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    pub fn forget_all(&self) {
+        lock(&self.0).clear();
     }
 }
 
@@ -46,6 +55,9 @@ pub struct View<'a> {
     pub privacy: Privacy,
     /// The time of the workspace's last erasure. `privacy` includes it.
     pub erased_ms: u64,
+    /// Erasures up to this time may be in a damaged file, so entries up to then are not shown. 0 if there is none.
+    pub hidden_until_ms: u64,
+    pub passed_over: PassedOver,
     files: Arc<[File]>,
 }
 
@@ -56,42 +68,59 @@ impl Archive {
         workspace: &'a WorkspaceId,
         read: impl Fn(View<'a>) -> F,
     ) -> Result<T> {
-        let partition = Partition::of(workspace, self.parts.partitions);
-        match async { read(self.view(partition, workspace).await?).await }.await {
-            Err(error) if error.is_outdated_listing() => self.listings.lock().remove(&partition),
-            result => return result,
-        };
-        read(self.view(partition, workspace).await?).await
+        self.check_identity().await?;
+        self.read_since(workspace, 0, read).await
     }
 
-    async fn view<'a>(&'a self, partition: Partition, workspace: &'a WorkspaceId) -> Result<View<'a>> {
+    /// The same with a privacy that holds only for the entries from `since_ms` on.
+    async fn read_since<'a, T, F: Future<Output = Result<T>>>(
+        &'a self,
+        workspace: &'a WorkspaceId,
+        since_ms: u64,
+        read: impl Fn(View<'a>) -> F,
+    ) -> Result<T> {
+        let partition = Partition::of(workspace, self.parts.partitions);
+        match async { read(self.view(partition, workspace, since_ms).await?).await }.await {
+            Err(error) if error.is_outdated_listing() => lock(&self.listings.0).remove(&partition),
+            result => return result,
+        };
+        read(self.view(partition, workspace, since_ms).await?).await
+    }
+
+    async fn view<'a>(&'a self, partition: Partition, workspace: &'a WorkspaceId, since_ms: u64) -> Result<View<'a>> {
         // An erasure moves from the store to a file, so the store is read first.
-        let (mut erasures, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
+        let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
         let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
         let status = self.status(partition).await?;
         let files = self.current_files(&status).await?;
-        let with_notes = files.iter().filter(|file| file.label.has_notes).cloned().collect();
-        let mut stored = Scan::open(self, with_notes, Bounds::of(Key::erasures(workspace).range())).await?;
-        while let Some(entry) = stored.next().await? {
-            erasures.push(entry.erasure()?);
-        }
-        let privacy = Privacy::new(erasures, retention, self.now_ms(&status));
-        Ok(View { archive: self, workspace, status, privacy, erased_ms, files })
+        let (privacy, unreadable) = self.erasures(workspace, waiting, (&status, &files), since_ms).await?;
+        // The store knows when the workspace has last erased, unless it has lost that, or never wrote these files.
+        let latest_ms = if status.trims == 0 { u64::MAX } else { erased_ms.max(status.set_back_ms) };
+        let may_have_erasures = |label: &&Label| label.oldest_ms <= latest_ms;
+        let hidden_until_ms =
+            unreadable.iter().filter(may_have_erasures).map(|label| label.newest_ms).max().unwrap_or(0);
+        let privacy = privacy.under(retention, self.now_ms(&status));
+        let passed_over = PassedOver::default();
+        Ok(View { archive: self, workspace, status, privacy, erased_ms, hidden_until_ms, passed_over, files })
     }
 
     /// The files of a partition, with all that its journal has lost by trimming.
     async fn current_files(&self, status: &JournalStatus) -> Result<Arc<[File]>> {
-        let now = self.parts.clock.monotonic();
-        if let Some(known) = self.listings.lock().get(&status.partition)
-            && known.trims == status.trims
-            && now < known.listed_at + LISTING_KEPT
+        if let Some(known) = lock(&self.listings.0).get(&status.partition)
+            && known.state == Listing::state_of(status)
+            && self.parts.clock.monotonic() < known.listed_at + LISTING_KEPT
         {
             return Ok(known.files.clone());
         }
+        self.list_anew(status).await
+    }
+
+    /// Lists the files of a partition whose status has just been read, also for the views that follow.
+    pub(crate) async fn list_anew(&self, status: &JournalStatus) -> Result<Arc<[File]>> {
+        let listed_at = self.parts.clock.monotonic();
         let files: Arc<[File]> = self.list(status.partition).await?.into();
-        self.listings
-            .lock()
-            .insert(status.partition, Listing { trims: status.trims, listed_at: now, files: files.clone() });
+        let listing = Listing { state: Listing::state_of(status), listed_at, files: files.clone() };
+        lock(&self.listings.0).insert(status.partition, listing);
         Ok(files)
     }
 
@@ -117,8 +146,41 @@ impl<'a> View<'a> {
     }
 
     async fn scan_files(&self, files: Vec<File>, keys: Range<Bytes>, period: Range<u64>) -> Result<Scan<'a>> {
+        Scan::open(self.archive, files, self.visible(keys, period), Some(&self.passed_over)).await
+    }
+
+    fn visible(&self, keys: Range<Bytes>, period: Range<u64>) -> Bounds {
         let since_ms = period.start.max(self.privacy.since_ms()).max(self.archive.retained_since_ms(&self.status));
-        Scan::open(self.archive, files, Bounds { keys, period: since_ms..period.end }).await
+        if since_ms <= self.hidden_until_ms {
+            self.passed_over.add(since_ms, self.hidden_until_ms);
+        }
+        Bounds { keys, period: since_ms.max(self.hidden_until_ms + 1)..period.end }
+    }
+
+    /// About how many entries a scan would return.
+    pub async fn estimate(&self, keys: Range<Bytes>, period: Range<u64>) -> Result<u64> {
+        let bounds = self.visible(keys, period);
+        let mut estimates = Vec::new();
+        for group in overlapping(&self.files) {
+            estimates.push(self.estimate_group(group, &bounds));
+        }
+        let counts: Vec<u64> = stream::iter(estimates).buffered(OPENED_AT_ONCE).try_collect().await?;
+        Ok(counts.iter().sum())
+    }
+
+    /// Of files that overlap, the largest usually has all that the others have.
+    async fn estimate_group(&self, group: &[File], bounds: &Bounds) -> Result<u64> {
+        let touching = group.iter().filter(|file| file.label.touches(&bounds.period));
+        let Some(largest) = touching.max_by_key(|file| file.size) else { return Ok(0) };
+        match table::estimate(self.archive, largest.clone(), bounds).await {
+            Err(Error::Unreadable { .. }) => Ok(0),
+            result => result,
+        }
+    }
+
+    /// The gaps of a period that may concern the workspace.
+    pub async fn gaps(&self, period: &Range<u64>) -> Result<Vec<Gap>> {
+        self.archive.stored_gaps((&self.status, &self.files), period, Some(self.workspace)).await
     }
 
     /// The keys of an event's payloads, or of what an endpoint has of it, in order. There are at most `limit`.
@@ -165,19 +227,34 @@ impl<'a> View<'a> {
 
 /// The privacy of the workspaces of a partition, for work that covers all of them. Each is read once.
 #[derive(Default)]
-pub struct Privacies(BTreeMap<String, Privacy>);
+pub struct Privacies {
+    /// The time of the oldest entry that they are for.
+    since_ms: u64,
+    known: BTreeMap<String, (Privacy, u64)>,
+}
 
 impl Privacies {
-    /// The privacy of the workspace that a key belongs to.
-    pub async fn of(&mut self, archive: &Archive, key: &[u8]) -> Result<&Privacy> {
+    pub fn since(since_ms: u64) -> Self {
+        Self { since_ms: since_ms.max(1), known: BTreeMap::new() }
+    }
+
+    /// The privacy of the workspace that a key belongs to, and its [`View::hidden_until_ms`].
+    pub async fn of(&mut self, archive: &Archive, key: &[u8]) -> Result<&(Privacy, u64)> {
         let name = workspace_of(key);
-        if !self.0.contains_key(name) {
-            let privacy = match name {
-                "" => Privacy::default(),
-                _ => archive.read(&WorkspaceId::trusted(name), |view| async { Ok(view.privacy) }).await?,
+        if !self.known.contains_key(name) {
+            let rules = match name {
+                "" => Default::default(),
+                _ => {
+                    let workspace = WorkspaceId::trusted(name);
+                    archive
+                        .read_since(&workspace, self.since_ms, |view| async move {
+                            Ok((view.privacy, view.hidden_until_ms))
+                        })
+                        .await?
+                }
             };
-            self.0.insert(name.to_owned(), privacy);
+            self.known.insert(name.to_owned(), rules);
         }
-        Ok(&self.0[name])
+        Ok(&self.known[name])
     }
 }

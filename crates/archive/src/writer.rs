@@ -4,18 +4,17 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, stream};
-use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
-use recadero_core::memory_pressure::is_near_pressure;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
-use recadero_core::store::records::Retention;
 
+use crate::due::WriteRule;
 use crate::entries::{add_record, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::Label;
+use crate::notes::FileWriter;
 use crate::privacy::Privacy;
-use crate::table::{Entry, Writer};
+use crate::table::Entry;
 use crate::{Archive, Owner};
 
 /// How often the journals are looked at.
@@ -23,12 +22,6 @@ const LOOK_EVERY: Duration = Duration::from_secs(1);
 
 /// The pause after the storage has failed. Each try reads its records from the store again.
 const FAILURE_PAUSE: Duration = Duration::from_secs(3);
-
-/// A journal of this size is written before its interval is over.
-const FULL_BYTES: u64 = 2 << 20;
-
-/// Any deliverer writes a journal that is this late. Its owner may lack the archive, or its credentials.
-const OVERDUE_MS: u64 = 20_000;
 
 /// The number of journals that are written at the same time.
 const WRITES_AT_ONCE: usize = 4;
@@ -112,25 +105,17 @@ impl Archive {
         if journals.is_empty() {
             return Vec::new();
         }
-        let is_half_full =
-            journals.iter().map(|journal| journal.bytes).sum::<u64>() > self.parts.policy.buffer_bytes / 2;
-        let is_tight = self.parts.store.memory_usage().await.is_ok_and(|usage| is_near_pressure(usage.fullest));
-        let interval_ms = millis(self.parts.policy.interval);
-        let is_due = |journal: &&JournalStatus| {
-            if !owner.owns(journal.partition) {
-                return journal.lag_ms() >= interval_ms + OVERDUE_MS;
-            }
-            is_half_full
-                || is_tight
-                || journal.has_erasures
-                || journal.bytes >= FULL_BYTES
-                || journal.lag_ms() >= interval_ms
-        };
+        let memory = self.parts.store.memory_usage().await.map(|usage| usage.fullest).unwrap_or_default();
+        let rule = WriteRule::new(&self.parts.policy, &journals, memory);
+        let is_due = |journal: &&JournalStatus| rule.is_due(journal, owner.owns(journal.partition));
         journals.iter().filter(is_due).map(|journal| journal.partition).collect()
     }
 
     /// Writes a segment of each partition, unless the storage fails. Returns whether any has more records.
-    async fn write_segments(&self, partitions: &[Partition]) -> Result<bool> {
+    pub(crate) async fn write_segments(&self, partitions: &[Partition]) -> Result<bool> {
+        if !partitions.is_empty() {
+            tokio::time::timeout(WRITE_TIME_MAX, self.claim()).await.unwrap_or(Err(Error::TimedOut))?;
+        }
         let mut writes = Vec::new();
         for partition in partitions {
             writes.push(tokio::time::timeout(WRITE_TIME_MAX, self.write_segment(*partition)));
@@ -150,13 +135,13 @@ impl Archive {
     }
 
     /// Stores the first records of a journal in a file, and trims it. Returns whether more records follow.
-    pub(crate) async fn write_segment(&self, partition: Partition) -> Result<bool> {
+    async fn write_segment(&self, partition: Partition) -> Result<bool> {
         let store = self.journal()?;
         let mut part = store.read_journal(partition).await?;
         let Some(segment) = Segment::of(&mut part).await? else { return Ok(part.has_more) };
         let label = Label { id: self.next_file_id(), key: self.key_for(false), ..segment.label };
         let position = *label.positions.end();
-        let mut writer = Writer::new(self, &self.folder(partition), label)?;
+        let mut writer = FileWriter::new(self, partition, label)?;
         for entry in segment.entries {
             writer.push(entry).await?;
         }
@@ -184,14 +169,13 @@ impl Segment {
     async fn of(part: &mut JournalPart) -> Result<Option<Self>> {
         const RECORDS_PER_TURN: usize = 256;
         let records = std::mem::take(&mut part.records);
-        let next = |position: u64, at_ms: u64| (position + 1).max(at_ms * POSITIONS_PER_MS);
         let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
         let mut position = part.position;
         let mut entries = Vec::new();
         let mut count = 0;
         let mut damage: Option<Gap> = None;
         for (number, (at_ms, record)) in records.into_iter().enumerate() {
-            position = next(position, at_ms);
+            position = next_position(position, at_ms);
             if record == Record::Unreadable {
                 let gap = damage.get_or_insert(Gap { since_ms: at_ms, until_ms: at_ms, records: 0 });
                 gap.until_ms = at_ms;
@@ -206,10 +190,11 @@ impl Segment {
         }
         let mut entries = without_erased(entries, part)?;
         let records_end = entries.len();
-        entries.extend(part.gap.into_iter().chain(damage).map(|gap| Entry::of_gap(gap, position)));
+        entries.extend(part.gap.map(|gap| Entry::of_gap(gap, part.gap_of.clone(), position)));
+        entries.extend(damage.map(|gap| Entry::of_gap(gap, None, position)));
         entries.extend(part.complete_erasures().map(|(workspace, it)| Entry::of_erasure(workspace, it, position)));
         let label = Label {
-            positions: next(part.position, first_ms)..=position,
+            positions: next_position(part.position, first_ms)..=position,
             oldest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::min),
             newest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::max),
             is_merged: false,
@@ -222,6 +207,11 @@ impl Segment {
     }
 }
 
+/// The position of a record, from that of the previous one.
+pub fn next_position(previous: u64, at_ms: u64) -> u64 {
+    (previous + 1).max(at_ms * POSITIONS_PER_MS)
+}
+
 /// Applies the erasures that wait, so that their data never reaches a file.
 fn without_erased(entries: Vec<Entry>, part: &JournalPart) -> Result<Vec<Entry>> {
     let mut erasures: BTreeMap<&str, Vec<_>> = BTreeMap::new();
@@ -229,7 +219,7 @@ fn without_erased(entries: Vec<Entry>, part: &JournalPart) -> Result<Vec<Entry>>
         erasures.entry(workspace.as_str()).or_default().push(erasure.clone());
     }
     let privacies: BTreeMap<_, _> =
-        erasures.into_iter().map(|(workspace, all)| (workspace, Privacy::new(all, Retention::default(), 0))).collect();
+        erasures.into_iter().map(|(workspace, all)| (workspace, Privacy::default().with(all))).collect();
     let apply = |entry: Entry| match privacies.get(workspace_of(&entry.key)) {
         Some(privacy) => privacy.apply(entry).transpose(),
         None => Some(Ok(entry)),

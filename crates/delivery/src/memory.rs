@@ -50,9 +50,9 @@ const REFUSED_PAUSE: Duration = Duration::from_secs(60);
 /// How long after a warning the store is not asked again. It decides whether another one is due.
 const WARNING_PAUSE: Duration = Duration::from_secs(10 * 60);
 
-/// Under memory pressure, a journal is cut if its first record has waited this long. The archive takes records within
-/// seconds then, unless its storage is slow or away.
-const JOURNAL_LAG_MS_MAX: u64 = 10_000;
+/// Under memory pressure, a journal is cut if its first record has waited this long. That is beyond any interval of the
+/// archive, so its storage is slow or away.
+const JOURNAL_LAG_MS_MAX: u64 = 100_000;
 
 /// What the memory of the store requires of maintenance.
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -9,12 +9,14 @@ use std::time::Duration;
 
 use recadero_core::attempts::attempt::{FinishedAttempt, Outcome, Postponed, Shortage};
 use recadero_core::attempts::retry::{self, AfterFailure};
+use recadero_core::clock::millis;
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::StoreError;
 use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
+use recadero_core::store::records::AppliedLimits;
 use recadero_core::webhook::batch::Batch;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
 
@@ -132,7 +134,7 @@ async fn deliver(
         let must_yield = is_turn_over && (is_contended || !context.members.is_mine(partition));
         let takes_next = !(slot.is_slow() || must_yield || context.draining.load(Ordering::Relaxed));
         requested_at = clock.monotonic();
-        let commit = commit_of(&lease, &handled, takes_next, context.policy.retry_after_max);
+        let commit = commit_of(&lease, &handled, takes_next, &context.policy);
         let pool = commit.pool_after(lease.pool);
         let is_split = commit.row.is_split();
         let committed = context.commits.commit(partition, commit, handled.ended_at).await;
@@ -244,15 +246,20 @@ impl HandledEvent {
 /// The commit of a lease whose event is skipped.
 #[cfg(test)]
 pub fn skipped_commit_for_tests(context: &WorkerContext, lease: &Lease) -> Commit {
-    commit_of(lease, &HandledEvent::skipped(context, lease, SkipReason::Unsubscribed), false, Duration::ZERO)
+    commit_of(lease, &HandledEvent::skipped(context, lease, SkipReason::Unsubscribed), false, &context.policy)
 }
 
-fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, retry_after_max: Duration) -> Commit {
+fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, policy: &Policy) -> Commit {
     let attempted = handled.attempted.as_ref();
-    let retry_after = attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(retry_after_max));
+    let retry_after =
+        attempted.and_then(|attempted| attempted.retry_after).map(|wait| wait.min(policy.retry_after_max));
     let mut row = attempt_row(lease, handled.outcome, attempted, handled.signed_at);
     row.batch = handled.batch.as_ref().map(|batch| batch.label);
     row.kept_whole = row.is_split() && retry_after.is_some_and(|wait| !wait.is_zero());
+    if matches!(handled.outcome, Outcome::Failed(_)) {
+        let timeout_ms = millis(lease.config.timeout_under(policy));
+        row.applied = Some(AppliedLimits { timeout_ms, attempts: policy.retry_delays.len() + 1 });
+    }
     let followers = handled.batch.as_ref().map(|batch| batch.followers.clone()).unwrap_or_default();
     Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }
 }

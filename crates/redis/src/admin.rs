@@ -365,7 +365,9 @@ impl RedisStore {
         for event in events {
             call.arg(event.to_string());
         }
-        let [result, done, ready] = array_of(self.connections.run(&call).await?)?;
+        let expected = self.expect_appends(&mut call, [self.partition(workspace)]);
+        let [result, done, ready, appends] = array_of(self.connections.run(&call).await?)?;
+        self.note_appends(expected, appends)?;
         if string(result)? == "changed" {
             return Ok(None);
         }

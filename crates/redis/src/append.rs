@@ -77,6 +77,8 @@ struct RedisAppender {
     connection: Mutex<Option<Connection>>,
     /// The ids that were appended to each partition since everything was durable.
     unconfirmed: Mutex<BTreeMap<Partition, Vec<IdDigest>>>,
+    /// The stamps that these appends have left.
+    unacknowledged: Mutex<BTreeMap<Partition, Stamp>>,
     /// When the server's settings were checked, in monotonic time.
     checked_at: Mutex<Duration>,
     limit_check: Mutex<LimitCheck>,
@@ -94,6 +96,7 @@ impl RedisAppender {
             store,
             connection: Mutex::new(Some(connection)),
             unconfirmed,
+            unacknowledged: Mutex::default(),
             checked_at,
             limit_check,
             full_endpoints,
@@ -143,19 +146,14 @@ impl RedisAppender {
     /// Appends events in one call, and adds the result.
     async fn append_group(&self, events: &[Append], permits: ReservedPermits, appended: &mut Appended) -> Result<()> {
         let (mut call, frame) = self.append_call(events, permits, &appended.routings);
-        let identities = &self.store.identities;
-        let expected: Vec<_> =
-            frame.partitions().map(|partition| (partition, identities.expected(partition))).collect();
-        let requirement = |(_, stamp): &(Partition, Stamp)| format!("{} {} ", stamp.identity, stamp.age_min_s());
-        call.arg(expected.iter().map(requirement).collect::<String>());
+        let expected = self.store.expect_appends(&mut call, frame.partitions());
         let connection = self.connection().await?;
         let trims = self.expected_trims(events).await;
         let (reply, trimmed) = join(call.run(&mut connection.clone()), limits::run_all(trims, &connection)).await;
         let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until, appends] =
             array_of(self.close_on_error(reply).await?)?;
-        for ((partition, stamp), appends) in expected.into_iter().zip(array(appends)?) {
-            identities.note_appends(partition, stamp.identity, number(appends)?);
-        }
+        let stamps = self.store.note_appends(expected, appends)?;
+        self.unacknowledged.lock().await.extend(stamps);
         let letters = bytes(outcomes)?;
         let conflicts = letters.iter().enumerate().filter(|(_, letter)| **letter == constants::APPEND_CONFLICT);
         appended.conflicts.extend(conflicts.map(|(position, _)| appended.outcomes.len() + position));
@@ -295,9 +293,11 @@ impl Appender for RedisAppender {
     }
 
     async fn persist(&self) -> Result<()> {
+        let stamps = std::mem::take(&mut *self.unacknowledged.lock().await);
         let unconfirmed = std::mem::take(&mut *self.unconfirmed.lock().await);
         let replication = self.store.replication.as_ref().filter(|replication| replication.is_needed());
         if self.store.durability_check.is_none() && replication.is_none() {
+            self.store.identities.note_acknowledged(stamps);
             return Ok(());
         }
         let persist = async {
@@ -318,7 +318,9 @@ impl Appender for RedisAppender {
             }
             if connection.is_one_server() { Ok(()) } else { self.check_known(&connection, &unconfirmed).await }
         };
-        self.close_on_error(self.store.timed(StoreOperation::Persist, persist).await).await
+        self.close_on_error(self.store.timed(StoreOperation::Persist, persist).await).await?;
+        self.store.identities.note_acknowledged(stamps);
+        Ok(())
     }
 }
 

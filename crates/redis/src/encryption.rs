@@ -90,6 +90,14 @@ impl Encryption {
         self.payloads && self.is_on()
     }
 
+    /// The id of each key but the first, and the key ring that lacks it.
+    pub(super) fn without_each_old_key(&self) -> impl Iterator<Item = (&str, Self)> {
+        self.keys.iter().skip(1).map(|old| {
+            let others = self.keys.iter().filter(|key| key.id() != old.id());
+            (old.id(), Self::new(others.cloned().collect(), self.payloads))
+        })
+    }
+
     /// What is encrypted, for people.
     pub(super) fn summary(&self) -> &'static str {
         match (self.is_on(), self.payloads) {

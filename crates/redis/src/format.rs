@@ -8,6 +8,7 @@
 //! | `old_keys` | what became of the keys of format 1: [`OldKeysState`] |
 //! | `migration_run` | the number of the last run of `migrate`; see `migrate::writer` |
 //! | `archive_since_ms`, `archive_seen_ms` | the first and the last heartbeat of processes with an archive, while one is alive |
+//! | `archive_state`, `archive_identity` | the fields of `ArchiveLink` |
 //! | `process:<id>` | the record `process`, renewed with each heartbeat |
 
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -79,6 +80,15 @@ impl OldKeysState {
 }
 
 impl StoredFormat {
+    /// What a store that was never used would begin with.
+    pub const UNUSED: Self = Self {
+        schema: SCHEMA_VERSION,
+        partitions: None,
+        raising_from: None,
+        old_keys: OldKeysState::Untouched,
+        archive_since_ms: None,
+    };
+
     /// Reads the format. `None` if the store was never used.
     pub async fn read(connection: &mut Connection, keys: &Keys) -> Result<Option<Self>> {
         let mut command = redis::cmd("HMGET");

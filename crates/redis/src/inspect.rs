@@ -94,7 +94,7 @@ impl Inspector {
         if let Err(error) = server_checks::check_eviction_policy(&mut self.connection).await {
             self.add(Severity::Problem, error.to_string());
         }
-        if let Err(error) = self.check_format(options.partitions, clock).await {
+        if let Err(error) = self.check_format(options, clock).await {
             self.add(Severity::Problem, error.to_string());
         }
         match check_stored_keys(&mut self.connection, &self.keys, &options.encryption).await {
@@ -114,7 +114,8 @@ impl Inspector {
         Ok(())
     }
 
-    async fn check_format(&mut self, partitions: u16, clock: &Clock) -> Result<()> {
+    async fn check_format(&mut self, options: &Options, clock: &Clock) -> Result<()> {
+        let partitions = options.partitions;
         let Some(stored) = StoredFormat::read(&mut self.connection, &self.keys).await? else {
             self.add(Severity::Ok, "no data with this prefix yet");
             return Ok(());
@@ -128,7 +129,7 @@ impl Inspector {
             None => self.add(Severity::Ok, format),
         }
         let Self { connection, keys, findings, .. } = self;
-        findings.extend(installation::of_data(connection, keys, partitions).await?);
+        findings.extend(installation::of_data(connection, options).await?);
         let now = server_time(connection, redis::cmd("TIME")).await.unwrap_or_else(|| clock.unix());
         findings.extend(installation::of_roles(connection, keys, stored.format(), millis(now)).await?);
         findings.extend(installation::of_ignored_types(connection, keys, partitions).await?);

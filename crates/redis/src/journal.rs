@@ -1,6 +1,7 @@
 //! The journals. `lua/include/journal.lua` describes what is stored.
 
 mod element;
+mod needed_keys;
 
 use std::collections::BTreeMap;
 
@@ -8,9 +9,10 @@ use async_trait::async_trait;
 use futures_util::future::join_all;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
-    ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore, PART_BYTES_MAX,
-    PART_SPAN_MS_MAX, Record, replay_room,
+    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore, LinkState,
+    PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
@@ -33,6 +35,30 @@ impl JournalStore for RedisStore {
         self.registration.archive_since_ms()
     }
 
+    async fn archive_link(&self) -> Result<ArchiveLink> {
+        let mut command = redis::cmd("HMGET");
+        command.arg(self.keys.meta()).arg("archive_state").arg("archive_identity");
+        let [state, identity] =
+            array_of(self.timed(StoreOperation::JournalStatus, self.connections.send(&command)).await?)?;
+        Ok(ArchiveLink {
+            state: LinkState::parse(&optional_string(state)?.unwrap_or_default()),
+            identity: number(identity)?,
+        })
+    }
+
+    async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
+        let mut call =
+            ScriptCall { script: &scripts::LINK_ARCHIVE, keys: vec![self.keys.meta()], arguments: vec![self.now()] };
+        for link in [read, new] {
+            call.arg(link.state.as_str()).arg(link.identity.to_string());
+        }
+        call.arg(since_ms.map(|since_ms| since_ms.to_string()).unwrap_or_default());
+        // A store that a failover sets back to before this would take its archive for another's.
+        let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
+        let link = self.replicated(partitions, |store| async move { store.connections.run(&call).await });
+        Ok(number(link.await?)? == 1)
+    }
+
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let mut groups = Vec::new();
         for group in self.call_groups(partitions, |partition| *partition) {
@@ -49,8 +75,10 @@ impl JournalStore for RedisStore {
             self.connections.with_connection(check).await?;
         }
         let call = self.journal_call(&scripts::JOURNAL_NOTES, &[partition]);
-        let [gap, erasures] = array_of(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)?;
+        let [gap, gap_of, erasures] =
+            array_of(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)?;
         part.gap = read_gap(gap)?;
+        part.gap_of = read_workspace(gap_of)?;
         for waiting in array(erasures)? {
             let [workspace, lines] = array_of(waiting)?;
             let workspace = WorkspaceId::trusted(string(workspace)?);
@@ -64,6 +92,7 @@ impl JournalStore for RedisStore {
         call.arg(part.end.records.to_string()).arg(part.end.bytes.to_string()).arg(part.end.check.clone());
         let gap = part.gap.map(|Gap { since_ms, until_ms, records }| GapText { since_ms, until_ms, records }.text());
         call.arg(position.to_string()).arg(gap.unwrap_or_default());
+        call.arg(part.end.cuts.to_string()).arg(part.end.length.to_string());
         let latest: BTreeMap<_, _> = part.complete_erasures().map(|(workspace, it)| (workspace, it.at_ms)).collect();
         for (workspace, at_ms) in latest {
             call.arg(workspace.to_string()).arg(at_ms.to_string());
@@ -74,15 +103,26 @@ impl JournalStore for RedisStore {
     async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64> {
         let mut call = self.journal_call(&scripts::CUT_JOURNAL, &[partition]);
         call.arg(bytes.to_string());
-        let mut lost = 0;
-        loop {
-            let [result, records] =
-                array_of(self.timed(StoreOperation::CutJournal, self.connections.run(&call)).await?)?;
-            lost += number(records)?;
-            if string(result)? == "done" {
-                return Ok(lost);
+        self.cut_in_steps(&call).await
+    }
+
+    async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64> {
+        let mut call = self.journal_call(&scripts::CUT_JOURNAL_OF, &[self.partition(workspace)]);
+        call.arg(bytes.to_string()).arg(workspace.to_string());
+        self.cut_in_steps(&call).await
+    }
+
+    async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>> {
+        let mut sample = Vec::new();
+        if self.registration.format() >= FORMAT_WORKSPACE_CUTS {
+            let mut call = self.journal_call(&scripts::SAMPLE_JOURNAL, &[partition]);
+            call.arg(SAMPLED_RECORDS.to_string());
+            for element in array(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)? {
+                let [workspace, bytes] = array_of(element)?;
+                sample.push((WorkspaceId::trusted(string(workspace)?), number(bytes)?));
             }
         }
+        Ok(sample)
     }
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
@@ -134,6 +174,18 @@ impl RedisStore {
         ScriptCall { script, keys, arguments: vec![self.now()] }
     }
 
+    async fn cut_in_steps(&self, call: &ScriptCall) -> Result<u64> {
+        let mut lost = 0;
+        loop {
+            let [result, records] =
+                array_of(self.timed(StoreOperation::CutJournal, self.connections.run(call)).await?)?;
+            lost += number(records)?;
+            if string(result)? == "done" {
+                return Ok(lost);
+            }
+        }
+    }
+
     async fn group_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
         let call = self.journal_call(&scripts::JOURNAL_STATUS, partitions);
         let reply = self.timed(StoreOperation::JournalStatus, self.connections.run(&call)).await;
@@ -156,10 +208,18 @@ impl RedisStore {
             let mut call = self.journal_call(&scripts::READ_JOURNAL, &[partition]);
             call.arg(if part.records.is_empty() { String::new() } else { part.end.records.to_string() });
             let reply = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
-            let [now_ms, removed, removed_bytes, position, elements, has_more] = array_of(reply)?;
+            let [now_ms, removed, removed_bytes, position, elements, has_more, cuts] = array_of(reply)?;
+            let cuts = number(cuts)?;
             if part.records.is_empty() {
                 part.position = number(position)?;
-                part.end = JournalEnd { records: number(removed)?, bytes: number(removed_bytes)?, check: Vec::new() };
+                part.end = JournalEnd {
+                    records: number(removed)?,
+                    bytes: number(removed_bytes)?,
+                    cuts,
+                    ..JournalEnd::default()
+                };
+            } else if cuts != part.end.cuts {
+                return Ok(JournalPart { has_more: true, ..part });
             }
             let elements = array(elements)?;
             let is_interrupted = elements.is_empty();
@@ -175,6 +235,7 @@ impl RedisStore {
                 size += record.size();
                 part.records.push((at_ms, record));
                 part.end.records += 1;
+                part.end.length += 1;
                 part.end.bytes += element.len() as u64;
                 part.end.check.clear();
                 part.end.check.extend(element.iter().take(CHECK_BYTES));
@@ -210,7 +271,9 @@ impl RedisStore {
         for event in &request.events {
             call.arg(event::encode_archived(event)).arg(self.stored_body(workspace, &event.id, &event.body));
         }
-        let [result, ready] = array_of(self.connections.run(&call).await?)?;
+        let expected = self.expect_appends(&mut call, [self.partition(workspace)]);
+        let [result, ready, appends] = array_of(self.connections.run(&call).await?)?;
+        self.note_appends(expected, appends)?;
         Ok(match string(result)?.as_str() {
             "changed" => None,
             "refused" => Some(None),
@@ -223,7 +286,8 @@ fn read_status(partition: Partition, now_ms: u64, reply: Value) -> Result<Journa
     if !matches!(reply, Value::Array(_)) {
         return Err(StoreError::Refused(format!("the journal of partition {}: {}", partition.0, string(reply)?)));
     }
-    let [bytes, oldest_ms, erasures, last_gap, trims, cleaned_ms] = array_of(reply)?;
+    let [bytes, oldest_ms, erasures, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap] =
+        array_of(reply)?;
     let oldest_ms = number(oldest_ms)?;
     Ok(JournalStatus {
         partition,
@@ -232,9 +296,17 @@ fn read_status(partition: Partition, now_ms: u64, reply: Value) -> Result<Journa
         oldest_ms: (oldest_ms > 0).then_some(oldest_ms),
         has_erasures: number(erasures)? > 0,
         last_gap: read_gap(last_gap)?,
+        gap_of: read_workspace(gap_of)?,
+        earlier_gap: read_gap(earlier_gap)?,
+        position: number(position)?,
+        set_back_ms: number(set_back_ms)?,
         trims: number(trims)?,
         cleaned_ms: number(cleaned_ms)?,
     })
+}
+
+fn read_workspace(reply: Value) -> Result<Option<WorkspaceId>> {
+    Ok(optional_string(reply)?.filter(|name| !name.is_empty()).map(WorkspaceId::trusted))
 }
 
 fn read_gap(reply: Value) -> Result<Option<Gap>> {

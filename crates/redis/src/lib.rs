@@ -50,6 +50,7 @@ mod membership;
 mod memory;
 pub mod migrate;
 mod next_events;
+mod numbering;
 mod open;
 mod outbox;
 mod packed_summary;
@@ -64,6 +65,7 @@ mod routing_text;
 mod schema;
 mod scripts;
 mod stored_config;
+mod survey;
 mod text_record;
 mod unknown_fields;
 mod unknown_rows;
@@ -104,6 +106,8 @@ use self::replication::Replication;
 use self::reply::{array, corrupt, string};
 pub use self::schema::SCHEMA_VERSION;
 pub use self::scripts::{Script, scripts};
+#[doc(hidden)]
+pub use self::survey::{Survey, survey};
 use self::writers::Writers;
 
 /// The store in Redis. Clones share its connections.
@@ -208,7 +212,11 @@ impl RedisStore {
     where
         F: Future<Output = Result<T>>,
     {
-        self.timed(operation, self.replicated([partition], run)).await
+        let result = self.timed(operation, self.replicated([partition], run)).await?;
+        if matches!(operation, StoreOperation::PutWorkspace | StoreOperation::PutEndpoint) {
+            self.identities.note_workspace();
+        }
+        Ok(result)
     }
 
     /// A [change](RedisStore::change) that is one call of a script.

@@ -13,7 +13,7 @@ use recadero_core::attempts::remark::Remark;
 use recadero_core::credentials::signing::SignedBy;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::store::records::{AppliedLimits, Attempt, AttemptRow};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::encryption::{Encryption, Owner};
@@ -42,6 +42,8 @@ struct Details<'a> {
     #[serde(default, skip_serializing_if = "SignedBy::is_first")]
     signed_by: SignedBy,
     config_version: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    applied: Option<AppliedLimits>,
 }
 
 /// The fields of a row without [`Details`].
@@ -185,6 +187,7 @@ impl<'a> Details<'a> {
             signed_ms: row.signed_ms,
             signed_by: row.signed_by,
             config_version: row.config_version,
+            applied: row.applied,
         }
     }
 
@@ -222,6 +225,7 @@ fn parse(
         config_version: details.config_version,
         batch,
         kept_whole: false,
+        applied: details.applied,
     };
     let next_attempt_ms = Some(summary.retry_at_ms).filter(|at_ms| *at_ms > 0);
     Some(Attempt { number, seq: summary.seq, at_ms: summary.ended_ms, next_attempt_ms, row })
@@ -253,6 +257,7 @@ mod tests {
             signed_by: SignedBy::default(),
             config_version: 3,
             kept_whole: false,
+            applied: None,
             batch: None,
         }
     }

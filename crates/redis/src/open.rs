@@ -64,19 +64,26 @@ impl RedisStore {
     /// - `Refused`, with one line that says what to change, if the server or the options are unsuitable
     /// - `Unavailable`, if it is worth trying again
     pub async fn open(options: Options, telemetry: Telemetry) -> Result<Self> {
-        Self::open_with(options, Renewal::default(), telemetry, None).await
+        Self::open_with(options, Renewal::default(), telemetry, None, true).await
     }
 
     /// Like [`RedisStore::open`], but each new connection takes its passwords and certificates from `renewal`.
     #[doc(hidden)]
     pub async fn open_renewing(options: Options, renewal: Renewal<Options>, telemetry: Telemetry) -> Result<Self> {
-        Self::open_with(options, renewal, telemetry, None).await
+        Self::open_with(options, renewal, telemetry, None, true).await
     }
 
     /// Like [`RedisStore::open`], but the scripts use the time of this clock instead of the server's.
     #[cfg(feature = "testing")]
     pub async fn open_at(options: Options, telemetry: Telemetry, clock: Clock) -> Result<Self> {
-        Self::open_with(options, Renewal::default(), telemetry, Some(clock)).await
+        Self::open_with(options, Renewal::default(), telemetry, Some(clock), true).await
+    }
+
+    /// Like [`RedisStore::open`], for looking at a store: it records neither a format nor a key.
+    #[doc(hidden)]
+    pub async fn open_unchanged(options: Options) -> Result<Self> {
+        let options = Options { durability: Durability::Memory, ..options };
+        Self::open_with(options, Renewal::default(), Telemetry::default(), None, false).await
     }
 
     async fn open_with(
@@ -84,6 +91,7 @@ impl RedisStore {
         renewal: Renewal<Options>,
         telemetry: Telemetry,
         script_clock: Option<Clock>,
+        may_write: bool,
     ) -> Result<Self> {
         let keys = Keys::new(&options.prefix);
         let encryption = options.encryption;
@@ -94,10 +102,16 @@ impl RedisStore {
         let checks = async {
             server_checks::check_eviction_policy(&mut connection).await?;
             check_stored_keys(&mut connection, &keys, &encryption).await?;
-            let format = StoredFormat::read_or_start(&mut connection, &keys, options.partitions).await?;
+            let format = if may_write {
+                StoredFormat::read_or_start(&mut connection, &keys, options.partitions).await?
+            } else {
+                StoredFormat::read(&mut connection, &keys).await?.unwrap_or(StoredFormat::UNUSED)
+            };
             format.check_start()?;
             format.check_partitions(options.partitions)?;
-            register_key(&mut connection, &keys, &encryption).await?;
+            if may_write {
+                register_key(&mut connection, &keys, &encryption).await?;
+            }
             // Another process may have registered a different key with the same id at the same time.
             check_stored_keys(&mut connection, &keys, &encryption).await?;
             let durability_check = DurabilityCheck::choose(&mut connection, options.durability).await?;

@@ -54,6 +54,7 @@ pub(super) fn decode(mut packed: &[u8], event_types: &[EventType]) -> Option<Att
         signed_by: SignedBy::default(),
         config_version: 0,
         kept_whole: false,
+        applied: None,
         batch,
     };
     Some(Attempt {

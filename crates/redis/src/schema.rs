@@ -45,6 +45,7 @@ use crate::text_record::TextFormat;
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
 /// `exhausted`, `dropped` and `expiring`, external ids, batches, and added routes (see `lua/include/routing.lua`).
 /// Format 5 adds the timeouts of endpoints, staff tokens, the hashes of ids, conditions on wildcards, and journals.
+/// Format 6 adds cuts in the middle of a journal.
 pub const SCHEMA_VERSION: u64 = FORMAT_NEWEST;
 
 /// The number of buckets of a dedupe window. An id is remembered in the one in which it was seen and for this many more.

@@ -310,6 +310,11 @@ impl Sink for LogSink {
                 partition,
                 detail, "Redis has lost its data; bring it back, or run `recadero adopt`. Events stay in RabbitMQ"
             ),
+            TelemetryEvent::DataSetBack { seconds, jumping_partitions } => warn!(
+                seconds,
+                jumping_partitions,
+                "Redis lacks its last writes: a replica has taken over, or it has crashed; recent revocations and erasures may be undone"
+            ),
             TelemetryEvent::DataLost { loss: None } => info!("Redis has its data again, or other data was adopted"),
             TelemetryEvent::Census { .. } => {}
             TelemetryEvent::UnknownRows { list, count } => {
@@ -373,6 +378,7 @@ impl Sink for LogSink {
             | TelemetryEvent::EgressOutages { .. }
             | TelemetryEvent::PartitionsPolled { .. }
             | TelemetryEvent::ArchiveBacklog { .. }
+            | TelemetryEvent::ArchiveState { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::Memory { .. }
             | TelemetryEvent::MemoryByKind { .. } => {}

@@ -422,6 +422,7 @@ impl Sink for Metrics {
             | TelemetryEvent::Durability { .. } => self.servers.record(event),
             TelemetryEvent::Format { .. }
             | TelemetryEvent::DataLost { .. }
+            | TelemetryEvent::DataSetBack { .. }
             | TelemetryEvent::UnknownRows { .. }
             | TelemetryEvent::PassedOver { .. }
             | TelemetryEvent::Gauges { .. }
@@ -434,6 +435,7 @@ impl Sink for Metrics {
             TelemetryEvent::ArchiveBacklog { .. }
             | TelemetryEvent::Archived { .. }
             | TelemetryEvent::ArchiveLost { .. }
+            | TelemetryEvent::ArchiveState { .. }
             | TelemetryEvent::ArchiveFailed { .. } => self.archive.record(event),
             TelemetryEvent::Enabled { .. }
             | TelemetryEvent::IgnoredType { .. }

@@ -34,6 +34,7 @@ impl Explanation {
     /// Explains a row of the log, whose first remark tells the problems of certificates apart. `None` if it has not failed.
     pub fn of_row(locale: Locale, row: &AttemptRow, policy: &Policy) -> Option<Self> {
         let Outcome::Failed(reason) = row.outcome else { return None };
+        let policy = &Policy { timeout: row.timeout().unwrap_or(policy.timeout), ..policy.clone() };
         let cause = FailureCause { reason, status: row.status };
         let texts = &Texts::of(locale).explanations;
         let entry = match (reason, row.status) {

@@ -91,7 +91,7 @@ groups:
           summary: Redis has lost its data.
           description: >-
             The Redis of {{ $labels.job }} is empty, or has other or older data than before. Nothing is delivered, and
-            new events wait in RabbitMQ, in order. Bring the data back, or run `recadero adopt`.
+            new events wait in RabbitMQ, in order. Bring the data back, or follow the runbook to adopt other data.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorelost
       - alert: RecaderoStoreUnreachable
         expr: max by (namespace, job) (recadero_store_connected{job="recadero"}) == 0
@@ -137,6 +137,15 @@ groups:
             {{ $labels.job }} passes over the partitions of a node of the Cluster. Their workspaces get no deliveries,
             and gauges and searches leave them out.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorepartlyunreachable
+      - alert: RecaderoStoreSetBack
+        expr: sum by (namespace, job) (increase(recadero_store_setbacks_total{job="recadero"}[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: Redis has lost its last writes.
+          description: >-
+            A failover or a crash has set the Redis of {{ $labels.job }} back. Deliveries go on, but recent revocations
+            and erasures may be undone.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoresetback
       - alert: RecaderoStoreClockStepped
         # Expiry is suspended for an hour after a jump ahead.
         expr: sum by (namespace, job, direction) (increase(recadero_store_clock_steps_total{job="recadero"}[1h])) > 0
@@ -309,6 +318,24 @@ groups:
           description: >-
             {{ $value | humanize }} events, attempts and drops of the last 15 minutes cannot be looked up or replayed.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivegap
+      - alert: RecaderoArchiveRefused
+        expr: max by (namespace, job) (recadero_archive_refused{job="recadero"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: The archive is missing, or belongs to another installation.
+          description: >-
+            {{ $labels.job }} reads, writes and deletes nothing there. Deliveries go on, and records wait in Redis.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchiverefused
+      - alert: RecaderoArchiveDamaged
+        expr: max by (namespace, job) (recadero_archive_damaged_files{job="recadero"}) > 0
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Files of the archive cannot be decoded.
+          description: >-
+            At least {{ $value }} files are damaged, or need a missing key. Some customers see incomplete history.
+          runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivedamaged
       - alert: RecaderoArchiveFailing
         expr: sum by (namespace, job, work) (increase(recadero_archive_errors_total{job="recadero",work!="write"}[15m])) > 0
         for: 30m

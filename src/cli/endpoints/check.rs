@@ -1,5 +1,7 @@
 //! Plans all steps of a file and has the service check them, before the first one is made.
 
+use std::collections::HashSet;
+
 use anyhow::Context;
 use futures_util::{StreamExt, stream};
 use recadero_api::endpoints::check::CHECKED_ENDPOINTS_MAX;
@@ -32,17 +34,28 @@ struct OfWorkspace {
 
 /// Checks a file, and prints warnings.
 pub async fn check(client: &Client, file: &File) -> anyhow::Result<Checked> {
-    let checks = stream::iter(&file.workspaces).map(|workspace| check_workspace(client, workspace));
+    let restores_ids = restores_ids(client, file).await?;
+    let checks = stream::iter(&file.workspaces).map(|workspace| check_workspace(client, workspace, restores_ids));
     let mut checks = checks.buffered(WORKSPACES_AT_ONCE).enumerate();
     let (mut all, mut is_unchecked) = (Checked::default(), false);
+    let mut former_ids = 0;
     let mut progress = Progress::new("checked", file.workspaces.len());
     while let Some((index, result)) = checks.next().await {
         let result = result?;
         result.warnings.iter().for_each(|warning| eprintln!("warning: {warning}"));
+        former_ids += result.checked.steps.iter().filter_map(|step| former_id(&file.workspaces[index], step)).count();
         all.steps.extend(result.checked.steps);
         all.faults.extend(result.checked.faults.into_iter().map(|fault| fault.inside(&format!("workspaces[{index}]"))));
         is_unchecked |= result.is_unchecked;
         progress.add();
+    }
+    if restores_ids {
+        all.faults.extend(repeated_ids(file));
+    } else if former_ids > 0 {
+        eprintln!(
+            "note: {former_ids} new endpoints get other ids than the file has. After a loss of Redis, their history in an \
+             archive needs the old ones; see \"Continue without a backup\" in the manual"
+        );
     }
     if is_unchecked {
         eprintln!("warning: the service is of an earlier release, which cannot check changes before they are made");
@@ -50,9 +63,51 @@ pub async fn check(client: &Client, file: &File) -> anyhow::Result<Checked> {
     Ok(all)
 }
 
-async fn check_workspace(client: &Client, desired: &Workspace) -> anyhow::Result<OfWorkspace> {
+/// Whether the file has ids of endpoints, and the service would give them to new ones.
+async fn restores_ids(client: &Client, file: &File) -> anyhow::Result<bool> {
+    let has_id = |workspace: &&Workspace| workspace.endpoints.iter().flatten().any(|endpoint| endpoint.id.is_some());
+    let Some(workspace) = file.workspaces.iter().find(has_id) else { return Ok(false) };
+    let path = format!("/v1/workspaces/{}/check", workspace.id);
+    let response = client.request_optional(Method::POST, &path, Some(&json!({}))).await?;
+    Ok(response.is_some_and(|response| response["restores_ids"] == true))
+}
+
+/// The id that the file has for a new endpoint.
+fn former_id<'a>(desired: &'a Workspace, step: &PlannedStep) -> Option<&'a str> {
+    let PlannedStep::Create { index, .. } = step else { return None };
+    desired.endpoints.as_ref()?[*index].id.as_deref()
+}
+
+fn add_former_ids(desired: &Workspace, steps: &mut [PlannedStep]) {
+    for step in steps {
+        if let Some(id) = former_id(desired, step)
+            && let PlannedStep::Create { body, .. } = step
+        {
+            body["id"] = json!(id);
+        }
+    }
+}
+
+fn repeated_ids(file: &File) -> Vec<Fault> {
+    let mut ids = HashSet::new();
+    let mut faults = Vec::new();
+    for (number, workspace) in file.workspaces.iter().enumerate() {
+        for (index, endpoint) in workspace.endpoints.iter().flatten().enumerate() {
+            if endpoint.id.as_ref().is_some_and(|id| !ids.insert(id)) {
+                let field = format!("workspaces[{number}].endpoints[{index}].id");
+                faults.push(Fault::new(field, "an earlier endpoint has this id too; remove it from the copy"));
+            }
+        }
+    }
+    faults
+}
+
+async fn check_workspace(client: &Client, desired: &Workspace, restores_ids: bool) -> anyhow::Result<OfWorkspace> {
     let current = client.workspace(&desired.id).await?;
-    let (steps, faults) = plan(desired, current.as_ref());
+    let (mut steps, faults) = plan(desired, current.as_ref());
+    if restores_ids {
+        add_former_ids(desired, &mut steps);
+    }
     let warnings = ignored_statuses(desired, current.as_ref());
     let mut result = OfWorkspace { checked: Checked { steps: Vec::new(), faults }, warnings, is_unchecked: false };
     let Some(verdicts) = verdicts(client, &desired.id, &steps).await? else {

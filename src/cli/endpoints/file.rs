@@ -214,7 +214,7 @@ pub struct Endpoint {
     #[serde(default, skip_serializing)]
     on_exhausted_is_default: bool,
     #[serde(skip)]
-    default_on_exhausted: Option<OnExhausted>,
+    pub default_on_exhausted: Option<OnExhausted>,
     #[serde(default, skip_serializing)]
     last_attempt: ReadOnly,
     #[serde(default, skip_serializing)]

@@ -12,7 +12,7 @@ use crate::rig::storage::blocks;
 use crate::rig::{TIMEOUT, recadero};
 use crate::service::Endpoint;
 
-const OLD_KEY: &str = "old:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
+pub const OLD_KEY: &str = "old:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA=";
 const NEW_KEY: &str = "new:AQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQEBAQE=";
 
 /// Workspace `w` with two endpoints and six events, of which the second endpoint drops one, and `other` with one event.
@@ -157,20 +157,11 @@ async fn the_queries_of_the_guide_work_on_an_export() {
 async fn doctor_tries_the_storage() {
     let it = Archived::start(&[]).await;
     let nowhere = crate::rig::ports::Port::take();
-    let (address, url) = (format!("127.0.0.1:{}", nowhere.number()), format!("http://127.0.0.1:{}", nowhere.number()));
-    let finding = async |more: &[(&str, &str)]| {
-        let servers = [
-            ("RECADERO_AMQP_URL", it.service.rabbit.url()),
-            ("RECADERO_NAME_SERVERS", &address),
-            ("RECADERO_ROLES", "router"),
-        ];
-        let (_, output) = it.run(&["doctor", "--management-url", &url], &[&servers, more].concat()).await;
-        output.lines().find(|line| line.split_whitespace().nth(1) == Some("archive")).expect(&output).to_owned()
-    };
-    let in_folder = finding(&[]).await;
+    let url = format!("http://127.0.0.1:{}", nowhere.number());
+    let in_folder = doctor(&it, &[]).await;
     assert!(in_folder.starts_with("ok") && files(&it.root()).is_empty(), "{in_folder}");
     let key = [("AWS_ACCESS_KEY_ID", "id"), ("AWS_SECRET_ACCESS_KEY", "a-secret"), ("AWS_ENDPOINT_URL", &url)];
-    let away = finding(&[&key[..], &[("RECADERO_ARCHIVE_URL", "s3://bucket/x")]].concat()).await;
+    let away = doctor(&it, &[&key[..], &[("RECADERO_ARCHIVE_URL", "s3://bucket/x")]].concat()).await;
     assert!(away.starts_with("problem") && away.contains("AWS_ENDPOINT_URL") && !away.contains("a-secret"), "{away}");
 }
 
@@ -196,4 +187,44 @@ async fn files_of_version_1_are_read() {
             "{line} is not {expected}"
         );
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_key_is_needed_while_records_wait_that_it_has_encrypted() {
+    let encrypted = [("RECADERO_ENCRYPTION_KEYS", OLD_KEY), ("RECADERO_ENCRYPT_PAYLOADS", "true")];
+    let mut it = Archived::start(&[encrypted[0], encrypted[1], ("RECADERO_ARCHIVE_INTERVAL", "90s")]).await;
+    let receiver = Receiver::ok().await;
+    it.deliver(&it.service.connect("w", &receiver.url()).await, &receiver, 0..5).await;
+    it.service.process.kill9();
+    let (_, output) =
+        it.run(&["keys", "rotate"], &[("RECADERO_ENCRYPTION_KEYS", &format!("{NEW_KEY},{OLD_KEY}"))]).await;
+    assert!(output.contains("the archive still needs old") && !output.contains("can be removed"), "{output}");
+}
+
+#[ignore = "needs an S3 server: run tests/run --all archive"]
+#[tokio::test]
+async fn doctor_says_if_a_bucket_keeps_versions() {
+    let (it, s3) = (Archived::start(&[]).await, crate::rig::s3::S3::start().await);
+    let variables = s3.variables();
+    let variables = Vec::from_iter(variables.iter().map(|(name, value)| (*name, value.as_str())));
+    let finding = doctor(&it, &variables).await;
+    assert!(finding.starts_with("ok"), "{finding}");
+    s3.keep_versions();
+    let finding = doctor(&it, &variables).await;
+    assert!(finding.starts_with("problem") && finding.contains("keeps versions"), "{finding}");
+}
+
+/// The line of `recadero doctor` about the archive.
+pub async fn doctor(it: &Archived, more: &[(&str, &str)]) -> String {
+    let nowhere = crate::rig::ports::Port::take();
+    let address = format!("127.0.0.1:{}", nowhere.number());
+    let servers = [
+        ("RECADERO_AMQP_URL", it.service.rabbit.url()),
+        ("RECADERO_NAME_SERVERS", &address),
+        ("RECADERO_ROLES", "router"),
+    ];
+    let (_, output) =
+        it.run(&["doctor", "--management-url", &format!("http://{address}")], &[&servers, more].concat()).await;
+    output.lines().find(|line| line.split_whitespace().nth(1) == Some("archive")).expect(&output).to_owned()
 }

@@ -34,7 +34,7 @@ impl Gate for Hangs {
     }
 }
 
-struct SoleOwner;
+pub struct SoleOwner;
 
 impl Owner for SoleOwner {
     fn owns(&self, _: Partition) -> bool {
@@ -59,7 +59,7 @@ fn archive(storage: recadero::archive::Storage, store: Arc<dyn Store>, clock: Cl
     })
 }
 
-fn with_archive() -> Policy {
+pub fn with_archive() -> Policy {
     Policy { archive: Some(ArchivePolicy::default()), ..Policy::default() }
 }
 

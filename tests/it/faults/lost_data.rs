@@ -83,6 +83,11 @@ impl Site {
         request.send().await.unwrap().status().as_u16()
     }
 
+    async fn publish_with(&self, token: &str) -> u16 {
+        let request = self.request(reqwest::Method::POST, "/v1/workspaces/idle/events").bearer_auth(token);
+        request.body(r#"{"event_type": "message.sent"}"#).send().await.unwrap().status().as_u16()
+    }
+
     /// Returns the cookie of the session.
     async fn sign_in(&self, token: &str) -> String {
         let request = self.request(reqwest::Method::POST, "/console/sign-in").body(format!("token={token}"));
@@ -140,11 +145,13 @@ async fn an_empty_redis_costs_no_event_and_everything_continues_when_its_disk_is
     let mut site = Site::start().await;
     let token = site.token("/v1/workspaces/w0/tokens").await;
     let publisher = site.token("/v1/workspaces/idle/tokens").await;
+    assert_eq!(site.publish_with(&publisher).await, 202);
     let session = site.sign_in(&token).await;
     let traffic = site.publish("e", usize::MAX);
     site.receiver.wait_for(sized(100, 1_000), TIMEOUT).await;
     let disk = site.redis.swap_disk(None).await;
     until_lost(&site.process).await;
+    assert_eq!(site.publish_with(&publisher).await, 202, "this process knows the token");
 
     // Neither a new customer nor a restart ends it.
     set_plan(&site.process, "newcomer").await;
@@ -153,8 +160,8 @@ async fn an_empty_redis_costs_no_event_and_everything_continues_when_its_disk_is
     site.assert_waits().await;
     assert_eq!(site.status_with_token(&token).await, 503);
     assert_eq!(site.page("/console/workspaces/w0", &session).await.0, 503);
-    let event = site.request(reqwest::Method::POST, "/v1/workspaces/idle/events").bearer_auth(publisher);
-    assert_eq!(event.body(r#"{"event_type": "message.sent"}"#).send().await.unwrap().status(), 202);
+    assert_eq!(site.publish_with(&publisher).await, 503, "this process cannot know whether it was revoked");
+    assert_eq!(site.publish_with(ADMIN_TOKEN).await, 202);
     let (_, page) = site.page("/console/trouble", &site.sign_in(ADMIN_TOKEN).await).await;
     assert!(page.contains("Redis has lost its data"), "{page}");
     let options = crate::formats::store_options(&site.redis);
@@ -306,4 +313,86 @@ async fn one_empty_shard_is_noticed_even_if_no_process_ran() {
     cluster.primaries[1].swap_disk(Some(disk)).await;
     ledger.wait_for_arrival(&receiver, TIMEOUT).await;
     ledger.verify(&receiver, &lanes).report(&[]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn adopt_says_what_it_would_discard_and_needs_a_flag_for_a_redis_without_workspaces() {
+    let mut site = Site::start().await;
+    site.redis.swap_disk(None).await;
+    until_lost(&site.process).await;
+    site.publish("e", 100).finish().await;
+    let (status, output) = run(&["adopt"], &site.installation.variables()).await;
+    assert!(status == 1 && output.contains("discards the 100 events") && output.contains("--allow-empty"), "{output}");
+    let mistyped = site.installation.clone().with("RECADERO_REDIS_PREFIX", "recadreo");
+    for (arguments, expected) in [(&["adopt"][..], 1), (&["adopt", "--dry-run"], 0)] {
+        let (status, output) = run(arguments, &mistyped.variables()).await;
+        assert!(
+            status == expected && output.contains("check RECADERO_REDIS_URL and RECADERO_REDIS_PREFIX"),
+            "{output}"
+        );
+    }
+    assert_eq!(site.redis.cli(&["KEYS", "recadreo*"]).await, redis::Value::Array(Vec::new()));
+    assert!(site.command(&["adopt", "--allow-empty", "--dry-run"]).await.contains("found 0 workspaces"));
+    site.assert_waits().await;
+
+    site.command(&["adopt", "--allow-empty"]).await;
+    until("the events are counted", TIMEOUT, async || {
+        metric(&site.process, "events_unmatched_total", "").await == 100.0
+    })
+    .await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_id_is_restored_only_while_the_store_is_marked_and_into_one_workspace() {
+    let site = Site::start().await;
+    let body = |id: &str| json!({"url": site.receiver.url(), "events": ["*"], "id": id});
+    let create = async |workspace: &str, id: &str| {
+        site.process.api("POST", &format!("/v1/workspaces/{workspace}/endpoints"), Some(&body(id))).await.0
+    };
+    let by_customer = site.request(reqwest::Method::POST, "/v1/workspaces/w0/endpoints").body(body("ep_1").to_string());
+    let token = site.token("/v1/workspaces/w0/tokens").await;
+    assert_eq!(by_customer.bearer_auth(token).send().await.unwrap().status(), 403);
+    assert_eq!(create("w0", "ep_1").await, 409);
+
+    site.command(&["adopt", "--mark"]).await;
+    let (_, list) = site.process.api("GET", "/v1/workspaces/w1/endpoints", None).await;
+    assert_eq!(create("w0", list["data"][0]["id"].as_str().unwrap()).await, 409);
+    assert_eq!(create("w0", "ep_/1").await, 422);
+    let mut statuses = futures_util::future::join_all(["w0", "w1", "w1"].map(|it| create(it, "ep_1"))).await;
+    statuses.sort_unstable();
+    assert_eq!(statuses, [201, 409, 409]);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn neither_an_empty_replica_nor_an_unacknowledged_append_is_evidence_of_a_loss() {
+    for returns_as_replica in [true, false] {
+        let (receiver, rabbit, primary) = (Receiver::ok().await, Rabbit::shared().await, Redis::start_with(&[]).await);
+        let replica = super::failover::start_replica(primary.port()).await;
+        let nowhere = crate::rig::ports::Port::take();
+        let returned =
+            Redis::start(Options { replica_of: returns_as_replica.then(|| nowhere.number()), ..Options::default() })
+                .await;
+        let proxy = Proxy::to(primary.port()).await;
+        let process = Installation::new(&format!("redis://127.0.0.1:{}", proxy.port()), rabbit.url()).serve().await;
+        create_endpoints(&process, &receiver, &LANES).await;
+        tokio::time::sleep(CHECKS).await;
+        replica.cli(&["REPLICAOF", "NO", "ONE"]).await;
+        // The append waits in vain for the replica, and its delivery does not.
+        let ledger = Traffic::start(rabbit.url(), TrafficPlan::new(LANES.len(), 8)).finish().await;
+        receiver.wait_for(1, TIMEOUT).await;
+        for server in [&returned, &replica] {
+            proxy.redirect_to(server.port());
+            proxy.cut();
+            tokio::time::sleep(CHECKS).await;
+        }
+        let later = TrafficPlan { id_prefix: "later", ..TrafficPlan::new(LANES.len(), 8) };
+        let ledger = joined([ledger, Traffic::start(rabbit.url(), later).finish().await]);
+        ledger.wait_for_arrival(&receiver, TIMEOUT).await;
+        ledger.verify(&receiver, &LANES);
+        assert_sequence_numbers_are_used_once(&receiver);
+        assert_eq!(process.log().contains("lost its data"), !returns_as_replica, "{}", process.log());
+    }
 }

@@ -37,6 +37,25 @@ impl S3 {
         place.into_iter().chain(KEY.map(|(name, value)| (name, value.to_owned()))).collect()
     }
 
+    /// Turns the bucket's versioning on.
+    pub fn keep_versions(&self) {
+        let mut curl = std::process::Command::new("curl");
+        curl.args([
+            "-fsS",
+            "-X",
+            "PUT",
+            "--aws-sigv4",
+            "aws:amz:us-east-1:s3",
+            "-u",
+            &format!("{}:{}", KEY[0].1, KEY[1].1),
+        ]);
+        curl.args(["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "content-type: application/xml"]);
+        curl.args(["-d", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"]);
+        let output =
+            curl.arg(format!("http://127.0.0.1:{}/recadero?versioning=", self.ports[0].number())).output().unwrap();
+        assert!(output.status.success(), "{output:?}");
+    }
+
     /// Lets requests hang for a time, and then shuts the server down.
     pub async fn hang_and_stop(&mut self, time: Duration) {
         self.process.signal("STOP");

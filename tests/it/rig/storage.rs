@@ -35,10 +35,13 @@ pub fn gated(objects: Arc<dyn ObjectStore>, gate: Arc<dyn Gate>) -> Storage {
     Storage::of(Arc::new(Gated(objects, gate)))
 }
 
-/// The name and the content of each object.
+/// The name and the content of each file with blocks.
 pub async fn objects(objects: &dyn ObjectStore) -> Vec<(String, Vec<u8>)> {
     let mut all = Vec::new();
     for object in objects.list(None).try_collect::<Vec<_>>().await.unwrap() {
+        if object.location.as_ref() == "identity.json" {
+            continue;
+        }
         let content = objects.get(&object.location).await.unwrap().bytes().await.unwrap();
         all.push((object.location.to_string(), content.to_vec()));
     }

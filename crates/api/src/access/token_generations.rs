@@ -5,7 +5,8 @@
 //!
 //! A process asks the store for the generation of a workspace at most once per [`REFRESH_INTERVAL`], and uses the last
 //! answer in between. So a revocation takes effect within a second on every replica, and immediately on the one that
-//! revokes. While the store is unavailable, the last answer stays valid, so that events can still be published.
+//! revokes. While the store is unavailable or has lost its data, the last answer stays valid, so that events can still be
+//! published.
 
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
@@ -81,6 +82,10 @@ impl Service {
                 Err(error) if known.is_none() => return Err(error.into()),
                 Err(error) => tracing::debug!(%error, "cannot refresh token generation, using the last known one"),
             }
+        }
+        if known.is_none() {
+            // The wrong data lacks revocations, so its answer counts as none.
+            self.require_data()?;
         }
         Ok(generations.is_revoked(grant))
     }

@@ -93,6 +93,9 @@ pub struct CheckedChanges {
     /// A result for each of `endpoints`.
     endpoints: Vec<CheckedChange>,
     totals: Totals,
+    /// Present and true while the service waits for lost data. A new endpoint can then have its former `id`.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    restores_ids: bool,
 }
 
 /// What one change would do.
@@ -171,7 +174,12 @@ impl Service {
             self.check_endpoint(caller, &plan, before, &body, &mut totals, &mut taken)
         };
         let endpoints = changes.endpoints.into_iter().map(check).map(CheckedChange::from).collect();
-        Ok(CheckedChanges { workspace: settings.map(CheckedChange::from), endpoints, totals })
+        Ok(CheckedChanges {
+            workspace: settings.map(CheckedChange::from),
+            endpoints,
+            totals,
+            restores_ids: self.store.is_data_lost(),
+        })
     }
 
     /// Those of the planned external ids that an endpoint has.

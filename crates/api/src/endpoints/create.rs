@@ -6,13 +6,14 @@ use axum::Extension;
 use axum::extract::State;
 use axum::http::{StatusCode, header};
 use axum::response::IntoResponse;
-use recadero_core::ids::WorkspaceId;
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::records::{Config, Endpoint, PutResult};
 use recadero_core::webhook::sign::Secret;
 
 use super::EndpointView;
 use super::import::InitialStatus;
 pub use super::requests::Create;
+use super::restored_ids::id_taken;
 use super::settings::{Settings, Target};
 use crate::request::body::Body;
 use crate::request::idempotency::IdempotencyKey;
@@ -47,7 +48,7 @@ use crate::{Caller, Problem, Service, audit, problem};
         (status = 201, body = EndpointView, headers(("ETag" = String), ("Location" = String))),
         (status = 409, description = "`limit_reached`: the workspace has too many endpoints, or `timeout_seconds` is \
             above the operator's maximum; `conflict`: the key was already used with a different body, or another endpoint \
-            has the `external_id`",
+            has the `external_id`, or the `id` cannot be restored",
             body = problem::Body, content_type = "application/problem+json"),
     ),
 )]
@@ -72,6 +73,7 @@ impl Service {
     pub fn new_config(&self, create: Create) -> Result<Config, Problem> {
         let now_ms = self.now_ms();
         let import = create.import();
+        import.id.map(|id| self.check_restored_id(id)).transpose()?;
         let recover = create.recover.0.unwrap_or(self.policy.recover_by_default);
         let mut config = Config { version: 0, recover, ..Config::initial(String::new(), Vec::new(), now_ms) };
         Settings::apply(self, &mut config, &create.to_patch(), Target::New, now_ms)?;
@@ -82,6 +84,7 @@ impl Service {
             unverified: must_verify || import.status == InitialStatus::Unverified,
             starts_disabled: import.status == InitialStatus::Disabled,
             contact_key: rand::random(),
+            has_restored_id: import.id.is_some(),
             ..config
         })
     }
@@ -96,17 +99,25 @@ impl Service {
     ) -> Result<(Endpoint, Option<Problem>), Problem> {
         let request = serde_json::to_string(&create).expect("texts and numbers are JSON");
         let (imported, ignores_plan) = (create.import().fields(), create.ignore_plan);
+        let restored_id = create.id.clone().map(EndpointId::trusted);
         let config = self.new_config(create)?;
         Settings::of(&config).require_format(self)?;
         if !ignores_plan {
             self.require_plan(workspace).await?;
             self.require_event_types(workspace, None, &config.events).await?;
         }
-        let claimed = self.claim_id(workspace, key, &request).await?;
+        let claimed = match restored_id {
+            Some(id) => {
+                self.reserve_restored_id(workspace, &id).await?;
+                self.claim_given_id(workspace, key, &request, id).await?
+            }
+            None => self.claim_id(workspace, key, &request).await?,
+        };
         audit::describe(|details| (details.endpoint, details.fields) = (Some(claimed.id.clone()), imported.clone()));
         let mut unverified = None;
         match self.store.put_endpoint(workspace, &claimed.id, &config).await? {
             PutResult::Conflict if claimed.may_exist() => audit::describe_void(),
+            PutResult::Conflict if config.has_restored_id => return Err(id_taken(workspace)),
             put => {
                 if let Err(problem) = self.check_put(put) {
                     self.release_id(&claimed).await?;

@@ -70,6 +70,7 @@ pub struct Import<'a> {
     pub ed25519_key: Option<&'a str>,
     pub status: InitialStatus,
     pub ignore_plan: bool,
+    pub id: Option<&'a str>,
 }
 
 impl Create {
@@ -83,6 +84,7 @@ impl Create {
             ed25519_key: self.ed25519_key.as_deref(),
             status: self.status.unwrap_or_default(),
             ignore_plan: self.ignore_plan,
+            id: self.id.as_deref(),
         }
     }
 }
@@ -114,6 +116,7 @@ impl Import<'_> {
             ("ed25519_key", self.ed25519_key.is_some()),
             ("status", self.status != InitialStatus::Enabled),
             ("ignore_plan", self.ignore_plan),
+            ("id", self.id.is_some()),
         ];
         fields.into_iter().filter_map(|(field, is_set)| is_set.then_some(field)).collect()
     }

@@ -64,6 +64,9 @@ macro_rules! requests {
             #[serde(default, deserialize_with = "null_as_default", skip_serializing_if = "IsDefault::is_default")]
             #[schema(nullable)]
             pub ignore_plan: bool,
+            #[serde(default, skip_serializing_if = "Option::is_none")]
+            #[schema(schema_with = schemas::import::restored_id)]
+            pub id: Option<String>,
         }
 
         /// Changes to an endpoint, by the rules of JSON Merge Patch (RFC 7396). Fields that are left out keep their values.
@@ -126,6 +129,7 @@ macro_rules! requests {
                     $($name: patch.$name.map(Setting::given).unwrap_or_default(),)*
                     status: None,
                     ignore_plan: false,
+                    id: None,
                 }
             }
         }

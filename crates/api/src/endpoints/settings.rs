@@ -147,7 +147,8 @@ impl Settings {
             url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate, recover, batch,
             on_exhausted, success, timeout_seconds, external_id, secrets,
             // No patch sets these.
-            version: _, past_urls: _, starts_disabled: _, unverified: _, contact_key: _, created_ms: _, updated_ms: _,
+            version: _, past_urls: _, starts_disabled: _, has_restored_id: _,
+            unverified: _, contact_key: _, created_ms: _, updated_ms: _,
         } = config;
         // The release of format 3 would neither route nor send the events.
         let wildcards = events.iter().filter(|it| wildcard_prefix(it.as_str()).is_some());

@@ -191,7 +191,8 @@ impl EndpointView {
             external_id, url, events, conditions, description, lanes, headers, auth, client_certificate, signing_key, rate,
             batch, recover, on_exhausted, success, timeout_seconds, created_ms, updated_ms,
             // These are secret or internal.
-            version: _, past_urls: _, secrets: _, starts_disabled: _, unverified: _, contact_key: _,
+            version: _, past_urls: _, secrets: _, starts_disabled: _, has_restored_id: _,
+            unverified: _, contact_key: _,
         } = endpoint.config;
         Self {
             id: endpoint.id,

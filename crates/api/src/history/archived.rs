@@ -1,7 +1,7 @@
 //! Joins what the store has of an endpoint's history with what the archive has. Callers do not learn which had a row.
 //!
 //! While the archive cannot be read, an answer has what the store has and is marked as incomplete. One that would be empty
-//! is an error instead, so that nobody takes it for the truth.
+//! is an error instead, so that nobody takes it for the truth. A damaged file only makes answers incomplete.
 
 use std::cmp::Reverse;
 
@@ -52,6 +52,13 @@ impl Service {
         Ok(journal.journal_status(&[partition]).await.pop().transpose()?)
     }
 
+    /// Whether the archive can have rows that the store has lost without a gap in their numbers.
+    async fn was_set_back(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
+        let retention_ms = millis(self.policy.archive.unwrap_or_default().retention);
+        let status = self.journal_status(workspace).await?;
+        Ok(status.is_some_and(|status| status.set_back_ms > status.now_ms.saturating_sub(retention_ms)))
+    }
+
     /// Returns at most `limit` matching rows with numbers below `before`, of any age. It examines a bounded number, so it
     /// can return fewer although more follow.
     pub async fn log_part(
@@ -66,7 +73,7 @@ impl Service {
         let mut examined_until = None;
         let mut is_incomplete = false;
         if let Some(archive) = self.archive()
-            && !(filter.matches_all() && is_whole(&rows, before, limit))
+            && !(filter.matches_all() && is_whole(&rows, before, limit) && !self.was_set_back(workspace).await?)
         {
             let query = AttemptQuery {
                 before,
@@ -78,6 +85,7 @@ impl Service {
             match archive.attempts(workspace, endpoint, &query).await {
                 Ok(archived) => {
                     examined_until = archived.examined_until;
+                    is_incomplete = archived.is_incomplete;
                     rows = merge_attempts(rows, archived.rows);
                     rows.retain(|row| row.number >= examined_until.unwrap_or(0));
                 }
@@ -89,7 +97,10 @@ impl Service {
             }
         }
         if rows.len() > limit {
-            rows.truncate(limit);
+            // The next page begins below a number, so rows that share one stay together.
+            let next = rows[limit].number;
+            let lowest = if rows[0].number > next { next + 1 } else { next };
+            rows.retain(|row| row.number >= lowest);
             examined_until = rows.last().map(|row| row.number);
         }
         Ok(LogPart { rows, next: examined_until, is_incomplete })
@@ -107,7 +118,7 @@ impl Service {
         let Some(archive) = self.archive().filter(|_| history.events.len() < limit) else {
             return Ok((history, false));
         };
-        let archived = match archive.history(workspace, endpoint, after, limit + 1).await {
+        let (archived, is_incomplete) = match archive.history(workspace, endpoint, after, limit + 1).await {
             Ok(archived) => archived,
             Err(error) if history.events.is_empty() => return Err(error.into()),
             Err(_) => return Ok((history, true)),
@@ -119,7 +130,7 @@ impl Service {
         history.events.extend(archived.events);
         history.events.sort_by_key(|event| event.seq);
         history.events.dedup_by_key(|event| event.seq);
-        Ok((history, false))
+        Ok((history, is_incomplete))
     }
 
     /// The period that the archive has of a workspace. `None` without an archive.
@@ -129,10 +140,11 @@ impl Service {
         let kept_for = self.store.workspace(workspace).await?.unwrap_or_default().retention.log_age(kept_for);
         let started_ms = self.store.journal().and_then(|journal| journal.archive_since_ms()).unwrap_or(status.now_ms);
         let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for)));
+        let gap = status.last_gap_for(workspace).filter(|gap| gap.until_ms >= since_ms);
         Ok(Some(ArchiveReach {
             since_ms,
             until_ms: status.archived_until_ms().max(since_ms),
-            gap: status.last_gap.filter(|gap| gap.until_ms >= since_ms),
+            gap: gap.map(|gap| Gap { since_ms: gap.since_ms.max(since_ms), ..gap }),
         }))
     }
 
@@ -144,12 +156,13 @@ impl Service {
     ) -> Result<(LogReach, Option<ArchiveReach>), Problem> {
         let mut log = self.store.log_reach(workspace, &endpoint.id).await?;
         let Some(archive) = self.archive_reach(workspace).await? else { return Ok((log, None)) };
-        let is_young = endpoint.config.created_ms + millis(self.policy.limits.log_age) > self.now_ms();
-        if log == LogReach::default() && is_young {
+        let created_ms = if endpoint.config.has_restored_id { 0 } else { endpoint.config.created_ms };
+        let is_young = created_ms + millis(self.policy.limits.log_age) > self.now_ms();
+        if log == LogReach::default() && is_young && !self.was_set_back(workspace).await? {
             // It never had a row.
             return Ok((log, Some(archive)));
         }
-        let since_ms = archive.since_ms.max(endpoint.config.created_ms);
+        let since_ms = archive.since_ms.max(created_ms);
         log.oldest_ms = Some(log.oldest_ms.unwrap_or(u64::MAX).min(since_ms));
         // Otherwise rows can have left the log that the archive does not have yet.
         if log.complete_since_ms.is_none_or(|complete_ms| complete_ms <= archive.until_ms) {
@@ -172,7 +185,7 @@ fn is_whole(rows: &[Attempt], before: Option<u64>, limit: usize) -> bool {
 /// Each row once, newest first. The archive has the whole row where the store has kept a summary.
 pub(crate) fn merge_attempts(mut rows: Vec<Attempt>, archived: Vec<Attempt>) -> Vec<Attempt> {
     rows.extend(archived);
-    // A number can repeat after a backup was restored.
+    // A number can repeat after a setback.
     rows.sort_by_key(|attempt| (Reverse((attempt.number, attempt.at_ms)), attempt.row.is_summary()));
     rows.dedup_by_key(|attempt| (attempt.number, attempt.at_ms));
     rows

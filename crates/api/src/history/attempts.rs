@@ -12,6 +12,7 @@ use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
+use recadero_core::store::journal::Gap;
 use recadero_core::store::records::Attempt;
 use recadero_texts::{Explanation, Locale};
 use serde::Serialize;
@@ -142,7 +143,7 @@ pub struct AttemptPage {
     pub next_cursor: Option<String>,
     /// How far back the log reaches, whatever the filters and the page.
     pub reach: ReachView,
-    /// Present and true if older attempts may be missing, because the archive cannot be read at the moment.
+    /// Present and true if older attempts may be missing, because the archive or one of its files cannot be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
 }
@@ -191,6 +192,12 @@ pub struct GapView {
     pub until: String,
 }
 
+impl From<Gap> for GapView {
+    fn from(gap: Gap) -> Self {
+        Self { since: rfc3339(gap.since_ms), until: rfc3339(gap.until_ms) }
+    }
+}
+
 impl ReachView {
     fn new(reach: LogReach, archive: Option<ArchiveReach>) -> Self {
         Self {
@@ -200,7 +207,7 @@ impl ReachView {
             archive: archive.map(|ArchiveReach { since_ms, until_ms, gap }| ArchiveReachView {
                 since: rfc3339(since_ms),
                 until: rfc3339(until_ms),
-                gap: gap.map(|gap| GapView { since: rfc3339(gap.since_ms), until: rfc3339(gap.until_ms) }),
+                gap: gap.map(GapView::from),
             }),
         }
     }

@@ -12,13 +12,14 @@ use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::Archive;
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::format::FORMAT_ARCHIVE;
-use recadero_core::store::journal::JournalStatus;
+use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
 use crate::document::schemas;
+use crate::history::attempts::GapView;
 use crate::request::body::{Body, object};
 use crate::request::idempotency::{IdempotencyKey, KEY_TTL};
 use crate::request::path::EndpointPath;
@@ -89,6 +90,10 @@ pub struct ReplayView {
     /// When the replay was requested. Null for a dry run.
     #[schema(format = DateTime)]
     created_at: Option<String>,
+    /// With `archive`, the times within the period of which events may be missing. Absent if there are none. The list is
+    /// final when the replay is done.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    gaps: Vec<GapView>,
 }
 
 impl From<Replay> for ReplayView {
@@ -99,6 +104,7 @@ impl From<Replay> for ReplayView {
             matched: replay.matched,
             resent: replay.resent,
             created_at: Some(rfc3339(replay.created_ms)),
+            gaps: replay.gaps.into_iter().map(GapView::from).collect(),
         }
     }
 }
@@ -148,7 +154,8 @@ pub async fn create(
     if request.dry_run {
         audit::describe_void();
         let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
-        return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None }));
+        let gaps = service.gaps(&at.workspace, &filter).await?.into_iter().map(GapView::from).collect();
+        return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None, gaps }));
     }
     service.require_plan(&at.workspace).await?;
     Ok(Json(service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
@@ -222,6 +229,7 @@ impl Service {
         // A count that fails must not use up the key.
         let is_free = last.as_ref().is_none_or(|last| last.state != ReplayState::Running);
         let counted = if is_free { Some(self.count_resendable(workspace, endpoint, &filter).await?) } else { None };
+        let gaps = if is_free { self.gaps(workspace, &filter).await? } else { Vec::new() };
         let claim = key.as_ref().map(|key| EphemeralKey::of(&["replay", workspace.as_str(), endpoint.as_str(), key]));
         if let Some(claim) = &claim
             && let Some(known) = self.store.put_if_absent(claim, &id, KEY_TTL).await?
@@ -242,6 +250,7 @@ impl Service {
                 resent: 0,
                 after: 0,
                 until,
+                gaps,
             };
             if self.store.put_replay(workspace, endpoint, &replay).await? {
                 return Ok(replay);
@@ -298,6 +307,13 @@ impl Service {
         let later = ReplayFilter { since_ms: Some(period.start.max(split_ms)), ..filter.clone() };
         let (stored, until) = self.count_stored(workspace, endpoint, &later).await?;
         Ok((archive.count(workspace, endpoint, &earlier).await? + stored, until))
+    }
+
+    async fn gaps(&self, workspace: &WorkspaceId, filter: &ReplayFilter) -> Result<Vec<Gap>, Problem> {
+        match self.archive() {
+            Some(archive) if filter.archive => Ok(archive.gaps(workspace, filter.period()).await?),
+            _ => Ok(Vec::new()),
+        }
     }
 
     async fn require_archive(&self, workspace: &WorkspaceId) -> Result<(&dyn Archive, JournalStatus), Problem> {

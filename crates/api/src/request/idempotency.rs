@@ -88,10 +88,20 @@ impl Service {
     pub async fn claim_id(
         &self,
         workspace: &WorkspaceId,
-        IdempotencyKey(key): &IdempotencyKey,
+        key: &IdempotencyKey,
         request: &str,
     ) -> Result<ClaimedId, Problem> {
-        let id = new_id();
+        self.claim_given_id(workspace, key, request, new_id()).await
+    }
+
+    /// The same with this id in place of a new one.
+    pub(crate) async fn claim_given_id(
+        &self,
+        workspace: &WorkspaceId,
+        IdempotencyKey(key): &IdempotencyKey,
+        request: &str,
+        id: EndpointId,
+    ) -> Result<ClaimedId, Problem> {
         let Some(key) = key else { return Ok(ClaimedId { id, key: None }) };
         let name = EphemeralKey::of(&["create endpoint", workspace.as_str(), key]);
         let fingerprint = EphemeralKey::of(&[request]);

@@ -111,6 +111,11 @@ pub async fn erase_contact(
     Ok((status, Json(receipt)))
 }
 
+/// The name of an endpoint in [`Erased::Attempts`].
+fn listed_as(Endpoint { id, config, .. }: &Endpoint) -> EndpointId {
+    if config.has_restored_id { EndpointId::trusted(format!("{id}@{}", config.created_ms)) } else { id.clone() }
+}
+
 impl Service {
     /// Erases the data of a contact in the endpoints of a workspace, in at most `steps_max` steps of the store.
     pub async fn erase_contact(
@@ -154,7 +159,7 @@ impl Service {
             // This includes what was recorded during the steps.
             self.erase_archived_events(workspace, &endpoints, &contacts).await?;
             for contact in &contacts {
-                let logs = endpoints.iter().map(|it| (it.id.clone(), contact.keyed(it.config.contact_key)));
+                let logs = endpoints.iter().map(|it| (listed_as(it), contact.keyed(it.config.contact_key)));
                 self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?;
             }
         }

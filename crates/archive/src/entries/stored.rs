@@ -7,12 +7,13 @@ use recadero_core::attempts::attempt::{ConnectTimes, Outcome};
 use recadero_core::attempts::batch::{BatchId, BatchLabel};
 use recadero_core::attempts::remark::Remark;
 use recadero_core::credentials::signing::SignedBy;
-use recadero_core::ids::{ContactHash, EventId, EventType};
+use recadero_core::ids::{ContactHash, EventId, EventType, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::journal::Gap;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::store::records::{AppliedLimits, Attempt, AttemptRow};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -28,6 +29,14 @@ pub fn from_json<T: DeserializeOwned>(json: &[u8]) -> Result<T> {
 
 fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
+}
+
+#[derive(Serialize, Deserialize)]
+pub struct StoredGap {
+    #[serde(flatten)]
+    pub gap: Gap,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub workspace: Option<WorkspaceId>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -113,6 +122,10 @@ pub struct StoredAttempt {
     detail: String,
     #[serde(default, skip_serializing_if = "is_default")]
     remarks: Vec<Remark>,
+    /// In their place, if the release of format 5 lacks one of them: it would refuse the entry. A reader that lacks one
+    /// has only the `detail`.
+    #[serde(default, skip_serializing_if = "is_default")]
+    later_remarks: serde_json::Value,
     #[serde(default, skip_serializing_if = "is_default")]
     reconnected: bool,
     #[serde(default, skip_serializing_if = "is_default")]
@@ -124,10 +137,23 @@ pub struct StoredAttempt {
     batch: Option<(u64, u16)>,
     #[serde(default, skip_serializing_if = "is_default")]
     kept_whole: bool,
+    #[serde(default, skip_serializing_if = "is_default")]
+    applied: Option<AppliedLimits>,
+}
+
+fn is_later_remark(remark: &Remark) -> bool {
+    match remark {
+        Remark::TokenServer(cause) => is_later_remark(cause),
+        remark => matches!(remark, Remark::TunnelRefused { .. }),
+    }
 }
 
 impl From<Attempt> for StoredAttempt {
-    fn from(Attempt { seq, next_attempt_ms, row, .. }: Attempt) -> Self {
+    fn from(Attempt { seq, next_attempt_ms, mut row, .. }: Attempt) -> Self {
+        let mut later_remarks = serde_json::Value::Null;
+        if row.remarks.iter().any(is_later_remark) {
+            later_remarks = serde_json::json!(std::mem::take(&mut row.remarks));
+        }
         Self {
             id: row.event_id,
             event_type: row.event_type,
@@ -146,11 +172,13 @@ impl From<Attempt> for StoredAttempt {
             response_headers: row.response_headers,
             detail: row.detail,
             remarks: row.remarks,
+            later_remarks,
             reconnected: row.reconnected,
             connect_times: row.connect_times,
             signed_by: row.signed_by,
             batch: row.batch.map(|batch| (batch.id.0, batch.events)),
             kept_whole: row.kept_whole,
+            applied: row.applied,
         }
     }
 }
@@ -169,7 +197,7 @@ impl StoredAttempt {
             excerpt: self.excerpt,
             response_headers: self.response_headers,
             detail: self.detail,
-            remarks: self.remarks,
+            remarks: serde_json::from_value::<Option<_>>(self.later_remarks).ok().flatten().unwrap_or(self.remarks),
             reconnected: self.reconnected,
             connect_times: self.connect_times,
             signed_ms: self.signed_ms,
@@ -177,7 +205,24 @@ impl StoredAttempt {
             config_version: self.config_version,
             batch: self.batch.map(|(id, events)| BatchLabel { id: BatchId(id), events }),
             kept_whole: self.kept_whole,
+            applied: self.applied,
         };
         Some(Attempt { number, seq: self.seq, at_ms, next_attempt_ms: self.next_ms, row })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_remark_that_the_first_release_with_an_archive_lacks_is_out_of_its_way() {
+        let json = br#"{"id":"e","type":"t","seq":1,"attempt":1,"outcome":"delivered","duration_ms":1,"signed_ms":1,
+            "config_version":1,"later_remarks":["of_a_later_release"]}"#;
+        let mut attempt = from_json::<StoredAttempt>(json).unwrap().into_attempt(1, 1).unwrap();
+        attempt.row.remarks.push(Remark::TunnelRefused { status: 407 });
+        let stored: StoredAttempt = from_json(&to_json(&StoredAttempt::from(attempt.clone()))).unwrap();
+        assert_eq!(stored.remarks, []);
+        assert_eq!(stored.into_attempt(1, 1), Some(attempt));
     }
 }

@@ -1,4 +1,4 @@
-//! Keeps recently read parts of files. Files never change, so no part becomes invalid.
+//! Keeps recently read parts of files. Files never change, unless they are damaged and then restored.
 
 use std::sync::{Mutex, PoisonError};
 
@@ -28,6 +28,11 @@ impl Default for Cache {
 impl Cache {
     pub(super) fn get(&self, file: &Path, offset: u64) -> Option<Bytes> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner).by_place.get(&(file.clone(), offset)).cloned()
+    }
+
+    pub(super) fn remove(&self, file: &Path, offset: u64) {
+        let mut parts = self.0.lock().unwrap_or_else(PoisonError::into_inner);
+        parts.bytes -= parts.by_place.pop(&(file.clone(), offset)).map_or(0, |part| part.len() + OVERHEAD_BYTES);
     }
 
     pub(super) fn insert(&self, file: &Path, offset: u64, part: &[u8]) {

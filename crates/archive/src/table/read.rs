@@ -22,7 +22,9 @@ const BLOCK_BYTES_MAX: usize = 32 << 20;
 /// A place in a file.
 pub struct Cursor<'a> {
     archive: &'a Archive,
-    file: File,
+    pub file: File,
+    /// The block that was read last.
+    last_block: Option<Pointer>,
     /// What is left of the blocks from the root down, each with its level.
     blocks: Vec<(u8, Bytes)>,
     /// Parts of the file that were read, each with its offset.
@@ -35,7 +37,7 @@ pub struct Cursor<'a> {
 impl<'a> Cursor<'a> {
     pub async fn open(archive: &'a Archive, file: File) -> Result<Self> {
         let (tail, window) = Default::default();
-        let mut cursor = Self { archive, file, blocks: Vec::new(), tail, window, read_ahead: 0 };
+        let mut cursor = Self { archive, file, last_block: None, blocks: Vec::new(), tail, window, read_ahead: 0 };
         let start = cursor.file.size.saturating_sub(TAIL_BYTES);
         cursor.tail = (start, cursor.fetch_cached(start..cursor.file.size).await?);
         let footer = cursor.tail.1.strip_suffix(&MAGIC).and_then(<[u8]>::last_chunk::<POINTER_BYTES>);
@@ -74,8 +76,49 @@ impl<'a> Cursor<'a> {
         Ok(None)
     }
 
+    /// Counts in and below the lowest block, and leaves it. One block that is wholly within the bounds stands for the others.
+    async fn count_block(&mut self, bounds: &Bounds) -> Result<u64> {
+        let (level, mut rest) = self.blocks.last().cloned().unwrap_or_default();
+        let mut count = 0;
+        let mut of_whole = None;
+        let mut previous_key = Bytes::new();
+        while previous_key < bounds.keys.end
+            && let Some(Entry { key, at_ms, value }) = Entry::decode(&mut rest)
+        {
+            let ends_within = bounds.keys.contains(&key) && bounds.period.contains(&at_ms);
+            if level == 0 {
+                count += u64::from(ends_within);
+            } else if let Some(pointer) = Pointer::decode(&value)
+                && key >= bounds.keys.start
+                && pointer.oldest_ms < bounds.period.end
+                && at_ms >= bounds.period.start
+            {
+                let begins_within = bounds.keys.contains(&previous_key) && bounds.period.contains(&pointer.oldest_ms);
+                let is_whole = begins_within && ends_within && !rest.is_empty();
+                let below = match of_whole {
+                    Some(known) if is_whole => known,
+                    _ => {
+                        self.descend(pointer, false).await?;
+                        Box::pin(self.count_block(bounds)).await?
+                    }
+                };
+                if is_whole {
+                    of_whole = Some(below);
+                }
+                count += below;
+            }
+            previous_key = key;
+        }
+        self.blocks.pop();
+        Ok(count)
+    }
+
     async fn descend(&mut self, pointer: Pointer, has_data: bool) -> Result<()> {
+        self.last_block = Some(pointer);
         let range = pointer.offset..pointer.offset.saturating_add(pointer.bytes.into());
+        if range.end > self.file.size {
+            return Err(self.unreadable("a block is cut off"));
+        }
         let mut stored = self.fetch(range, has_data).await?;
         if let Some(key) = &self.file.label.key {
             let cipher =
@@ -128,8 +171,27 @@ impl<'a> Cursor<'a> {
     }
 
     fn unreadable(&self, cause: impl ToString) -> Error {
-        Error::Unreadable { file: self.file.path.to_string(), cause: cause.to_string() }
+        for offset in self.last_block.iter().map(|block| block.offset).chain([self.tail.0]) {
+            self.archive.cache.remove(&self.file.path, offset);
+        }
+        // The pointer to the root may itself be what is damaged.
+        let block = if self.blocks.is_empty() { None } else { self.last_block };
+        self.archive.note_damage(&self.file, block, cause.to_string())
     }
+}
+
+/// Opens a file, and reads one of its blocks.
+pub async fn try_block(archive: &Archive, file: File, block: Option<Pointer>) -> Result<()> {
+    let mut cursor = Cursor::open(archive, file).await?;
+    match block {
+        Some(block) => cursor.descend(block, false).await,
+        None => Ok(()),
+    }
+}
+
+/// About how many entries a file has within the bounds, if they are of similar sizes. It reads a few blocks per level.
+pub async fn estimate(archive: &Archive, file: File, bounds: &Bounds) -> Result<u64> {
+    Cursor::open(archive, file).await?.count_block(bounds).await
 }
 
 /// A range of the file, if a part that was read has all of it.

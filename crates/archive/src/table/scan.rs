@@ -10,11 +10,12 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use super::Entry;
 use super::read::Cursor;
 use crate::Archive;
-use crate::error::Result;
+use crate::damage::PassedOver;
+use crate::error::{Error, Result};
 use crate::files::File;
 
 /// The number of files that are opened at the same time.
-const OPENED_AT_ONCE: usize = 48;
+pub const OPENED_AT_ONCE: usize = 48;
 
 /// Which entries are read.
 #[derive(Clone, Debug)]
@@ -44,18 +45,32 @@ pub struct Scan<'a> {
     heads: BinaryHeap<Reverse<(Bytes, usize, u64, Bytes)>>,
     /// The cursors without a head. They read on only when another entry is needed.
     spent: Vec<usize>,
+    passed_over: Option<PassedOver>,
 }
 
 impl<'a> Scan<'a> {
-    pub async fn open(archive: &'a Archive, files: Vec<File>, bounds: Bounds) -> Result<Self> {
+    /// With `passed_over`, a file ends where it is damaged, and is noted there. Otherwise that is an error.
+    pub async fn open(
+        archive: &'a Archive,
+        files: Vec<File>,
+        bounds: Bounds,
+        passed_over: Option<&PassedOver>,
+    ) -> Result<Self> {
         let mut openings = Vec::new();
         for file in files {
             if file.label.touches(&bounds.period) {
-                openings.push(open_at_first(archive, file, &bounds));
+                let opening = open_at_first(archive, file.clone(), &bounds);
+                openings.push(async move { pass_over(opening.await, &file, passed_over) });
             }
         }
         let opened: Vec<_> = stream::iter(openings).buffered(OPENED_AT_ONCE).try_collect().await?;
-        let mut scan = Self { bounds, cursors: Vec::new(), heads: BinaryHeap::new(), spent: Vec::new() };
+        let mut scan = Self {
+            bounds,
+            cursors: Vec::new(),
+            heads: BinaryHeap::new(),
+            spent: Vec::new(),
+            passed_over: passed_over.cloned(),
+        };
         for (cursor, Entry { key, at_ms, value }) in opened.into_iter().flatten() {
             scan.heads.push(Reverse((key, scan.cursors.len(), at_ms, value)));
             scan.cursors.push(cursor);
@@ -70,7 +85,10 @@ impl<'a> Scan<'a> {
     /// Takes the next entry if it has a wanted key.
     pub async fn next_if(&mut self, is_wanted: impl Fn(&[u8]) -> bool) -> Result<Option<Entry>> {
         while let Some(number) = self.spent.pop() {
-            if let Some(Entry { key, at_ms, value }) = self.cursors[number].next(&self.bounds).await? {
+            let next = self.cursors[number].next(&self.bounds).await;
+            if let Some(Entry { key, at_ms, value }) =
+                pass_over(next, &self.cursors[number].file, self.passed_over.as_ref())?
+            {
                 self.heads.push(Reverse((key, number, at_ms, value)));
             }
         }
@@ -101,6 +119,14 @@ impl<'a> Scan<'a> {
         self.spent.push(number);
         Some(Entry { key, at_ms, value })
     }
+}
+
+fn pass_over<T>(read: Result<Option<T>>, file: &File, passed_over: Option<&PassedOver>) -> Result<Option<T>> {
+    if let (Err(Error::Unreadable { .. }), Some(passed_over)) = (&read, passed_over) {
+        passed_over.add(file.label.oldest_ms, file.label.newest_ms);
+        return Ok(None);
+    }
+    read
 }
 
 /// Opens a file and reads its first entry. `None` if it has none within the bounds.

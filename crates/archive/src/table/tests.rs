@@ -35,7 +35,8 @@ fn entry(number: u64) -> Entry {
 async fn write(archive: &Archive, id: u64, numbers: impl Iterator<Item = u64>) {
     let label =
         Label { positions: id..=id, oldest_ms: 1, newest_ms: 5_000, is_merged: false, has_notes: false, id, key: None };
-    let mut writer = Writer::new(archive, &archive.folder(Partition(0)), label).unwrap();
+    let mut writer =
+        Writer::new(archive, format!("{}/{}", archive.folder(Partition(0)), label.name()).into(), label).unwrap();
     for number in numbers {
         writer.push(entry(number)).await.unwrap();
     }
@@ -43,7 +44,7 @@ async fn write(archive: &Archive, id: u64, numbers: impl Iterator<Item = u64>) {
 }
 
 async fn read(archive: &Archive, bounds: Bounds) -> Result<Vec<Entry>, Error> {
-    let mut scan = Scan::open(archive, archive.list(Partition(0)).await?, bounds).await?;
+    let mut scan = Scan::open(archive, archive.list(Partition(0)).await?, bounds, None).await?;
     let mut entries = Vec::new();
     while let Some(entry) = scan.next().await? {
         entries.push(entry);
@@ -68,7 +69,7 @@ async fn files_read_as_one_within_any_bounds_and_have_each_key_once() {
             all.range(keys.clone()).map(|(_, it)| it.clone()).filter(|it| period.contains(&it.at_ms)).collect();
         assert!(read(&archive, bounds).await.unwrap() == expected, "{keys:?} {period:?}");
     }
-    let mut scan = Scan::open(&archive, archive.list(Partition(0)).await.unwrap(), Bounds::all()).await.unwrap();
+    let mut scan = Scan::open(&archive, archive.list(Partition(0)).await.unwrap(), Bounds::all(), None).await.unwrap();
     for number in [0, 1, 3_003, 3_005, 6_000, 11_999, 12_000] {
         assert_eq!(scan.get(&entry(number).key).await.unwrap().as_ref(), all.get(&number), "{number}");
     }
@@ -87,5 +88,17 @@ async fn a_damaged_file_is_an_error_that_names_it() {
         objects.put(&path, content.into()).await.unwrap();
         let error = read(&archive, Bounds::all()).await.unwrap_err();
         assert!(matches!(&error, Error::Unreadable { file, .. } if *file == path.as_ref()), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn the_index_tells_about_how_many_entries_there_are() {
+    let archive = archive();
+    write(&archive, 1, 0..10_000).await;
+    let file = archive.list(Partition(0)).await.unwrap().remove(0);
+    for (period, exact) in [(0..u64::MAX, 9_000_u64), (2_001..2_501, 1_000)] {
+        let bounds = Bounds { keys: entry(700).key..entry(9_700).key, period };
+        let estimated = estimate(&archive, file.clone(), &bounds).await.unwrap();
+        assert!(estimated.abs_diff(exact) < exact / 20, "{estimated} for {exact}");
     }
 }

@@ -2,6 +2,7 @@
 
 use bytes::Bytes;
 use object_store::buffered::BufWriter;
+use object_store::path::Path;
 use tokio::io::AsyncWriteExt;
 use zstd::bulk::Compressor;
 
@@ -53,9 +54,8 @@ impl Block {
 }
 
 impl<'a> Writer<'a> {
-    pub fn new(archive: &'a Archive, folder: &str, label: Label) -> Result<Self> {
+    pub fn new(archive: &'a Archive, path: Path, label: Label) -> Result<Self> {
         let objects = archive.parts.storage.objects.clone();
-        let path = format!("{folder}/{}", label.name()).into();
         let upload = BufWriter::with_capacity(objects, path, UPLOAD_PART_BYTES).with_max_concurrency(1);
         let mut compressor = Compressor::new(COMPRESSION_LEVEL)?;
         compressor.include_checksum(true)?;

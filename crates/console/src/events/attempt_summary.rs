@@ -4,7 +4,7 @@ use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Service;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{ContactHash, EventId};
-use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration_ms};
@@ -43,16 +43,19 @@ impl Next {
         Some(match attempt.next_attempt_ms {
             Some(at_ms) => Self { text: texts.log.retry_at, at: Some(Timestamp(at_ms)) },
             None if attempt.row.is_split() => Self { text: texts.batches.after_split, at: None },
-            None if attempt.row.attempt as usize >= attempts_max(service) => Self { text: texts.log.dropped, at: None },
+            None if attempt.row.attempt as usize >= attempts_max(service, &attempt.row) => {
+                Self { text: texts.log.dropped, at: None }
+            }
             // The failure has disabled the webhook, and the event stays in the queue.
             None => Self { text: texts.log.on_hold, at: None },
         })
     }
 }
 
-/// How many attempts an event gets.
-pub fn attempts_max(service: &Service) -> usize {
-    service.policy.retry_delays.len() + 1
+/// How many attempts an event got at the time of a row.
+pub fn attempts_max(service: &Service, row: &AttemptRow) -> usize {
+    let attempts = row.applied.map_or(service.policy.retry_delays.len() + 1, |applied| applied.attempts);
+    attempts.max(row.attempt as usize)
 }
 
 impl AttemptSummary {
@@ -60,7 +63,8 @@ impl AttemptSummary {
     pub fn new(service: &Service, texts: &Texts, endpoint: &Endpoint, endpoint_path: &str, attempt: Attempt) -> Self {
         let next = Next::of(service, texts, &attempt);
         let (is_test, row) = (attempt.is_test(), attempt.row);
-        let of_all = || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(service)));
+        let of_all =
+            || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(service, &row)));
         Self {
             number: attempt.number,
             at: Timestamp(attempt.at_ms),

@@ -267,6 +267,7 @@ mod tests {
             batch: None,
             config_version: 1,
             kept_whole: false,
+            applied: None,
         };
         Attempt { number: number.parse().unwrap(), seq: 1, at_ms: 1, next_attempt_ms: is_failed.then_some(2), row }
     }

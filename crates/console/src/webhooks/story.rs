@@ -278,5 +278,5 @@ fn endpoint_path(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> S
 
 /// Whether the last attempt was the last one of its event.
 fn was_last_attempt(service: &Service, endpoint: &Endpoint) -> bool {
-    endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(service))
+    endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(service, &last.row))
 }

@@ -14,7 +14,9 @@ use crate::texts::Texts;
 pub fn label(texts: &Texts, row: &AttemptRow, timeout: Duration) -> String {
     match row.outcome {
         Outcome::Delivered => texts.outcome.delivered.to_owned(),
-        Outcome::Failed(reason) => failure(texts, FailureCause { reason, status: row.status }, timeout),
+        Outcome::Failed(reason) => {
+            failure(texts, FailureCause { reason, status: row.status }, row.timeout().unwrap_or(timeout))
+        }
         Outcome::Skipped(SkipReason::Unsubscribed) => texts.outcome.unsubscribed.to_owned(),
         Outcome::Skipped(SkipReason::Erased) => texts.outcome.erased.to_owned(),
     }

@@ -4,7 +4,8 @@
 //! log stores them beside their English text, which the API returns. A row whose remarks are missing or unknown, because
 //! another release wrote it, has only that text.
 //!
-//! The names of variants and fields are stored. Add a variant instead of changing one.
+//! The names of variants and fields are stored. Add a variant instead of changing one, and name it in the archive's
+//! `is_later_remark`.
 
 use std::fmt;
 use std::net::IpAddr;

@@ -350,6 +350,9 @@ pub enum TelemetryEvent<'a> {
         /// The first partition that is affected, and how.
         loss: Option<(Partition, &'static str)>,
     },
+    /// A failover or a crash has undone the last writes, of about so many seconds.
+    #[doc(hidden)]
+    DataSetBack { seconds: u64, jumping_partitions: usize },
     /// The processes that use the store, as a heartbeat has found them.
     Census { census: Census },
     /// Rows were left out of a list, because they have a reason, an action or a channel that this release does not know.
@@ -439,6 +442,9 @@ pub enum TelemetryEvent<'a> {
     ArchiveLost { partition: Partition, records: u64 },
     /// Work on the archive has failed. It is tried again, unless it is a read for a request.
     ArchiveFailed { work: ArchiveWork, detail: &'a str },
+    /// Whether the archive is another store's or missing, and how many of its files this process knows to be damaged.
+    #[doc(hidden)]
+    ArchiveState { is_refused: bool, damaged_files: usize },
     /// The store responded to an operation.
     StoreOperation { operation: StoreOperation, duration: Duration },
 }

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::history::PastEvent;
+use super::journal::Gap;
 use super::queued_event::QueuedEvent;
 use super::records::Attempt;
 use super::replays::ReplayFilter;
@@ -17,13 +18,13 @@ use crate::ids::{EndpointId, EventId, WorkspaceId};
 /// Erased data has left the files this long after its erasure.
 pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
-/// Reads the archive. Whatever is erased or has exceeded its retention is left out.
+/// Reads the archive. Whatever is erased or has exceeded its retention is left out, and damaged files are passed over.
 #[async_trait]
 pub trait Archive: Send + Sync {
     /// The number of partitions of its store.
     fn partition_count(&self) -> u16;
 
-    /// Returns an event that was routed to the endpoint, and its attempts there.
+    /// Returns an event that was routed to the endpoint, and its attempts there. Fails if a damaged file may have it.
     async fn event(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<ArchivedEvent>;
 
     /// Returns attempts of an endpoint, newest first. It examines a bounded number.
@@ -34,17 +35,21 @@ pub trait Archive: Send + Sync {
         query: &AttemptQuery<'_>,
     ) -> Result<ArchivedAttempts>;
 
-    /// Returns what became of the first `limit` events above a number that have left their lanes, in order.
+    /// Returns what became of the first `limit` events above a number that have left their lanes, in order, and
+    /// whether a damaged file may have more.
     async fn history(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         after: u64,
         limit: usize,
-    ) -> Result<Vec<PastEvent>>;
+    ) -> Result<(Vec<PastEvent>, bool)>;
 
     /// Counts the events that a replay would resend. A large number is an estimate.
     async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64>;
+
+    /// Returns the gaps of a period that may concern a workspace, in order.
+    async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> Result<Vec<Gap>>;
 }
 
 /// What the archive has about an event at an endpoint.
@@ -68,7 +73,7 @@ pub struct AttemptQuery<'a> {
     pub event: Option<EventId>,
     /// Any further condition.
     pub matches: &'a (dyn Fn(&Attempt) -> bool + Sync),
-    /// The maximum number of rows.
+    /// The maximum number of rows, apart from those that share the last one's number after a setback.
     pub limit: usize,
 }
 
@@ -79,6 +84,8 @@ pub struct ArchivedAttempts {
     pub rows: Vec<Attempt>,
     /// The number of the last row that was examined, if older ones may follow.
     pub examined_until: Option<u64>,
+    /// Whether a damaged file may have more.
+    pub is_incomplete: bool,
 }
 
 /// Encrypts the blocks of the archive's files with the key ring.

@@ -6,7 +6,7 @@
 pub use crate::observe::store_status::MigrationStep;
 
 /// The format that an empty store starts in.
-pub const FORMAT_NEWEST: u64 = 5;
+pub const FORMAT_NEWEST: u64 = 6;
 
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
@@ -49,3 +49,8 @@ pub const FORMAT_ORIGINAL_SEQUENCES: u64 = 4;
 
 /// The first format with journals for the archive. A release of format 4 would leave its events and erasures out.
 pub const FORMAT_ARCHIVE: u64 = 5;
+
+/// The first format in which one workspace's records are cut from a journal. A release of format 5 that reads it at that
+/// moment would archive records twice.
+#[doc(hidden)]
+pub const FORMAT_WORKSPACE_CUTS: u64 = 6;

@@ -5,6 +5,11 @@
 //! a restart. The mark is part of the wrong data, so it is gone when the right data is back. `recadero adopt` removes it,
 //! and gives the partition an identity that names those it replaces.
 //!
+//! Data that never had a workspace is not worth a mark, and yields to any other.
+//!
+//! A *setback* is less than a loss: a failover or a crash has undone the last writes. Work goes on, but if those writes
+//! have given out [numbers](Appends), the partition's sequence numbers jump first.
+//!
 //! Rejected:
 //!
 //! - A mark in RabbitMQ. Deliverers and the API work without it.
@@ -12,6 +17,9 @@
 
 /// How many seconds of writes a server may lack after a restart. A power failure costs it about one.
 pub const SETBACK_MAX_S: u64 = 5;
+
+/// A setback of so many seconds is reported even if it has undone no append. One can be a single late write of the age.
+pub const SETBACK_REPORTED_S: u64 = 2;
 
 /// The identity of data that a process has never seen, and that no partition has.
 pub const UNKNOWN_IDENTITY: u64 = 0;
@@ -23,8 +31,24 @@ pub struct Stamp {
     pub identity: u64,
     /// For how many seconds processes have used the data. It stays 0 until all partitions have an identity.
     pub age_s: u64,
-    /// The number of calls that have appended events.
+    /// Rises with each call that appends events. A process expects only those that it has acknowledged to RabbitMQ.
     pub appends: u64,
+}
+
+/// How far a partition's count of appends has come, whether or not they were acknowledged.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Appends {
+    /// The count.
+    pub all: u64,
+    /// The count at the last append of this process. After a setback, others can raise `all` again before it looks.
+    pub own: u64,
+}
+
+impl Appends {
+    /// Whether a partition with these counts lacks an append that a process has seen.
+    pub fn lack_any_of(self, seen: Self) -> bool {
+        self.all < seen.all || self.own < seen.own
+    }
 }
 
 impl Stamp {

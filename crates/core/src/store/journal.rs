@@ -6,19 +6,23 @@
 //!
 //! Erasures wait beside the journal, because no cut may lose one.
 
+mod cuts;
+mod link;
+
 use std::collections::BTreeMap;
+use std::ops::Range;
 
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
+pub use self::cuts::{SAMPLED_RECORDS, give_way};
+pub use self::link::{ArchiveLink, LinkState};
 use super::Result;
 use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
 use super::records::{Attempt, Retention};
 use super::replays::Replay;
 use crate::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
-use crate::memory_pressure::relief::lower_largest;
-use crate::observe::telemetry::{Telemetry, TelemetryEvent};
 use crate::settings::policy::Limits;
 
 /// A part of a journal ends with the record that brings it to this size.
@@ -42,6 +46,13 @@ pub trait JournalStore: Send + Sync {
     /// When the archive was turned on, as of the last heartbeat.
     fn archive_since_ms(&self) -> Option<u64>;
 
+    /// Returns what the store remembers of its archive.
+    async fn archive_link(&self) -> Result<ArchiveLink>;
+
+    /// Replaces that, unless it is not `read` any more. Returns whether it did. `since_ms` replaces
+    /// [`Self::archive_since_ms`].
+    async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool>;
+
     /// Returns the state of each journal. An empty one gets a [`Record::Nothing`] if a gap or an erasure waits.
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>>;
 
@@ -51,12 +62,21 @@ pub trait JournalStore: Send + Sync {
     /// Removes what is left of a part, which the archive has stored. `position` is that of its last record.
     ///
     /// This removes its [complete erasures](JournalPart::complete_erasures), and its gap unless that has grown. Nothing
-    /// changes if the journal has another record where the part ends, as it can after a failover.
+    /// changes if the journal has another record where the part ends, as it can after a failover. If a workspace
+    /// was cut since the part was read, the records of its last millisecond stay.
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()>;
 
     /// Deletes the oldest records until the journal has at most `bytes`, and adds them to its gap. Records of the same
     /// millisecond go together. Returns how many were deleted.
     async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64>;
+
+    /// The same with only the records of a workspace. One that another workspace's follows in the same millisecond becomes
+    /// a [`Record::Nothing`], so that no position changes.
+    async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64>;
+
+    /// Returns the workspace and the size of up to [`SAMPLED_RECORDS`] at equal distances. There are none if the format does
+    /// not allow to cut a workspace.
+    async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>>;
 
     /// Sets [`JournalStatus::cleaned_ms`].
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()>;
@@ -101,12 +121,23 @@ pub enum Record {
 }
 
 impl Record {
+    /// The workspace that it belongs to.
+    pub fn workspace(&self) -> Option<&WorkspaceId> {
+        match self {
+            Self::Routed { workspace, .. } | Self::Attempted { workspace, .. } | Self::Dropped { workspace, .. } => {
+                Some(workspace)
+            }
+            Self::Unreadable | Self::Nothing => None,
+        }
+    }
+
     /// About how much memory it takes.
     pub fn size(&self) -> usize {
         let texts = match self {
             Self::Routed { event, recipients, .. } => event.body.len() + 256 * recipients.len(),
             Self::Attempted { attempt, .. } => attempt.row.excerpt.len() + attempt.row.response_headers.len(),
-            Self::Dropped { .. } | Self::Unreadable | Self::Nothing => 0,
+            Self::Dropped { .. } | Self::Unreadable => 0,
+            Self::Nothing => return 16,
         };
         256 + texts
     }
@@ -119,7 +150,15 @@ pub struct Gap {
     pub since_ms: u64,
     /// The time of the last missing record.
     pub until_ms: u64,
+    /// Their number, as far as it is known.
     pub records: u64,
+}
+
+impl Gap {
+    /// Whether records of a period may be missing.
+    pub fn touches(&self, period: &Range<u64>) -> bool {
+        self.since_ms < period.end && self.until_ms >= period.start
+    }
 }
 
 /// Something that the archive must hide, and then remove. It covers the records of its workspace up to its time.
@@ -145,6 +184,9 @@ pub enum Erased {
     },
     /// What identifies a contact in attempts. Each endpoint of the workspace is listed with the hash that its log has.
     /// Rows of other endpoints lose all of their responses.
+    ///
+    /// An endpoint with a restored id is listed as `<id>@<time of its creation>`. Its earlier rows have other hashes, and
+    /// count as those of another endpoint. For the release of format 5, all of its rows do.
     Attempts(BTreeMap<EndpointId, ContactHash>),
     /// What this retention did not keep, when the workspace replaced it.
     Retention(Retention),
@@ -163,6 +205,13 @@ pub struct JournalStatus {
     pub has_erasures: bool,
     /// Its latest gap, whether or not the archive has it.
     pub last_gap: Option<Gap>,
+    /// The only workspace that this gap concerns, and then the latest gap that may concern the others.
+    pub gap_of: Option<WorkspaceId>,
+    pub earlier_gap: Option<Gap>,
+    /// As in [`JournalPart`].
+    pub position: u64,
+    /// When the partition was last set back or adopted, or 0. The archive can have earlier records that the store lacks.
+    pub set_back_ms: u64,
     /// How often it was trimmed. The archive has a new file when this changes.
     pub trims: u64,
     /// When the last pass began that has removed erased data from the partition's files, or 0.
@@ -170,6 +219,11 @@ pub struct JournalStatus {
 }
 
 impl JournalStatus {
+    /// The latest gap that may concern a workspace.
+    pub fn last_gap_for(&self, workspace: &WorkspaceId) -> Option<Gap> {
+        if self.gap_of.as_ref().is_none_or(|only| only == workspace) { self.last_gap } else { self.earlier_gap }
+    }
+
     /// The archive has all records before this time, apart from gaps.
     pub fn archived_until_ms(&self) -> u64 {
         self.oldest_ms.unwrap_or(self.now_ms)
@@ -195,6 +249,8 @@ pub struct JournalPart {
     pub has_more: bool,
     /// The gap that the archive does not have yet.
     pub gap: Option<Gap>,
+    /// The only workspace that it concerns.
+    pub gap_of: Option<WorkspaceId>,
     /// Erasures that wait: all of some workspaces, each in order.
     pub erasures: Vec<(WorkspaceId, Erasure)>,
     /// Where it ends.
@@ -216,6 +272,8 @@ pub struct JournalEnd {
     pub records: u64,
     pub bytes: u64,
     pub check: Vec<u8>,
+    pub cuts: u64,
+    pub length: usize,
 }
 
 /// Events from the archive for an endpoint.
@@ -235,20 +293,4 @@ pub struct ArchivedResend {
 /// The number and the bytes of waiting events up to which a replay fills an endpoint. New events need the rest.
 pub fn replay_room(limits: &Limits) -> (u64, u64) {
     (REPLAY_BACKLOG_MAX.min(limits.backlog_events / 2), limits.backlog_bytes / 2)
-}
-
-/// Cuts `bytes` from the largest of these journals, and reports what is lost. Returns the bytes that were freed.
-pub async fn give_way(store: &dyn JournalStore, journals: &[JournalStatus], bytes: u64, telemetry: &Telemetry) -> u64 {
-    let mut freed = 0;
-    if bytes == 0 {
-        return 0;
-    }
-    for (journal, loss) in lower_largest(journals.iter().map(|journal| (journal, journal.bytes)).collect(), bytes) {
-        // After an error, the caller's next look tries again.
-        if let Ok(records) = store.cut_journal(journal.partition, journal.bytes - loss).await {
-            telemetry.emit(&TelemetryEvent::ArchiveLost { partition: journal.partition, records });
-            freed += loss;
-        }
-    }
-    freed
 }

@@ -43,7 +43,8 @@ pub trait MembershipStore: Send + Sync {
         false
     }
 
-    /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`. Whatever the caller has cached
+    /// Checks the data again and again, until [`Self::is_data_lost`] is no longer `is_lost`, or the data is set back.
+    /// Whatever the caller has cached
     /// from the store is invalid when this returns.
     async fn watch_data(&self, is_lost: bool) {
         if !is_lost {

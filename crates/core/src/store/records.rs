@@ -124,6 +124,10 @@ pub struct Config {
     /// Whether the endpoint is created disabled. It says nothing about its status afterwards.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub starts_disabled: bool,
+    /// Whether it has the id of an endpoint that was lost. The archive's rows from before have another `contact_key`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_restored_id: bool,
     /// Whether the URL still has to answer a challenge. Such an endpoint is created disabled.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub unverified: bool,
@@ -172,6 +176,7 @@ impl Config {
             external_id: None,
             success: None,
             starts_disabled: false,
+            has_restored_id: false,
             batch: None,
             timeout_seconds: None,
             contact_key: 0,
@@ -383,6 +388,18 @@ pub struct AttemptRow {
     /// Whether the batch was not split although its [verdict](BatchVerdict::of) says so: the receiver asked to wait, or the
     /// release that sent it split fewer failures.
     pub kept_whole: bool,
+    /// What applied to a failed attempt. `None` for other rows, summaries, and the rows of earlier releases.
+    #[doc(hidden)]
+    pub applied: Option<AppliedLimits>,
+}
+
+/// The limits under which an attempt was made. The settings can change afterwards.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct AppliedLimits {
+    pub timeout_ms: u64,
+    /// How many attempts the event had in all.
+    pub attempts: usize,
 }
 
 impl AttemptRow {
@@ -401,7 +418,18 @@ impl AttemptRow {
             signed_ms: 0,
             signed_by: SignedBy::default(),
             config_version: 0,
+            applied: None,
             ..*self
+        }
+    }
+
+    /// The timeout of the attempt, if the row has it.
+    #[doc(hidden)]
+    pub fn timeout(&self) -> Option<Duration> {
+        match (self.applied, self.remarks.first()) {
+            (Some(applied), _) => Some(Duration::from_millis(applied.timeout_ms)),
+            (None, Some(Remark::StatusTimeout { ms })) => Some(Duration::from_millis(*ms)),
+            (None, _) => None,
         }
     }
 

@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::Result;
+use super::journal::Gap;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
 
@@ -73,6 +74,10 @@ pub struct Replay {
     /// Only events up to this number are resent. Resent events have higher ones. A replay of the archive ends with its
     /// period instead.
     pub until: u64,
+    /// The times within its period of which the archive may lack events, as far as they are known.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub gaps: Vec<Gap>,
 }
 
 /// Whether a replay is running.

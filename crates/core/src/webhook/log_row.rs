@@ -47,5 +47,6 @@ pub fn attempt_row(
         resend: lease.event.resend,
         config_version: lease.config.version,
         kept_whole: false,
+        applied: None,
     }
 }

@@ -120,6 +120,7 @@ mod tests {
             resend: false,
             config_version: 1,
             kept_whole: false,
+            applied: None,
         };
         let event = QueuedEvent {
             id: row.event_id.clone(),

@@ -4,8 +4,8 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
-    ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore,
-    PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, replay_room,
+    ArchiveLink, ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus,
+    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 
 use super::MemoryStore;
@@ -16,7 +16,21 @@ const ERASURE_BYTES: usize = 128;
 #[async_trait]
 impl JournalStore for MemoryStore {
     fn archive_since_ms(&self) -> Option<u64> {
-        Some(self.created_ms)
+        self.lock().archive_since_ms.or(Some(self.created_ms))
+    }
+
+    async fn archive_link(&self) -> Result<ArchiveLink> {
+        Ok(self.lock().archive_link)
+    }
+
+    async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
+        let mut state = self.lock();
+        if state.archive_link != read {
+            return Ok(false);
+        }
+        state.archive_link = new;
+        state.archive_since_ms = since_ms.or(state.archive_since_ms);
+        Ok(true)
     }
 
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
@@ -34,6 +48,10 @@ impl JournalStore for MemoryStore {
                 oldest_ms: journal.records.front().map(|(at_ms, _)| *at_ms),
                 has_erasures: !journal.erasures.is_empty(),
                 last_gap: journal.last_gap,
+                gap_of: journal.gap_of.clone(),
+                earlier_gap: journal.earlier_gap,
+                position: journal.position,
+                set_back_ms: 0,
                 trims: journal.trims,
                 cleaned_ms: journal.cleaned_ms,
             })
@@ -61,8 +79,15 @@ impl JournalStore for MemoryStore {
             until_ms: next.map_or(now_ms, |(at_ms, _)| at_ms.saturating_sub(1)),
             has_more: next.is_some(),
             gap: journal.gap,
+            gap_of: journal.gap_of.clone(),
             erasures: journal.erasures.clone(),
-            end: JournalEnd { records: journal.removed + records.len() as u64, ..JournalEnd::default() },
+            end: JournalEnd {
+                records: journal.removed + records.len() as u64,
+                bytes: 0,
+                check: records.last().map_or(0, |(at_ms, _)| *at_ms).to_be_bytes().to_vec(),
+                cuts: journal.cuts,
+                length: records.len(),
+            },
             records,
         })
     }
@@ -70,8 +95,15 @@ impl JournalStore for MemoryStore {
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
         let mut state = self.lock();
         let journal = state.journal(partition);
-        while journal.removed < part.end.records && journal.pop().is_some() {
-            journal.position = position;
+        if journal.cuts > part.end.cuts {
+            let is_earlier = |(at_ms, _): &&(u64, Record)| at_ms.to_be_bytes()[..] < part.end.check[..];
+            for _ in 0..journal.records.iter().take(part.end.length).take_while(is_earlier).count() {
+                journal.pop();
+            }
+        } else {
+            while journal.removed < part.end.records && journal.pop().is_some() {
+                journal.position = position;
+            }
         }
         journal.gap.take_if(|gap| Some(*gap) == part.gap);
         journal.erasures.retain(|waiting| part.complete_erasures().all(|stored| stored != waiting));
@@ -92,11 +124,27 @@ impl JournalStore for MemoryStore {
             }
         }
         if let (Some(first_ms), Some(until_ms)) = (lost.first(), last_ms) {
-            let known = journal.gap.unwrap_or(Gap { since_ms: *first_ms, until_ms, records: 0 });
-            journal.gap = Some(Gap { until_ms, records: known.records + lost.len() as u64, ..known });
-            journal.last_gap = journal.gap;
+            journal.add_gap(Gap { since_ms: *first_ms, until_ms, records: lost.len() as u64 }, None);
         }
         Ok(lost.len() as u64)
+    }
+
+    async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64> {
+        let mut state = self.lock();
+        let journal = state.journal_of(workspace);
+        let lost = journal.cut_workspace(workspace, bytes);
+        if let Some((&since_ms, &until_ms)) = lost.first().zip(lost.last()) {
+            journal.add_gap(Gap { since_ms, until_ms, records: lost.len() as u64 }, Some(workspace));
+        }
+        Ok(lost.len() as u64)
+    }
+
+    async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>> {
+        let mut state = self.lock();
+        let records = &state.journal(partition).records;
+        let count = records.len().min(SAMPLED_RECORDS);
+        let sample = (0..count).map(|number| &records[number * records.len() / count].1);
+        Ok(sample.filter_map(|record| Some((record.workspace()?.clone(), record.size() as u64))).collect())
     }
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {

@@ -29,6 +29,7 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::ephemeral::EphemeralKey;
+use recadero_core::store::journal::ArchiveLink;
 use recadero_core::store::journal::Record;
 use recadero_core::store::lease::{LEASE_MARGIN, Pool};
 use recadero_core::store::maintenance::PartitionStats;
@@ -62,6 +63,9 @@ pub struct State {
     pub subscribers: BTreeMap<String, mpsc::Sender<Vec<LaneId>>>,
     pub ephemeral_texts: BTreeMap<EphemeralKey, EphemeralText>,
     pub memory_reports: BTreeMap<Partition, MemoryReport>,
+    pub archive_link: ArchiveLink,
+    /// When the archive's history begins, if not with the store.
+    pub archive_since_ms: Option<u64>,
     pub clock_steps: ClockSteps,
 }
 
@@ -101,6 +105,8 @@ impl State {
             subscribers: BTreeMap::new(),
             ephemeral_texts: BTreeMap::new(),
             memory_reports: BTreeMap::new(),
+            archive_link: ArchiveLink::default(),
+            archive_since_ms: None,
             clock_steps: ClockSteps::default(),
         }
     }

@@ -14,9 +14,9 @@ use super::cluster::Cluster;
 use super::error::{connection_error, is_command_unavailable};
 use super::sentinel::SentinelGroup;
 use super::server::Server;
+use super::server_checks::hello_field;
 use super::subscription::subscribe;
 use crate::Options;
-use crate::reply::{array, string};
 
 /// Opens connections. Its errors name the server that failed.
 pub struct Connector {
@@ -174,11 +174,7 @@ impl Connector {
 /// Asks a server for its mode: `standalone`, `cluster` or `sentinel`. `None` if it does not say. Every user may ask.
 async fn server_mode(connection: &mut Connection) -> RedisResult<Option<String>> {
     match connection.send(&redis::cmd("HELLO")).await {
-        // With RESP2, the reply is a list of names and values.
-        Ok(reply) => {
-            let words = array(reply).unwrap_or_default().into_iter().map(|word| string(word).unwrap_or_default());
-            Ok(words.skip_while(|word| word != "mode").nth(1))
-        }
+        Ok(reply) => Ok(hello_field(reply, "mode")),
         Err(error) if is_command_unavailable(&error) => Ok(None),
         Err(error) => Err(error),
     }

@@ -118,6 +118,21 @@ pub async fn uptime_at(connection: &mut Connection, key: &str) -> Result<Option<
     Ok(info.and_then(|info| info.field("uptime_in_seconds")?.parse().ok()).map(Duration::from_secs))
 }
 
+/// Whether the server that answers for `key` is a replica. `false` if it does not say. Every user may ask.
+pub async fn is_replica_at(connection: &mut Connection, key: &str) -> Result<bool> {
+    match connection.send_to(key, redis::cmd("HELLO")).await {
+        Ok(reply) => Ok(hello_field(reply, "role").is_some_and(|role| role == "replica")),
+        Err(error) if is_command_unavailable(&error) => Ok(false),
+        Err(error) => Err(store_error(error)),
+    }
+}
+
+/// A field of the reply to `HELLO`. With RESP2, that is a list of names and values.
+pub(super) fn hello_field(reply: Value, name: &str) -> Option<String> {
+    let words = array(reply).unwrap_or_default().into_iter().map(|word| string(word).unwrap_or_default());
+    words.skip_while(|word| word != name).nth(1)
+}
+
 fn parse_info(reply: RedisResult<Value>) -> Result<Option<ServerInfo>> {
     match reply {
         Ok(reply) => ServerInfo::parse(reply).map(Some),

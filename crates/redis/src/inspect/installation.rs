@@ -3,11 +3,9 @@
 
 use bytes::Bytes;
 use recadero_core::clock::rfc3339;
-use recadero_core::ids::Partition;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::roles::{Census, Performers, Role};
 use recadero_core::store::Result;
-use recadero_core::store::identity::{Known, Verdict, judge};
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
 use crate::connection::{Connection, ScriptCall, store_error};
@@ -16,28 +14,31 @@ use crate::keys::Keys;
 use crate::reply::{array, optional_string, string};
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;
-use crate::{census, ephemeral, identity, scripts};
+use crate::{Options, Survey, census, ephemeral, scripts};
 
 const SUBJECT: &str = "roles";
 
-/// A problem if a process has marked the data as lost, or would do so at its start.
-pub(super) async fn of_data(connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<Option<Finding>> {
-    let mut found = Vec::new();
-    for partition in (0..partitions).map(Partition) {
-        found.extend(identity::read(connection, keys, &[partition]).await?.into_iter().map(|reading| reading.found));
+/// A problem if the data is lost, and a warning of endpoints that the automatic recovery leaves out.
+pub(super) async fn of_data(connection: &mut Connection, options: &Options) -> Result<Vec<Finding>> {
+    let Survey { lost_partitions: lost, endpoints, holding_without_recovery: holding, .. } =
+        Survey::read(connection, options).await?;
+    let mut findings = Vec::new();
+    if lost > 0 {
+        let text = format!(
+            "{lost} of {} partitions have lost their data, so events wait in RabbitMQ; bring back the right server or its \
+             disk, or see what `recadero adopt --dry-run` would continue with",
+            options.partitions
+        );
+        findings.push(super::finding(Severity::Problem, text));
     }
-    let is_established = found.iter().any(|found| found.stamp.is_some_and(|stamp| stamp.age_s > 0));
-    let lost = found.iter().filter(|found| matches!(judge(Known::default(), found, is_established), Verdict::Lost(..)));
-    let lost = lost.count();
-    Ok((lost > 0).then(|| {
-        super::finding(
-            Severity::Problem,
-            format!(
-                "{lost} of {partitions} partitions have lost their data, so events wait in RabbitMQ; bring back the right \
-                 server or its disk, or run `recadero adopt` to continue with this data"
-            ),
-        )
-    }))
+    if holding > 0 && !options.policy.recovery.is_empty() {
+        let text = format!(
+            "{holding} of {endpoints} endpoints hold events without recovering, so an outage of a few minutes disables them \
+             until a person acts; `recadero endpoints allow-recovery` sets `recover` for them"
+        );
+        findings.push(Finding::new(Severity::Warning, "endpoints", text));
+    }
+    Ok(findings)
 }
 
 /// A finding for each event type that routers have ignored.

@@ -1,24 +1,28 @@
--- Lets the sequence numbers of some endpoints jump, and revokes the tokens of their workspace.
---
--- The numbers that the lost data has used are unknown. The new ones follow the clock, which is ahead of any of them.
+-- Lets the numbers of some endpoints jump, and revokes the tokens of their workspace.
 --
 -- Returns the number of endpoints.
 --
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key
---@keys endpoint key
---@include frame token_generation
--- The first day of 2026. Small numbers take less memory in the attempts log.
-local CLOCK_BEGINS_MS = 1767225600000
-local NUMBERS_PER_MS = 10
-local JUMP_MIN = 1e9
+--@keys endpoint key log log_failures log_summaries
+--@include frame token_generation jump old_rows
+
+-- The archive has rows that this data lacks, and new ones must come after them. Recent rows are numbered without gaps, so
+-- all of them become old ones.
+local function jump_rows(endpoint)
+  local attempt = newest_attempt(endpoint)
+  if attempt then call('HSET', endpoint.key, 'last_attempt', attempt) end
+  make_rows_old(endpoint, call('LLEN', endpoint.log))
+  call('HSET', endpoint.key, 'log_removed', decimal(jumped(tonumber(call('HGET', endpoint.key, 'log_removed') or 0))))
+end
 
 local count = 0
 for _, endpoint in ipairs(endpoints) do
   if exists(endpoint) then
-    endpoint.last_seq = math.max(endpoint.last_seq + JUMP_MIN, (now - CLOCK_BEGINS_MS) * NUMBERS_PER_MS)
-    endpoint.changed, count = true, count + 1
+    endpoint.last_seq, endpoint.changed, count = jumped(endpoint.last_seq), true, count + 1
+    -- A damaged log must not keep sequence numbers from jumping.
+    if policy.archives == 1 then pcall(jump_rows, endpoint) end
   end
 end
 save()

@@ -3,9 +3,9 @@
 -- ARGV[4]  the record `append`; then groups of events of one partition: the number of events, and for each of them the
 --          record `appended_event` and the numbers of its lanes in this call, from 1
 -- ARGV[5…] the digest of each event's id; then, for each event that has lanes, its metadata from `bytes` on, and its body;
---          last, the identity and the lowest age that each partition must have, each followed by a space
+--          last, the argument of `count_appends`
 -- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings, parts, the
---         number of appends to each partition}, or the error `LOST` if a partition has lost its data.
+--         counts of `count_appends`}, or its error.
 --         The outcomes are a letter per event, one of the constants `APPEND_…`. An unmatched event has no lane, and an
 --         outdated one is ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
 --         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
@@ -18,22 +18,10 @@
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
 --@records append appended_event pre_lease retention
---@include queue backlog seen partial_events routing journal
---@constants COUNT_FORMAT FIRST_ROUTING_VERSION SEEN_SETS UNKNOWN_IDENTITY
--- An empty partition would take every event for one that no endpoint wants. See lua/include/identity.lua.
-local requirements, appends = string.gmatch(ARGV[#ARGV], '(%d+) (%d+) '), {}
-for i = 1, #partitions do
-  local identity, age_min_s = requirements()
-  local stored = call('HMGET', partitions[i].key, 'identity', 'age_s', 'lost', 'seen_set', 'seen_set_ends_ms')
-  partitions[i].seen_set, partitions[i].seen_set_ends_ms = stored[4], stored[5]
-  appends[i] = 0
-  if identity ~= UNKNOWN_IDENTITY then
-    if stored[3] or stored[1] ~= identity or tonumber(stored[2] or 0) < tonumber(age_min_s) then
-      return redis.error_reply('LOST a partition lacks the data that this process has seen')
-    end
-    appends[i] = call('HINCRBY', partitions[i].key, 'appends', '1')
-  end
-end
+--@include queue backlog seen partial_events routing journal numbering
+--@constants COUNT_FORMAT FIRST_ROUTING_VERSION SEEN_SETS
+local appends, refusal = count_appends()
+if refusal then return refusal end
 
 local append, at = read_append(ARGV[4])
 local FIRST_DIGEST = 5

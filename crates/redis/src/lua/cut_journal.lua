@@ -20,11 +20,10 @@ while element do
       break
     end
   end
-  call('LPOP', partition.journal)
-  partition.removed, partition.removed_bytes = partition.removed + 1, partition.removed_bytes + #element
+  remove_first(partition, element)
   if not string.find(element, '^%d+ n$') then records, since_ms = records + 1, since_ms or at_ms end
   element, last_ms = call('LINDEX', partition.journal, 0), at_ms
 end
 save_removed(partition)
-if records > 0 then add_gap(partition, since_ms, last_ms, records) end
+if records > 0 then add_gap(partition.key, since_ms, last_ms, records, '') end
 return {result, records}

@@ -9,6 +9,7 @@
 --
 --@flags allow-oom
 --@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits
+--@keys partition journal
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
@@ -55,6 +56,7 @@ if deletes_workspace then
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
   if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end
+  delete_unused_journal(workspace.partition)
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))

@@ -9,13 +9,14 @@
 --         rows}. The result is `done`, `more` (call again) or `changed` (read the lane generations and call again).
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses visits
+--@keys partition key due_healthy due_suspect bodies body_uses visits journal
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include dropped old_rows
+--@include dropped old_rows erasures
 --@constants ROW_BATCH_EVENTS
 local endpoint, contact, logged_contact = endpoints[1], ARGV[5], ARGV[6]
+delete_unused_journal(partitions[1])
 local waiting, payloads, dropped, rows = 0, 0, 0, 0
 -- A step examines about this many elements, and reads about this many bytes of events. Replacing an element in the middle of
 -- a long list takes longer than reading it.

@@ -1,6 +1,6 @@
 -- Reads what waits beside a journal.
 --
--- Returns {gap or nil, erasures}. The erasures are {workspace, its lines}, for some workspaces.
+-- Returns {gap or nil, its only workspace, erasures}. The erasures are {workspace, its lines}, for some workspaces.
 --
 --@flags no-writes
 --@include journal_state
@@ -13,4 +13,4 @@ for _, workspace in ipairs(call('HRANDFIELD', partition.erasures, WORKSPACES_PER
   local lines = call('HGET', partition.erasures, workspace)
   erasures[#erasures + 1], bytes = {workspace, lines}, bytes + #lines
 end
-return {partition.gap, erasures}
+return {partition.gap, call('HGET', partition.key, 'journal_gap_of'), erasures}

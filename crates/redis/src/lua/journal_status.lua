@@ -1,7 +1,8 @@
 -- Reads the state of journals.
 --
 -- Returns {now in Unix ms, journals}. Each is {bytes, time of the first element or 0, number of workspaces whose erasures
---         wait, last gap or nil, trims, time of the last cleaning}, or the error if it is damaged.
+--         wait, last gap or nil, trims, time of the last cleaning, position, time of the last setback, the only workspace
+--         of the last gap, the earlier gap}, or the error if it is damaged.
 --
 --@flags allow-oom
 --@include journal_state
@@ -15,7 +16,8 @@ local function status(partition)
   if not first and partition.bytes > partition.removed_bytes then
     -- The list has expired or was deleted, so the number of its records is unknown.
     local position = tonumber(call('HGET', partition.key, 'journal_position') or 0)
-    add_gap(partition, math.floor(position / POSITIONS_PER_MS), now, 0)
+    partition.gap = add_gap(partition.key, math.floor(position / POSITIONS_PER_MS), now, 0, '')
+    call('HDEL', partition.key, 'journal_cut_until')
     partition.removed_bytes = partition.bytes
     save_removed(partition)
   end
@@ -24,9 +26,17 @@ local function status(partition)
     write_journal(partition, {now_text .. ' n'})
     first = now_text
   end
-  local fields = call('HMGET', partition.key, 'journal_bytes', 'journal_last_gap', 'journal_trims', 'journal_cleaned_ms')
-  local bytes = math.max(0, (fields[1] or 0) - partition.removed_bytes)
-  return {bytes, first and time_of(first) or 0, erasures, fields[2], fields[3], fields[4]}
+  local stored = call('HMGET', partition.key, 'journal_bytes', 'journal_last_gap', 'journal_trims', 'journal_cleaned_ms',
+    'journal_position', 'set_back_ms', 'journal_gap_of', 'journal_earlier_gap', 'replaces')
+  local added_bytes, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
+  if replaces and not set_back_ms then
+    -- The release of format 5 has adopted the data, at an unknown time.
+    set_back_ms = now_text
+    call('HSET', partition.key, 'set_back_ms', now_text)
+  end
+  local bytes = math.max(0, (added_bytes or 0) - partition.removed_bytes)
+  local oldest_ms = first and time_of(first) or 0
+  return {bytes, oldest_ms, erasures, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap}
 end
 
 local journals = {}

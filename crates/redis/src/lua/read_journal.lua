@@ -1,8 +1,8 @@
 -- Reads some elements of a journal.
 --
 -- ARGV[2]  the number of elements before them, including removed ones; empty for the beginning
--- Returns {now in Unix ms, removed elements, their size, position, elements, 1 if more follow}. There are no elements if
---         the first one was removed.
+-- Returns {now in Unix ms, removed elements, their size, position, elements, 1 if more follow, cuts}. There are no
+--         elements if the first one was removed.
 --
 --@flags no-writes
 --@include journal_state
@@ -20,4 +20,4 @@ while first >= 0 and bytes < BYTES_PER_CALL and #elements < ELEMENTS_PER_CALL do
 end
 local position = call('HGET', partition.key, 'journal_position')
 local has_more = first < 0 or call('LLEN', partition.journal) > first + #elements
-return {now_text, partition.removed, partition.removed_bytes, position, elements, has_more and 1 or 0}
+return {now_text, partition.removed, partition.removed_bytes, position, elements, has_more and 1 or 0, partition.cuts}

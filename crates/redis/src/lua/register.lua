@@ -14,7 +14,7 @@
 --@records process
 --@constants PROCESS_PREFIX
 local meta, timeout_ms = KEYS[1], tonumber(ARGV[4])
-redis.call('HSET', meta, ARGV[2], now_text .. ' ' .. ARGV[3])
+local is_new = redis.call('HSET', meta, ARGV[2], now_text .. ' ' .. ARGV[3]) == 1
 local fields, processes = redis.call('HGETALL', meta), {}
 for i = 1, #fields, 2 do
   local is_process = string.sub(fields[i], 1, #PROCESS_PREFIX) == PROCESS_PREFIX
@@ -27,6 +27,11 @@ for i = 1, #fields, 2 do
 end
 redis.call('HSETNX', meta, 'schema', ARGV[5])
 redis.call('HSETNX', meta, 'partitions', ARGV[6])
+-- A process that turns the archive on or off.
+if is_new and (ARGV[7] == '1') ~= (redis.call('HEXISTS', meta, 'archive_since_ms') == 1) then
+  local state = redis.call('HGET', meta, 'archive_state')
+  if not state or state == 'linked' then redis.call('HSET', meta, 'archive_state', 'off') end
+end
 if ARGV[7] == '1' then
   redis.call('HSETNX', meta, 'archive_since_ms', now_text)
   redis.call('HSET', meta, 'archive_seen_ms', now_text)

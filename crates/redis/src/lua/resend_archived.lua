@@ -4,24 +4,26 @@
 -- ARGV[5]  the time of the workspace's last erasure, as the caller knows it
 -- ARGV[6], ARGV[7], ARGV[8]  the arguments of `put_replay`, or empty
 -- ARGV[9], ARGV[10]  the number and the bytes of waiting events that a replay may reach
--- ARGV[11…] per event its metadata, with its original number, and its body
--- Returns {result, names of lanes that became ready}. The result is `done`, `refused` or `changed` (read the lane
---         generations and call again).
+-- ARGV[11…] per event its metadata, with its original number, and its body; last, the argument of `count_appends`
+-- Returns {result, names of lanes that became ready, the counts of `count_appends`}. The result is `done`, `refused` or
+--         `changed` (read the lane generations and call again).
 --
 --@keys partition key due_healthy due_suspect bodies body_uses replaying visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending replay
+--@include resending replay numbering
 local FIRST_EVENT = 11
-local endpoint, is_replay, count = endpoints[1], ARGV[6] ~= '', (#ARGV - FIRST_EVENT + 1) / 2
-if not exists(endpoint) then return {'refused', {}} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed', {}} end
-if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= ARGV[5] then return {'refused', {}} end
+local endpoint, is_replay, count = endpoints[1], ARGV[6] ~= '', (#ARGV - FIRST_EVENT) / 2
+if not exists(endpoint) then return {'refused', {}, {}} end
+if generations_of(endpoint).version ~= ARGV[4] then return {'changed', {}, {}} end
+if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= ARGV[5] then return {'refused', {}, {}} end
+local appends, refusal = count_appends()
+if refusal then return refusal end
 
 local function has_room()
   local events, bytes = sum_backlog(endpoint.lanes)
-  for i = FIRST_EVENT, #ARGV, 2 do bytes = bytes + read_metadata(ARGV[i]).bytes end
+  for i = FIRST_EVENT, #ARGV - 1, 2 do bytes = bytes + read_metadata(ARGV[i]).bytes end
   return events == 0 or count == 0 or events + count <= tonumber(ARGV[9]) and bytes <= tonumber(ARGV[10])
 end
 
@@ -34,12 +36,12 @@ local function forget_delivered_copies()
 end
 
 if is_replay then
-  if not is_next_replay(endpoint, ARGV[6]) or not has_room() then return {'refused', {}} end
+  if not is_next_replay(endpoint, ARGV[6]) or not has_room() then return {'refused', {}, {}} end
   save_replay(endpoint, ARGV[6], ARGV[7], ARGV[8])
   forget_delivered_copies()
 end
 local targets = newest_lanes(endpoint)
-for i = FIRST_EVENT, #ARGV, 2 do
+for i = FIRST_EVENT, #ARGV - 1, 2 do
   local id = read_metadata(ARGV[i]).id
   if is_replay or #waiting_copies(endpoint, id) == 0 then
     delete_dropped(endpoint, id)
@@ -47,4 +49,4 @@ for i = FIRST_EVENT, #ARGV, 2 do
   end
 end
 save_and_release()
-return {'done', ready_lanes}
+return {'done', ready_lanes, appends}

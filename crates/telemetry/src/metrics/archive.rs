@@ -13,6 +13,8 @@ pub struct ArchiveMetrics {
     stored: IntCounter,
     lost: IntCounter,
     errors: IntCounterVec,
+    refused: IntGauge,
+    damaged: IntGauge,
 }
 
 impl ArchiveMetrics {
@@ -30,6 +32,8 @@ impl ArchiveMetrics {
             lost: make
                 .counter("archive_lost_records_total", "Records that were given up, and are missing in the archive"),
             errors,
+            refused: make.gauge("archive_refused", "1 while the archive belongs to another store, or is missing"),
+            damaged: make.gauge("archive_damaged_files", "Files of the archive that this process cannot decode"),
         }
     }
 
@@ -43,6 +47,10 @@ impl ArchiveMetrics {
             TelemetryEvent::Archived { records } => self.stored.inc_by(*records),
             TelemetryEvent::ArchiveLost { records, .. } => self.lost.inc_by(*records),
             TelemetryEvent::ArchiveFailed { work, .. } => self.errors.with_label_values(&[work.as_str()]).inc(),
+            TelemetryEvent::ArchiveState { is_refused, damaged_files } => {
+                self.refused.set((*is_refused).into());
+                self.damaged.set(clamp(*damaged_files as u64));
+            }
             _ => {}
         }
     }

@@ -21,6 +21,7 @@ pub struct StoredDataMetrics {
     migration_pending: IntGaugeVec,
     unknown_rows: IntCounter,
     data_lost: IntGauge,
+    setbacks: IntCounter,
     without_workspaces: IntGauge,
     passed_over: IntCounterVec,
     gauges_incomplete: IntGauge,
@@ -40,6 +41,8 @@ impl StoredDataMetrics {
                 "store_unknown_rows_total",
                 "Rows left out of lists, because a later release has written them",
             ),
+            setbacks: make
+                .counter("store_setbacks_total", "Times that a failover or a crash has undone the last writes"),
             data_lost: make.gauge("store_data_lost", "1 while the store lacks its data, and events wait in RabbitMQ"),
             without_workspaces: make
                 .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
@@ -79,6 +82,7 @@ impl StoredDataMetrics {
                 self.set_pending(*pending);
             }
             TelemetryEvent::UnknownRows { count, .. } => self.unknown_rows.inc_by(*count),
+            TelemetryEvent::DataSetBack { .. } => self.setbacks.inc(),
             TelemetryEvent::DataLost { loss } => self.data_lost.set(loss.is_some().into()),
             TelemetryEvent::NoWorkspaces { events } => self.without_workspaces.set(i64::from(*events > 0)),
             TelemetryEvent::PassedOver { error, .. } => {

@@ -24,6 +24,7 @@ pub fn new_replay(version: u64) -> Replay {
         created_ms: 1,
         matched: 2,
         resent: 0,
+        gaps: Vec::new(),
         after: 0,
         until: 9,
     }

@@ -368,6 +368,7 @@ impl Generator {
             resend: false,
             config_version: 1,
             kept_whole: false,
+            applied: None,
         }
     }
 
@@ -590,6 +591,7 @@ impl Generator {
                 resend: lease.event.resend,
                 config_version: 1,
                 kept_whole: false,
+                applied: None,
             }),
             wants_next: !self.chance(4),
             config: lease.config.clone(),
@@ -666,6 +668,7 @@ impl Generator {
             signing_key: None,
             // Not random: all other operations of a seed stay the same.
             unverified: self.last_number.is_multiple_of(5),
+            has_restored_id: false,
             starts_disabled: self.last_number.is_multiple_of(7),
             batch: None,
             external_id: self.last_number.is_multiple_of(2).then(|| format!("hook {}", self.last_number % 3)),

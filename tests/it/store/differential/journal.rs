@@ -6,7 +6,7 @@ use std::sync::Mutex;
 use rand::RngExt as _;
 use rand::rngs::StdRng;
 use recadero::store::Store;
-use recadero::store::journal::{ArchivedResend, Erased, JournalPart, JournalStatus};
+use recadero::store::journal::{ArchiveLink, ArchivedResend, Erased, JournalPart, JournalStatus, LinkState, Record};
 use recadero::store::queued_event::QueuedEvent;
 use recadero::store::replays::{Replay, ReplayState};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
@@ -24,6 +24,9 @@ pub enum JournalOp {
     Trim(Partition, u64),
     /// Cuts all records, because each store has its own sizes.
     Cut(Partition),
+    CutWorkspace(WorkspaceId),
+    /// Links an archive with this identity, as a process that has read the current link or another.
+    Link(u64, bool),
     MarkErased(WorkspaceId, Erased),
     Resend {
         workspace: WorkspaceId,
@@ -37,7 +40,7 @@ pub enum JournalOp {
 
 pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointId, ids: Vec<EventId>) -> JournalOp {
     let partition = Partition::of(&workspace, PARTITIONS);
-    match random.random_range(0..20) {
+    match random.random_range(0..23) {
         0..7 => JournalOp::Read(partition),
         7..13 => JournalOp::Trim(partition, random.random_range(1..1 << 60)),
         13 => JournalOp::Cut(partition),
@@ -46,6 +49,8 @@ pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointI
             Erased::Events { key: random.random(), contact: ContactHash(random.random()) },
         ),
         15 => JournalOp::MarkErased(workspace, Erased::Attempts([(endpoint, ContactHash(random.random()))].into())),
+        16 | 17 => JournalOp::CutWorkspace(workspace),
+        18 => JournalOp::Link(random.random(), random.random()),
         _ => {
             let (knows_erasures, replay) = (random.random_range(0..6) > 0, random.random_range(0..6));
             let event = |id| QueuedEvent {
@@ -82,8 +87,14 @@ impl Parts {
                 let status = status(store, *partition).await;
                 let part = journal.read_journal(*partition).await.expect("read_journal");
                 self.0.lock().unwrap().insert(*partition, part.clone());
-                // The order of the records of one operation is not defined, nor that of the workspaces.
-                let mut records: Vec<_> = part.records.iter().map(|record| format!("{record:?}")).collect();
+                // The order of the records of one operation is not defined, nor that of the workspaces. How many empty
+                // records a cut leaves depends on it.
+                let mut records: Vec<_> = part
+                    .records
+                    .iter()
+                    .filter(|(_, record)| *record != Record::Nothing)
+                    .map(|record| format!("{record:?}"))
+                    .collect();
                 records.sort();
                 let JournalPart { position, until_ms, has_more, gap, mut erasures, .. } = part;
                 erasures.sort_by(|one, other| one.0.cmp(&other.0));
@@ -96,6 +107,17 @@ impl Parts {
             }
             JournalOp::Cut(partition) => {
                 format!("{:?} {}", journal.cut_journal(*partition, 0).await, status(store, *partition).await)
+            }
+            JournalOp::CutWorkspace(workspace) => {
+                let lost = journal.cut_journal_of(workspace, 0).await;
+                format!("{lost:?} {}", status(store, Partition::of(workspace, PARTITIONS)).await)
+            }
+            JournalOp::Link(identity, is_current) => {
+                let new = ArchiveLink { state: LinkState::Beginning, identity: *identity };
+                let read = journal.archive_link().await.expect("archive_link");
+                let read = if *is_current { read } else { ArchiveLink { identity: *identity, ..read } };
+                let is_linked = journal.link_archive(read, new, None).await;
+                format!("{is_linked:?} {}", journal.archive_link().await.expect("archive_link").identity)
             }
             JournalOp::MarkErased(workspace, subject) => {
                 format!(

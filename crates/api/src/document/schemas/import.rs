@@ -26,6 +26,12 @@ fn as_time(text: ObjectBuilder) -> Object {
     text.format(Some(SchemaFormat::KnownFormat(KnownFormat::DateTime))).build()
 }
 
+pub fn restored_id() -> Object {
+    let description = "The id that the endpoint had before Redis lost its data, under which the archive has its history. \
+                       It is only accepted while the service waits for that data.";
+    optional_text(description).pattern(Some("^ep_[0-9A-Za-z]{1,60}$")).build()
+}
+
 pub fn external_id() -> Object {
     let text = optional_text("Your own id of the endpoint, which is unique in its workspace. Null means none.");
     text.min_length(Some(1)).max_length(Some(EXTERNAL_ID_CHARS_MAX)).pattern(Some(EXTERNAL_ID_PATTERN)).build()

@@ -23,6 +23,7 @@ use crate::frame::problem::explain;
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::confirm::Question;
 use crate::widgets::time_field;
+use crate::widgets::timestamp::Timestamp;
 use crate::widgets::webhook_name::WebhookName;
 
 /// How long the result of a replay is shown.
@@ -96,6 +97,8 @@ pub struct Progress {
     pub resent: u64,
     pub matched: u64,
     pub is_running: bool,
+    /// The times of which the archive may lack events.
+    pub gaps: Vec<(Timestamp, Timestamp)>,
 }
 
 impl Progress {
@@ -104,14 +107,15 @@ impl Progress {
         let last = service.find_replay(&at.workspace, &at.endpoint).await?;
         let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
         let shown = last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay));
-        Ok(shown.map(|Replay { state, resent, matched, .. }| {
+        Ok(shown.map(|Replay { state, resent, matched, gaps, .. }| {
             let texts = &page.texts.replay;
             let text = match state {
                 ReplayState::Running => texts.running,
                 ReplayState::Done => texts.done,
                 ReplayState::Cancelled => texts.cancelled,
             };
-            Self { text: text(resent, matched), resent, matched, is_running: state == ReplayState::Running }
+            let gaps = gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
+            Self { text: text(resent, matched), resent, matched, gaps, is_running: state == ReplayState::Running }
         }))
     }
 }

@@ -163,6 +163,7 @@ impl RouterFixture {
                 signed_by: SignedBy::default(),
                 batch: None,
                 kept_whole: false,
+                applied: None,
                 resend: false,
                 config_version: 1,
             };

@@ -17,6 +17,10 @@ pub struct Journal {
     pub cleaned_ms: u64,
     pub gap: Option<Gap>,
     pub last_gap: Option<Gap>,
+    pub gap_of: Option<WorkspaceId>,
+    pub earlier_gap: Option<Gap>,
+    /// How often a workspace was cut.
+    pub cuts: u64,
     pub erasures: Vec<(WorkspaceId, Erasure)>,
     /// The time of each workspace's last erasure.
     pub erased_ms: BTreeMap<WorkspaceId, u64>,
@@ -33,6 +37,48 @@ impl Journal {
         self.bytes -= record.size() as u64;
         self.removed += 1;
         Some((at_ms, record))
+    }
+
+    /// Deletes the oldest records of a workspace until at most `bytes` are left. Returns their times.
+    pub fn cut_workspace(&mut self, workspace: &WorkspaceId, bytes: u64) -> Vec<u64> {
+        let mut lost = Vec::new();
+        let records = Vec::from(std::mem::take(&mut self.records));
+        for millisecond in records.chunk_by(|one, other| one.0 == other.0) {
+            let is_cut = self.bytes > bytes;
+            let last_other = millisecond.iter().rposition(|(_, it)| it.workspace().is_some_and(|it| it != workspace));
+            for (index, (at_ms, record)) in millisecond.iter().enumerate() {
+                if !is_cut || record.workspace() != Some(workspace) {
+                    self.records.push_back((*at_ms, record.clone()));
+                    continue;
+                }
+                lost.push(*at_ms);
+                self.bytes -= record.size() as u64;
+                if Some(index) < last_other {
+                    self.push(*at_ms, Record::Nothing);
+                } else {
+                    self.removed += 1;
+                }
+            }
+        }
+        self.cuts += u64::from(!lost.is_empty());
+        lost
+    }
+
+    /// Adds lost records to the gap that waits. With a `workspace`, all are of that one.
+    pub fn add_gap(&mut self, mut gap: Gap, workspace: Option<&WorkspaceId>) {
+        if workspace != self.gap_of.as_ref() {
+            self.gap_of = if self.gap.is_some() { None } else { workspace.cloned() };
+            if self.gap_of.is_some() {
+                self.earlier_gap = self.last_gap;
+            }
+        }
+        if let Some(known) = self.gap {
+            gap.since_ms = gap.since_ms.min(known.since_ms);
+            gap.until_ms = gap.until_ms.max(known.until_ms);
+            gap.records += known.records;
+        }
+        self.gap = Some(gap);
+        self.last_gap = Some(gap);
     }
 
     /// Records an erasure, and returns its time.

@@ -48,6 +48,7 @@ fn facts(locale: &str, name: &str, excerpt: &str) -> Facts {
         resend: false,
         config_version: 1,
         kept_whole: false,
+        applied: None,
     };
     let last = Attempt { number: 31, seq: 31, at_ms: 1_799_999_999_000, next_attempt_ms: None, row };
     let config = Config {

@@ -10,3 +10,8 @@ local function mark_erased(workspace, subject)
   call('HSET', workspace.key, 'erased_ms', at_ms)
   return at_ms
 end
+
+-- No erasure is recorded while the archive is off, so what is left of a journal would carry erased data into the next one.
+local function delete_unused_journal(partition)
+  if policy.archives == 0 then redis.call('UNLINK', partition.journal) end
+end

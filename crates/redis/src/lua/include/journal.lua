@@ -13,7 +13,7 @@
 -- journal_bytes                            the size of all elements that were added
 -- journal_removed, journal_removed_bytes   the number and size of those that were trimmed or cut
 -- journal_position, journal_trims          as in `JournalPart` and `JournalStatus`, like `journal_cleaned_ms`
--- journal_gap, journal_last_gap            the record `gap`: the one that waits, and the latest one
+-- journal_cuts, journal_cut_until          see `cut_journal_of.lua`
 --@include time chunks
 --@constants JOURNAL_TTL_MS
 

@@ -1,16 +1,17 @@
 -- For the scripts that read and shorten journals. They have no frame.
 --
 -- KEYS     per partition its hash, its journal, and the hash `erasures`
---@include journal
---@records gap
+--@include journal journal_gap
 local call = redis.call
 
 -- Returns a partition with the state of its journal. `first` is the position of its first key.
 local function load_journal(first)
   local partition = {key = KEYS[first], journal = KEYS[first + 1], erasures = KEYS[first + 2]}
-  local fields = call('HMGET', partition.key, 'journal_bytes', 'journal_removed', 'journal_removed_bytes', 'journal_gap')
+  local fields = call('HMGET', partition.key, 'journal_bytes', 'journal_removed', 'journal_removed_bytes', 'journal_gap',
+    'journal_cuts')
   partition.bytes, partition.removed = tonumber(fields[1] or 0), tonumber(fields[2] or 0)
   partition.removed_bytes, partition.gap = tonumber(fields[3] or 0), fields[4]
+  partition.cuts = tonumber(fields[5] or 0)
   return partition
 end
 
@@ -22,9 +23,10 @@ end
 -- The time of an element or of an erasure.
 local function time_of(text) return tonumber(string.match(text, '^%d+')) or now end
 
--- Adds lost records to the gap that waits.
-local function add_gap(partition, since_ms, until_ms, records)
-  local known = partition.gap and read_gap(partition.gap) or {since_ms = since_ms, records = 0}
-  partition.gap = make_gap(known.since_ms, until_ms, known.records + records)
-  call('HSET', partition.key, 'journal_gap', partition.gap, 'journal_last_gap', partition.gap)
+-- The workspace of an element, or nil if it is of the kind `n`.
+local function workspace_of(element) return string.match(element, '^%d+ %a ([^ /]+)') end
+
+local function remove_first(partition, element)
+  call('LPOP', partition.journal)
+  partition.removed, partition.removed_bytes = partition.removed + 1, partition.removed_bytes + #element
 end

@@ -51,16 +51,20 @@ local function take_oldest_rows(endpoint, count)
   return others, numbers
 end
 
--- Moves the rows beyond the limit, so that the log has exactly the rows that it should have.
-local function move_old_rows(endpoint)
-  local excess = call('LLEN', endpoint.log) - policy.log_attempts
-  if excess <= 0 then return end
-  local rows, numbers = take_oldest_rows(endpoint, excess)
+local function make_rows_old(endpoint, count)
+  local rows, numbers = take_oldest_rows(endpoint, count)
   for i = 1, #rows do
     rows[i] = policy.packs_summaries == 1 and packed_summary(endpoint, numbers[i], rows[i])
       or make_numbered_row(numbers[i], summary_of(rows[i]))
   end
   push_all(endpoint.log_summaries, rows)
+end
+
+-- Moves the rows beyond the limit, so that the log has exactly the rows that it should have.
+local function move_old_rows(endpoint)
+  local excess = call('LLEN', endpoint.log) - policy.log_attempts
+  if excess <= 0 then return end
+  make_rows_old(endpoint, excess)
   keep_newest(endpoint.log_failures, policy.log_attempts)
   keep_newest(endpoint.log_summaries, policy.log_events)
 end

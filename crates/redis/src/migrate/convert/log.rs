@@ -71,6 +71,7 @@ fn convert_row(stored: &str, copy: &EndpointCopy<'_>, rows: &LogRows<'_>) -> Opt
         batch: None,
         config_version: copy.config.version,
         kept_whole: false,
+        applied: None,
     };
     Some([format!("{ended_ms} {retry_at_ms} ").into_bytes(), rows.encode(&row, seq)].concat())
 }

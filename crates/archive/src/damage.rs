@@ -1,0 +1,100 @@
+//! The files that cannot be decoded, because they are damaged or need a key that this process lacks.
+//!
+//! Readers pass over them and say so. Merges leave them where they are, so that an operator can put a copy in their place.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use object_store::ObjectStoreExt;
+use object_store::path::Path;
+use recadero_core::observe::telemetry::ArchiveWork;
+use recadero_core::store::journal::Gap;
+use tokio::time::Instant;
+
+use crate::error::Error;
+use crate::files::File;
+use crate::table::{self, Pointer};
+use crate::{Archive, lock};
+
+/// How often a damaged file is tried again.
+const TRIED_EVERY: Duration = Duration::from_secs(30);
+
+/// The damaged files that this process has come across.
+#[derive(Default)]
+pub struct DamagedFiles(Mutex<BTreeMap<Path, Damage>>);
+
+#[derive(Clone)]
+struct Damage {
+    file: File,
+    /// The block that has failed, unless the file cannot be opened.
+    block: Option<Pointer>,
+    cause: String,
+    tried_at: Instant,
+}
+
+impl DamagedFiles {
+    pub fn count(&self) -> usize {
+        lock(&self.0).len()
+    }
+
+    /// What is wrong with a file, if anything is known.
+    pub fn error_of(&self, path: &Path) -> Option<Error> {
+        lock(&self.0).get(path).map(|damage| Error::Unreadable { file: path.to_string(), cause: damage.cause.clone() })
+    }
+
+    /// The same for the first of all.
+    pub fn any_error(&self) -> Option<Error> {
+        let first = lock(&self.0).keys().next().cloned();
+        self.error_of(&first?)
+    }
+}
+
+/// The periods of which a read has passed over records. Clones share them.
+#[derive(Clone, Default)]
+pub struct PassedOver(Arc<Mutex<Vec<Gap>>>);
+
+impl PassedOver {
+    pub fn add(&self, since_ms: u64, until_ms: u64) {
+        let gap = Gap { since_ms, until_ms, records: 0 };
+        let mut gaps = lock(&self.0);
+        if !gaps.contains(&gap) {
+            gaps.push(gap);
+        }
+    }
+
+    pub fn gaps(&self) -> Vec<Gap> {
+        lock(&self.0).clone()
+    }
+
+    pub fn has_any(&self) -> bool {
+        !lock(&self.0).is_empty()
+    }
+}
+
+impl Archive {
+    /// Records and reports damage, and returns its error.
+    pub(crate) fn note_damage(&self, file: &File, block: Option<Pointer>, cause: String) -> Error {
+        let error = Error::Unreadable { file: file.path.to_string(), cause: cause.clone() };
+        lock(&self.damaged.0)
+            .insert(file.path.clone(), Damage { file: file.clone(), block, cause, tried_at: Instant::now() });
+        self.report(ArchiveWork::Read, &error);
+        error
+    }
+
+    /// Forgets the files that were replaced by a copy, or deleted.
+    pub(crate) async fn forget_repaired_files(&self) {
+        let due: Vec<_> =
+            lock(&self.damaged.0).values().filter(|it| it.tried_at.elapsed() >= TRIED_EVERY).cloned().collect();
+        for Damage { file, block, .. } in due {
+            let trial = async {
+                let size = self.parts.storage.objects.head(&file.path).await?.size;
+                table::try_block(self, File { size, ..file.clone() }, block).await
+            };
+            if trial.await.err().is_none_or(|error| error.is_outdated_listing()) {
+                lock(&self.damaged.0).remove(&file.path);
+                self.listings.forget_all();
+            }
+        }
+    }
+}

@@ -1,0 +1,169 @@
+//! Erasures and gaps. They are about the records of other files too, so a file with notes has a small second one beside it,
+//! with only those. Readers take that copy, and the file itself if the copy is missing or damaged.
+
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
+use std::ops::Range;
+use std::sync::{Arc, Mutex, Weak};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use lru::LruCache;
+use recadero_core::clock::HOUR_MS;
+use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::store::journal::{Erasure, Gap, JournalStatus};
+
+use crate::entries::{Key, Kind};
+use crate::error::{Error, Result};
+use crate::files::{File, Label};
+use crate::privacy::Privacy;
+use crate::table::{Bounds, Entry, OPENED_AT_ONCE, Scan, Writer};
+use crate::{Archive, lock};
+
+/// The number of workspaces whose erasures are kept in memory, and for how long. Reading them anew drops the expired ones.
+const KNOWN_WORKSPACES_MAX: NonZeroUsize = NonZeroUsize::new(128).expect("it is not 0");
+const KNOWN_FOR_MS: u64 = HOUR_MS;
+
+/// Writes a file, and the copy of its notes.
+pub struct FileWriter<'a> {
+    file: Writer<'a>,
+    copy: Option<Writer<'a>>,
+}
+
+impl<'a> FileWriter<'a> {
+    pub fn new(archive: &'a Archive, partition: Partition, label: Label) -> Result<Self> {
+        let folder = archive.folder(partition);
+        let writer = |name: String| Writer::new(archive, format!("{folder}/{name}").into(), label.clone());
+        let copy = if label.has_notes { Some(writer(label.name_of_copy())?) } else { None };
+        Ok(Self { file: writer(label.name())?, copy })
+    }
+
+    pub async fn push(&mut self, entry: Entry) -> Result<()> {
+        if let Some(copy) = &mut self.copy
+            && matches!(Kind::of(&entry.key), Kind::Erasure | Kind::Gap)
+        {
+            copy.push(entry.clone()).await?;
+        }
+        self.file.push(entry).await
+    }
+
+    pub async fn finish(self) -> Result<()> {
+        for writer in [self.file].into_iter().chain(self.copy) {
+            writer.finish().await?;
+        }
+        Ok(())
+    }
+
+    pub async fn abort(self) {
+        for writer in [self.file].into_iter().chain(self.copy) {
+            writer.abort().await;
+        }
+    }
+}
+
+/// The erasures of the workspaces that were read last. Each has a later time than the one before, so only new ones are read.
+pub struct KnownErasures(Mutex<LruCache<WorkspaceId, Known>>);
+
+impl Default for KnownErasures {
+    fn default() -> Self {
+        Self(Mutex::new(LruCache::sparse(KNOWN_WORKSPACES_MAX)))
+    }
+}
+
+#[derive(Clone, Default)]
+struct Known {
+    privacy: Privacy,
+    /// The time of the last erasure in it.
+    erased_ms: u64,
+    /// When the first one was read.
+    began_ms: u64,
+    /// The last listing whose notes were read.
+    files: Option<Weak<[File]>>,
+}
+
+impl Archive {
+    /// The rules that follow from a workspace's erasures, and the files whose notes cannot be read. `since_ms` is the time of
+    /// the oldest entry that they will be applied to; earlier erasures cover nothing then.
+    pub(crate) async fn erasures(
+        &self,
+        workspace: &WorkspaceId,
+        mut erasures: Vec<Erasure>,
+        (status, files): (&JournalStatus, &Arc<[File]>),
+        since_ms: u64,
+    ) -> Result<(Privacy, Vec<Label>)> {
+        let is_current =
+            |it: &&Known| it.began_ms > status.set_back_ms && status.now_ms.abs_diff(it.began_ms) < KNOWN_FOR_MS;
+        let known = lock(&self.known_erasures.0).get(workspace).filter(is_current).cloned();
+        let mut known = known.unwrap_or(Known { began_ms: status.now_ms, ..Known::default() });
+        let mut unreadable = Vec::new();
+        let listing = Arc::downgrade(files);
+        if !known.files.replace(listing.clone()).is_some_and(|earlier| earlier.ptr_eq(&listing)) {
+            let after_ms = known.erased_ms.max(since_ms.saturating_sub(1));
+            let bounds = Bounds { keys: Key::erasures(workspace).above(after_ms), period: after_ms + 1..u64::MAX };
+            for entry in self.read_notes(files, &bounds, &mut unreadable).await? {
+                erasures.push(entry.erasure()?);
+            }
+        }
+        erasures.retain(|erasure| erasure.at_ms > known.erased_ms);
+        known.erased_ms = erasures.iter().map(|erasure| erasure.at_ms).fold(known.erased_ms, u64::max);
+        known.privacy = known.privacy.with(erasures);
+        if since_ms == 0 && unreadable.is_empty() {
+            lock(&self.known_erasures.0).put(workspace.clone(), known.clone());
+        }
+        Ok((known.privacy, unreadable))
+    }
+
+    /// The gaps of a period, in order. With a workspace, only those that may concern it.
+    pub(crate) async fn stored_gaps(
+        &self,
+        (status, files): (&JournalStatus, &[File]),
+        period: &Range<u64>,
+        workspace: Option<&WorkspaceId>,
+    ) -> Result<Vec<Gap>> {
+        let bounds = Bounds { keys: Key::gaps().range(), period: period.start..u64::MAX };
+        let mut gaps = BTreeMap::new();
+        for entry in self.read_notes(files, &bounds, &mut Vec::new()).await? {
+            // A gap that has grown is stored again.
+            gaps.insert(entry.number(), entry.gap()?);
+        }
+        gaps.extend(status.last_gap.map(|gap| (gap.since_ms, (gap, status.gap_of.clone()))));
+        let concerns = |only: &Option<WorkspaceId>| only.is_none() || workspace.is_none() || only.as_ref() == workspace;
+        Ok(gaps.into_values().filter(|(gap, only)| gap.touches(period) && concerns(only)).map(|(gap, _)| gap).collect())
+    }
+
+    /// The notes within the bounds, in order. Files of which they cannot be read are added to `unreadable`.
+    async fn read_notes(&self, files: &[File], bounds: &Bounds, unreadable: &mut Vec<Label>) -> Result<Vec<Entry>> {
+        let mut reads = Vec::new();
+        for file in files {
+            if file.label.has_notes && file.label.touches(&bounds.period) {
+                reads.push(async move { self.notes_of(file, bounds).await.map(|notes| (file, notes)) });
+            }
+        }
+        let mut entries = Vec::new();
+        for (file, notes) in stream::iter(reads).buffered(OPENED_AT_ONCE).try_collect::<Vec<_>>().await? {
+            match notes {
+                Some(notes) => entries.extend(notes),
+                None => unreadable.push(file.label.clone()),
+            }
+        }
+        entries.sort_by(|one, other| one.key.cmp(&other.key));
+        Ok(entries)
+    }
+
+    async fn notes_of(&self, file: &File, bounds: &Bounds) -> Result<Option<Vec<Entry>>> {
+        for source in file.copy().into_iter().chain([file.clone()]) {
+            let read = async {
+                let mut scan = Scan::open(self, vec![source], bounds.clone(), None).await?;
+                let mut entries = Vec::new();
+                while let Some(entry) = scan.next().await? {
+                    entries.push(entry);
+                }
+                Ok(entries)
+            };
+            match read.await {
+                Err(Error::Unreadable { .. }) => {}
+                result => return result.map(Some),
+            }
+        }
+        Ok(None)
+    }
+}

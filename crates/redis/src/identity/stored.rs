@@ -1,0 +1,144 @@
+//! Reads and changes the fields of `lua/include/identity.lua`.
+
+use futures_util::future::join_all;
+use recadero_core::ids::Partition;
+use recadero_core::store::identity::{Appends, Found, Stamp, UNKNOWN_IDENTITY};
+use recadero_core::store::{Result, StoreError};
+use redis::Value;
+
+use super::known::{Identities, Seen};
+use crate::admin::flag;
+use crate::connection::{Connection, ScriptCall, server_checks};
+use crate::keys::Keys;
+use crate::reply::{array, array_of, corrupt, number, optional_string};
+use crate::schema::texts::StampText;
+use crate::{RedisStore, scripts};
+
+/// A partition as it was read.
+pub struct Reading {
+    pub partition: Partition,
+    pub found: Found,
+    /// When a process last used its data, in Unix milliseconds.
+    pub used_ms: Option<u64>,
+    pub is_age_due: bool,
+    pub appends: Appends,
+    /// Identifies a jump of its numbers that has not ended.
+    pub jump: Option<u64>,
+    /// This is only looked at until a process has seen one.
+    pub has_workspace: bool,
+}
+
+/// A step of the script `write_identity`.
+#[derive(Clone, Copy)]
+pub enum Change {
+    Start,
+    Age,
+    Mark { found_identity: u64, mark: Stamp },
+    Hold,
+    Release { archived_ms: u64 },
+    Setback(Seen),
+    Jumped(u64),
+}
+
+impl Reading {
+    fn has_all_of(&self, seen: Seen) -> bool {
+        let expected = seen.known.stamp;
+        let is_as_old = |stamp: Stamp| stamp.identity == expected.identity && stamp.age_s >= expected.age_s;
+        self.found.stamp.is_some_and(is_as_old) && !self.appends.lack_any_of(seen.appends)
+    }
+}
+
+impl RedisStore {
+    /// Reads the partitions that answer and are not damaged. Other operations report the rest.
+    ///
+    /// A replica does not count: it can be empty or behind although nothing is lost.
+    pub(crate) async fn read_identities(&self, partitions: &[Partition]) -> Vec<Reading> {
+        let mut reads = Vec::new();
+        for group in self.call_groups(partitions, |partition| *partition) {
+            reads.push(self.connections.with_connection(async |connection| {
+                let readings = read(connection, &self.keys, group, &self.identities).await?;
+                let lacking = readings.iter().position(|it| !it.has_all_of(self.identities.of(it.partition)));
+                if let Some(position) = lacking
+                    && server_checks::is_replica_at(connection, &self.keys.partition(readings[position].partition))
+                        .await?
+                {
+                    return Err(StoreError::Unavailable("the server is a replica".to_owned()));
+                }
+                Ok(readings)
+            }));
+        }
+        join_all(reads).await.into_iter().flatten().flatten().collect()
+    }
+
+    pub(crate) async fn change_identities(&self, changes: &[(Partition, Change)]) -> Result<()> {
+        let calls: Vec<_> =
+            self.call_groups(changes, |(partition, _)| *partition).map(|group| self.change_call(group)).collect();
+        join_all(calls.iter().map(|call| self.connections.run(call))).await.into_iter().try_for_each(|it| it.map(drop))
+    }
+
+    fn change_call(&self, changes: &[(Partition, Change)]) -> ScriptCall {
+        let keys = changes.iter().map(|(partition, _)| self.keys.partition(*partition)).collect();
+        let mut call = ScriptCall { script: &scripts::WRITE_IDENTITY, keys, arguments: vec![self.now()] };
+        let new_identity = || rand::random_range(UNKNOWN_IDENTITY + 1..=u64::MAX).to_string();
+        let archived = |until_ms: u64| if self.is_archiving() { until_ms.to_string() } else { String::new() };
+        for (_, change) in changes {
+            match change {
+                Change::Start => call.arg("start").arg(new_identity()).arg(""),
+                Change::Age => call.arg("age").arg("").arg(""),
+                Change::Mark { found_identity, mark } => {
+                    let identity = mark.identity.to_string();
+                    let mark = StampText { identity: &identity, age_s: mark.age_s, appends: mark.appends };
+                    call.arg("mark").arg(found_identity.to_string()).arg(mark.text_from("identity"))
+                }
+                Change::Hold => call.arg("hold").arg("").arg(""),
+                Change::Release { archived_ms } => call.arg("release").arg(new_identity()).arg(archived(*archived_ms)),
+                Change::Setback(seen) => call.arg("setback").arg(self.identities.expectation(*seen)).arg(archived(0)),
+                Change::Jumped(jump) => call.arg("jumped").arg(jump.to_string()).arg(""),
+            };
+        }
+        call
+    }
+}
+
+/// Reads partitions that one call can take, and leaves out those that are damaged.
+pub async fn read(
+    connection: &mut Connection,
+    keys: &Keys,
+    partitions: &[Partition],
+    known: &Identities,
+) -> Result<Vec<Reading>> {
+    let keys = partitions.iter().flat_map(|it| [keys.partition(*it), keys.of_partition(*it, "workspaces")]).collect();
+    let mut call = ScriptCall { script: &scripts::READ_IDENTITY, keys, arguments: vec!["".into()] };
+    call.arg(known.own_field.clone()).arg(flag(!known.has_had_workspace()));
+    let replies = partitions.iter().zip(array(call.run(connection).await?)?);
+    Ok(replies.filter_map(|(partition, reply)| parse(*partition, reply).ok()).collect())
+}
+
+fn parse(partition: Partition, reply: Value) -> Result<Reading> {
+    let [identity, age_s, appends, aged_ms, replaces, mark, is_age_due, own_appends, jump, has_workspace] =
+        array_of(reply)?;
+    let invalid = || corrupt("the identity of a partition");
+    let optional_number = |value| -> Result<Option<u64>> {
+        optional_string(value)?.map(|text| text.parse().map_err(|_| invalid())).transpose()
+    };
+    let age_s = optional_number(age_s)?.unwrap_or(0);
+    let appends = optional_number(appends)?.unwrap_or(0);
+    let stamp = optional_number(identity)?.map(|identity| Stamp { identity, age_s, appends });
+    let replaces = optional_string(replaces)?.unwrap_or_default();
+    let replaces = replaces.split_whitespace().filter_map(|identity| identity.parse().ok()).collect();
+    let parse_mark = |text: String| {
+        let StampText { identity, age_s, appends } = StampText::parse(&text)?;
+        Some(Stamp { identity: identity.parse().ok()?, age_s, appends })
+    };
+    let mark = optional_string(mark)?.map(|text| parse_mark(text).ok_or_else(invalid)).transpose()?;
+    let found = Found { stamp, replaces, mark };
+    Ok(Reading {
+        partition,
+        found,
+        used_ms: optional_number(aged_ms)?,
+        is_age_due: number(is_age_due)? == 1,
+        appends: Appends { all: appends, own: number(own_appends)? },
+        jump: optional_number(jump)?,
+        has_workspace: number(has_workspace)? == 1,
+    })
+}

@@ -1,0 +1,71 @@
+-- Deletes the oldest elements that a workspace has in a journal. One bounded step.
+--
+-- This moves the elements in front of them, so readers compare `journal_cuts`, the number of such steps. For the workspaces
+-- that were cut last, `journal_cut_until` has `<workspace> <number>,`: so many elements, including removed ones, are not theirs.
+--
+-- ARGV[2]  the size of the journal that may stay
+-- ARGV[3]  the workspace
+-- Returns {`done` or `more` (call again), records that were deleted}.
+--
+--@flags allow-oom
+--@include journal_state
+local BYTES_PER_CALL, ELEMENTS_PER_CALL, ELEMENTS_PER_COMMAND, REMEMBERED_MAX, DELETED = 1048576, 512, 16, 8, '-'
+local partition, bytes_max, workspace = load_journal(1), tonumber(ARGV[2]), ARGV[3]
+
+local first, others = 0, {}
+for name, number in string.gmatch(call('HGET', partition.key, 'journal_cut_until') or '', '([^ ]+) (%d+),') do
+  if name == workspace then
+    first = math.max(0, tonumber(number) - partition.removed)
+  elseif #others < REMEMBERED_MAX then
+    others[#others + 1] = name .. ' ' .. number .. ','
+  end
+end
+
+local elements, read_bytes = {}, 0
+local function element_at(index)
+  if not elements[index] then
+    for i, element in ipairs(call('LRANGE', partition.journal, index, index + ELEMENTS_PER_COMMAND - 1)) do
+      elements[index + i - 1], read_bytes = element, read_bytes + #element
+    end
+  end
+  return elements[index]
+end
+
+-- Cuts the millisecond that begins at an index, and returns the index behind it. Positions count from its first element, so
+-- one in front of another workspace's leaves an element of the kind `n`.
+local records, deleted, since_ms, until_ms = 0, 0, nil, nil
+local function cut_millisecond(from)
+  local at_ms, behind, is_followed = time_of(elements[from]), from, false
+  while element_at(behind) and time_of(elements[behind]) == at_ms do behind = behind + 1 end
+  for index = behind - 1, from, -1 do
+    if workspace_of(elements[index]) == workspace then
+      local rest = is_followed and decimal(at_ms) .. ' n' or ''
+      call('LSET', partition.journal, index, is_followed and rest or DELETED)
+      partition.removed_bytes = partition.removed_bytes + #elements[index] - #rest
+      records, deleted = records + 1, deleted + (is_followed and 0 or 1)
+      since_ms, until_ms = since_ms or at_ms, at_ms
+    elseif workspace_of(elements[index]) then
+      is_followed = true
+    end
+  end
+  return behind
+end
+
+local index, result = first, 'done'
+while partition.bytes - partition.removed_bytes > bytes_max and element_at(index) do
+  if index > first and (read_bytes >= BYTES_PER_CALL or index - first >= ELEMENTS_PER_CALL) then
+    result = 'more'
+    break
+  end
+  index = cut_millisecond(index)
+end
+local cut_until = workspace .. ' ' .. decimal(partition.removed + index) .. ','
+call('HSET', partition.key, 'journal_cut_until', cut_until .. table.concat(others))
+if deleted > 0 then call('LREM', partition.journal, deleted, DELETED) end
+if records > 0 then
+  partition.removed = partition.removed + deleted
+  save_removed(partition)
+  call('HINCRBY', partition.key, 'journal_cuts', 1)
+  add_gap(partition.key, since_ms, until_ms, records, workspace)
+end
+return {result, records}

@@ -1,0 +1,19 @@
+-- Lets the sequence numbers of some endpoints jump after a setback, once however many processes do it.
+--
+-- Returns the number of endpoints that have jumped.
+--
+--@flags allow-oom
+--@keys partition key
+--@keys workspace key
+--@keys endpoint key
+--@include frame jump
+local fields = call('HMGET', partitions[1].key, 'is_jumping', 'jumped_to')
+local is_jumping, jumped_to = unpack(fields, 1, 2)
+local count = 0
+for _, endpoint in ipairs(endpoints) do
+  if is_jumping and exists(endpoint) and call('HGET', endpoint.key, 'jumped_to') ~= jumped_to then
+    endpoint.last_seq, count = jumped(endpoint.last_seq), count + 1
+    call('HSET', endpoint.key, 'record', pack_endpoint(endpoint), 'jumped_to', jumped_to)
+  end
+end
+return count

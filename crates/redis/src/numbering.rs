@@ -1,0 +1,135 @@
+//! Keeps sequence numbers unique when a failover or a crash has undone appends.
+//!
+//! A script that numbers events gets what this process has seen of the partition, and refuses if an append is missing. The
+//! next check of the identities then begins a jump: the partition accepts no events until the numbers of all its endpoints
+//! have jumped. Any process ends a jump that it finds.
+//!
+//! Rejected: a lowest number in the partition, which each append would apply. New endpoints would not begin at 1.
+
+use futures_util::future::join_all;
+use rand::seq::SliceRandom as _;
+use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
+use recadero_core::store::identity::Stamp;
+use recadero_core::store::{Result, StoreError};
+use redis::Value;
+
+use crate::connection::ScriptCall;
+use crate::identity::Change;
+use crate::reply::{array, number};
+use crate::scripts::Script;
+use crate::survey::workspaces_after;
+use crate::{RedisStore, scripts};
+
+/// The maximum number of endpoints in one call. An adoption also rewrites their recent rows.
+const ENDPOINTS_PER_CALL: usize = 16;
+
+type Stamps = Vec<(Partition, Stamp)>;
+
+impl RedisStore {
+    /// Adds the argument of `count_appends` to a call, and returns what it expects.
+    pub(super) fn expect_appends(
+        &self,
+        call: &mut ScriptCall,
+        partitions: impl IntoIterator<Item = Partition>,
+    ) -> Stamps {
+        let mut argument = String::new();
+        let mut stamps = Vec::new();
+        for partition in partitions {
+            let seen = self.identities.of(partition);
+            argument += &self.identities.expectation(seen);
+            argument.push(',');
+            stamps.push((partition, seen.known.stamp));
+        }
+        call.arg(argument);
+        stamps
+    }
+
+    /// Takes in the result of `count_appends`, and returns the stamps after the call.
+    pub(super) fn note_appends(&self, mut stamps: Stamps, counts: Value) -> Result<Stamps> {
+        for ((partition, stamp), count) in stamps.iter_mut().zip(array(counts)?) {
+            stamp.appends = number(count)?;
+            self.identities.note_append(*partition, *stamp);
+        }
+        Ok(stamps)
+    }
+
+    /// Ends the jumps of these partitions. Processes take them in different orders, and thus share the work.
+    pub(super) async fn finish_jumps(&self, partitions: &[Partition]) {
+        let mut partitions = partitions.to_vec();
+        partitions.shuffle(&mut rand::rng());
+        for partition in partitions {
+            if let Err(error) = self.finish_jump(partition).await {
+                tracing::debug!(%error, "could not let sequence numbers jump; the next check tries again");
+            }
+        }
+    }
+
+    async fn finish_jump(&self, partition: Partition) -> Result<()> {
+        let Some(jump) = self.read_identities(&[partition]).await.pop().and_then(|it| it.jump) else { return Ok(()) };
+        let mut warn = |workspace: WorkspaceId, endpoints: Option<u64>| {
+            if endpoints.is_none() {
+                tracing::warn!(%workspace, "a workspace has damaged data; its sequence numbers may repeat");
+            }
+        };
+        match self.run_for_all_endpoints(&scripts::JUMP, partition, &mut warn).await {
+            Err(StoreError::Refused(error)) => {
+                tracing::warn!(
+                    error,
+                    partition = partition.0,
+                    "a partition has damaged data; its sequence numbers may repeat"
+                );
+            }
+            result => result?,
+        }
+        self.change_identities(&[(partition, Change::Jumped(jump))]).await
+    }
+
+    /// Runs a script that returns a count for all endpoints of a partition. `report` gets the sum of each workspace, or `None`
+    /// if its data is damaged.
+    pub(super) async fn run_for_all_endpoints(
+        &self,
+        script: &'static Script,
+        partition: Partition,
+        report: &mut (dyn FnMut(WorkspaceId, Option<u64>) + Send),
+    ) -> Result<()> {
+        let mut last = None;
+        loop {
+            let names = self.strings(&workspaces_after(&self.keys, partition, last.as_ref())).await?;
+            let workspaces: Vec<_> = names.into_iter().map(WorkspaceId::trusted).collect();
+            let runs: Vec<_> = workspaces.iter().map(|it| self.run_for_endpoints(script, partition, it)).collect();
+            let counts = join_all(runs).await;
+            for (workspace, count) in workspaces.iter().zip(counts) {
+                match count {
+                    Err(StoreError::Refused(_)) => report(workspace.clone(), None),
+                    count => report(workspace.clone(), Some(count?)),
+                }
+            }
+            last = workspaces.last().cloned();
+            if last.is_none() {
+                return Ok(());
+            }
+        }
+    }
+
+    /// The script also runs for a workspace without endpoints.
+    async fn run_for_endpoints(
+        &self,
+        script: &'static Script,
+        partition: Partition,
+        workspace: &WorkspaceId,
+    ) -> Result<u64> {
+        let mut command = redis::cmd("HKEYS");
+        command.arg(self.keys.configs(partition, workspace));
+        let endpoints: Vec<_> = self.strings(&command).await?.into_iter().map(EndpointId::trusted).collect();
+        let mut count = 0;
+        for first in (0..endpoints.len().max(1)).step_by(ENDPOINTS_PER_CALL) {
+            let mut frame = self.frame();
+            frame.add_workspace(workspace);
+            for endpoint in endpoints.iter().skip(first).take(ENDPOINTS_PER_CALL) {
+                frame.add_endpoint(workspace, endpoint);
+            }
+            count += number(self.connections.run(&self.call(script, &frame.sorted())).await?)?;
+        }
+        Ok(count)
+    }
+}
