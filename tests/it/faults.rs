@@ -20,6 +20,7 @@ pub mod figures;
 pub mod installation;
 mod isolation;
 mod ledger;
+mod life;
 mod lost_data;
 mod memory;
 mod network;

@@ -310,7 +310,9 @@ impl Redis {
                 .env("AOF_TEAR", self.directory.path().join("tear"));
         }
         if self.options.adjustable_clock {
-            self.shift_clock(0);
+            if !self.directory.path().join("clock").exists() {
+                self.shift_clock(0);
+            }
             command.env("LD_PRELOAD", self.compile_library("tests/ops/clock.c"));
             command.env("CLOCK_SHIFT_FILE", self.directory.path().join("clock"));
         }
