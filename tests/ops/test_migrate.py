@@ -517,7 +517,7 @@ class Interruptions(OnADump):
                 overtaken, delivered = self.overtake_at(step)
                 self.assertEqual(changed_data(expected, overtaken), [])
                 self.assertEqual(changed_data(delivered, self.state()) + changed_data(self.state(), delivered), [])
-                self.assertEqual(self.store.redis("HMGET", "recadero:meta", "schema", "raising_from"), [b"5", None])
+                self.assertEqual(self.store.redis("HMGET", "recadero:meta", "schema", "raising_from"), [b"6", None])
 
     def overtake_at(self, step):
         """Holds up a run while another one completes and the queues are emptied. Returns the states after these two."""

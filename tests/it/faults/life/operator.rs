@@ -214,6 +214,12 @@ impl Life {
     /// Four days, which is beyond the age limit of events and the end of the automatic recovery.
     pub async fn let_days_pass(&mut self) {
         self.until_archived().await;
+        // A request whose outcome Redis has missed gets its row when it is repeated, after its lease.
+        until("nothing waits for an enabled endpoint", TIMEOUT, async || {
+            let shown = self.site.get(&self.customers.endpoints[FAILING]).await;
+            shown["status"] == "disabled" || shown["backlog"]["events"] == 0
+        })
+        .await;
         self.site.stop().await;
         self.site.ahead_s += 4 * 86_400;
         self.site.redis.shift_clock(self.site.ahead_s);
