@@ -11,7 +11,7 @@ BINARY = os.environ.get("RECADERO_BINARY", str(TOP / "target/debug/recadero"))
 # Options that the chart sets itself, from its layout and the ports of the container.
 SET_BY_CHART = {"roles", "http-addr", "ops-addr"}
 # Variables that are not options: those of tests, of other commands, and of examples in guides and the contract.
-NOT_OPTIONS = re.compile(r"RECADERO_((TEST|SIM|DIFF|FUZZ)_\w+|FAULTS|SECRET|API_URL|API_TOKEN|X_FILE|X)$")
+NOT_OPTIONS = re.compile(r"RECADERO_((TEST|SIM|DIFF|FUZZ)_\w+|FAULTS|LIFE|SECRET|API_URL|API_TOKEN|X_FILE|X)$")
 HISTOGRAM = re.compile(r"_(bucket|sum|count)$")
 
 
