@@ -654,12 +654,6 @@ const PATCHES: &[Patch] = &[
         correct: "«lost.first()».zip(",
         wrong: "None",
     },
-    Patch {
-        bug: Bug::CutMovesPositions,
-        file: "crates/memory/src/store/state/journal.rs",
-        correct: "Some(index) < last_other",
-        wrong: "false",
-    },
 ];
 
 impl Patch {

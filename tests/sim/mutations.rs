@@ -75,7 +75,10 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
     };
     actions.push((220_000, behave(Behaviour::Healthy)));
     let scenario = Scenario { actions, jitter: false, ..empty_scenario() };
-    Some(if bug == Bug::HeldEventStays { Scenario { backlog_age_s: 30, ..scenario } } else { scenario })
+    Some(match bug {
+        Bug::HeldEventStays => Scenario { backlog_age_s: 30, leave_disabled: true, ..scenario },
+        _ => scenario,
+    })
 }
 
 macro_rules! bugs {
@@ -198,7 +201,6 @@ bugs! {
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
     trims_unstored TrimsUnstored 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
-    cut_moves_positions CutMovesPositions 600_000_003,
     held_event_stays HeldEventStays 58,
     cuts_in_silence CutsInSilence 600_000_003,
     no_stored_witnesses NoStoredWitnesses 700_000_002,

@@ -206,9 +206,6 @@ pub enum Bug {
     ArchivedTwice,
     /// Records are given up without a gap.
     CutsInSilence,
-    /// Cutting a workspace from a journal changes the positions of the other records.
-    #[doc(hidden)]
-    CutMovesPositions,
     /// The head of a disabled endpoint never expires once it was tried.
     #[doc(hidden)]
     HeldEventStays,

@@ -14,6 +14,7 @@ mod exhausted;
 mod hand_over;
 mod health;
 mod imports;
+mod journal;
 mod lane_generations;
 mod leases;
 mod limits;

@@ -418,9 +418,8 @@ impl Model {
 
     /// Backlog limits never drop an event whose delivery is in progress. For the limits on the number and size of events,
     /// that is any event that was ever claimed. For the limit on their age, it is one with a recorded attempt while the
-    /// endpoint may send, or with a
-    /// request whose lease has not ended. Without a request, the lane may have been given back. A restoration can put other
-    /// events in front of it.
+    /// endpoint may send, or with a request whose lease has not ended. Without a request, the lane may have been given
+    /// back. A restoration can put other events in front of it.
     fn apply_limit(&mut self, endpoint_id: &str, event: &str, reason: &str) {
         let at = self.at;
         let key = (event.to_owned(), self.endpoint(endpoint_id).resend_count(event));

@@ -210,6 +210,8 @@ async fn automatic_recovery_does_not_overtake_an_interrupted_restoration(open: &
     finish(&fixture, 0, failed(), 3).await;
     fixture.advance(MINUTE);
     assert_eq!(step(&fixture, 1).await, RestoreStep { restored: 1, progress: RestoreProgress::Below(3) });
+    fixture.run_maintenance().await;
+    fixture.advance(MINUTE);
     assert_eq!(fixture.deliver_all().await, [] as [&str; 0]);
     assert_eq!(restore_all(&fixture).await.events, 2);
     assert_eq!(fixture.deliver_all().await, ["1", "2", "3"]);

@@ -374,7 +374,12 @@ impl Subject {
             parts.push(text(store.search(&Search { after: Some(workspace.clone()), ..search }).await));
             parts.push(text(store.routing(workspace).await));
             parts.push(text(store.quota(workspace).await));
-            parts.push(text(store.audit_log(Some(workspace), Seek::First, ALL).await));
+            parts.push(text(store.audit_log(Some(workspace), Seek::First, ALL).await.map(|mut rows| {
+                // A call of `commit` keeps the order of each endpoint's outcomes, but has none between endpoints.
+                let numbers: Vec<_> = rows.iter().map(|row| row.number).collect();
+                rows.sort_by_key(|row| (row.number / 1000, row.entry.endpoint.clone()));
+                (numbers, rows.into_iter().map(|row| row.entry).collect::<Vec<_>>())
+            })));
             let endpoints = store.endpoints(workspace).await;
             let ids: Vec<EndpointId> = endpoints.iter().flatten().map(|endpoint| endpoint.id.clone()).collect();
             parts.push(text(endpoints));

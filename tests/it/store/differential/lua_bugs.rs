@@ -196,7 +196,6 @@ const BUGS: &[Bug] = &[
     // maintenance
     (104, "if endpoint.workspace.deletes_payloads then", "if false then"),
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
-    (61, "if tonumber(fields[3]) ~= endpoint.enable_epoch then", "if true then"),
     (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     (15, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),

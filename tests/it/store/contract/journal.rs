@@ -1,0 +1,31 @@
+//! The journal of a partition.
+
+use recadero_core::settings::policy::Policy;
+
+use crate::fixtures::endpoint_config;
+use crate::store::backends::Open;
+use crate::store::store_fixture::{MINUTE, StoreFixture, ep, partition_of, ws};
+
+promises! {
+    cutting_a_workspace_leaves_the_records_of_others_in_their_places,
+}
+
+/// The archive recognises a record that it has already by its place within its millisecond.
+async fn cutting_a_workspace_leaves_the_records_of_others_in_their_places(open: &Open) {
+    let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
+    let (fixture, partition) = (StoreFixture::open_with(open, policy).await, partition_of("w"));
+    let other = (0..100).map(|number| format!("n{number}")).find(|name| partition_of(name) == partition).unwrap();
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.set_plan(&other, "advanced").await;
+    fixture.store.put_endpoint(&ws(&other), &ep("ep_b"), &endpoint_config(1, 1)).await.expect("put_endpoint");
+    for (workspace, id) in [("w", "1"), (other.as_str(), "2"), ("w", "3")] {
+        fixture.append(&[fixture.event(workspace, id, None).await]).await;
+    }
+    fixture.advance(MINUTE);
+
+    let journal = fixture.store.journal().expect("the archive is on");
+    assert_eq!(journal.cut_journal_of(&ws("w"), 0).await.expect("cut_journal_of"), 2);
+    let part = journal.read_journal(partition).await.expect("read_journal");
+    let owners: Vec<_> = part.records.iter().map(|(_, record)| record.workspace().cloned()).collect();
+    assert_eq!(owners, [None, Some(ws(&other))]);
+}
