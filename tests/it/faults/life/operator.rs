@@ -59,7 +59,8 @@ impl Life {
         self.site.redis.cli(&["SET", &proof, "1"]).await;
         until("the replica is in sync", TIMEOUT, async || {
             replica.query(&["EXISTS", &proof]).await.is_ok_and(|reply| reply == redis::Value::Int(1))
-                && replica.has_rewritten_aof().await
+                // Valkey 9 makes the received file its AOF, without a rewrite.
+                && replica.info("persistence").await.contains("aof_rewrite_in_progress:0\r\naof_rewrite_scheduled:0")
         })
         .await;
         // The processes have to know the replica, and it has to be older than their last look.
