@@ -290,7 +290,7 @@ fn unpacks_whole_list(line: &str) -> bool {
 
 #[test]
 fn lua_scripts_describe_their_input_and_output() {
-    check(|file| file.is_in("lua") && file.path.ends_with(".lua"), undocumented_lua);
+    check(|file| file.path.ends_with(".lua"), undocumented_lua);
 }
 
 #[test]

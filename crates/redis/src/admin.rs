@@ -3,6 +3,10 @@
 //! Scripts only store the routing of a workspace, as JSON. It is read and changed here, and the script that writes it
 //! checks that it has not changed in the meantime.
 
+pub(crate) mod erasure;
+pub(crate) mod routing_text;
+pub(crate) mod writers;
+
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -22,11 +26,11 @@ use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
+use crate::admin::routing_text::{RoutingText, added_route, with_added_routes};
 use crate::append::read_routing;
 use crate::connection::ScriptCall;
 use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
 use crate::reply::{array_of, bytes, number, string};
-use crate::routing_text::{RoutingText, added_route, with_added_routes};
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
 use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, scripts, stored_config};

@@ -1,5 +1,6 @@
 //! Appends events over a connection of their own, and waits until they are durable.
 
+pub(crate) mod condition_counts;
 mod limits;
 
 use std::collections::BTreeMap;
@@ -30,7 +31,7 @@ use crate::durability::SYNC_BEGUN_AFTER;
 use crate::frame::{Frame, number as to_number};
 use crate::keys::Keys;
 use crate::lease::token_bytes;
-use crate::memory::{self, LimitCheck};
+use crate::maintenance::memory::{self, LimitCheck};
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
 use crate::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
@@ -326,7 +327,7 @@ impl Appender for RedisAppender {
 
 /// Reads the routing of a workspace. An empty text stands for one that was never set.
 pub(super) fn read_routing(stored: &str) -> Result<Routing> {
-    match &*crate::routing_text::with_added_routes(stored)? {
+    match &*crate::admin::routing_text::with_added_routes(stored)? {
         "" => Ok(Routing { version: constants::FIRST_ROUTING_VERSION, ..Routing::default() }),
         json => serde_json::from_str(json).map_err(|_| corrupt("a routing")),
     }

@@ -9,6 +9,7 @@
 //! Rejected: random data keys that are stored in Redis, wrapped by the key ring (`docs/design.md#encryption`).
 
 mod key;
+pub(crate) mod reencrypt;
 mod stored_keys;
 
 use std::sync::Arc;

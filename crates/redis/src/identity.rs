@@ -1,8 +1,11 @@
 //! Compares the partitions with what this process knows of them. It marks those that have lost their data, and finds
 //! setbacks. The rules are in [`recadero_core::store::identity`].
 
+pub(crate) mod adoption;
 mod known;
+pub(crate) mod numbering;
 mod stored;
+pub(crate) mod survey;
 
 use std::time::Duration;
 

@@ -1,5 +1,9 @@
 //! Finds due lanes and leases them. `commit` records the outcomes.
 
+pub(crate) mod commit;
+pub(crate) mod followers;
+pub(crate) mod next_events;
+
 use std::sync::Arc;
 use std::time::Duration;
 

@@ -18,24 +18,16 @@
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
 mod admin;
-mod adoption;
-mod all_partitions;
 mod append;
 mod audit;
 mod body;
-mod census;
-mod commit;
 mod compression;
-mod condition_counts;
 mod connection;
 mod durability;
 mod encryption;
 mod ephemeral;
-mod erasure;
 mod event;
 mod failures;
-mod followers;
-mod format;
 mod frame;
 mod generations;
 mod identity;
@@ -47,30 +39,21 @@ mod lease;
 mod log_row;
 mod maintenance;
 mod membership;
-mod memory;
 pub mod migrate;
-mod next_events;
-mod numbering;
 mod open;
 mod outbox;
 mod packed_summary;
 mod queries;
-mod query_replies;
 mod record;
-mod reencrypt;
 mod replays;
 mod replication;
 mod reply;
-mod routing_text;
 mod schema;
 mod scripts;
 mod stored_config;
-mod survey;
 mod text_record;
 mod unknown_fields;
-mod unknown_rows;
 mod watch;
-mod writers;
 
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
@@ -87,28 +70,28 @@ use recadero_core::store::{AppendStore, Result};
 use redis::{Cmd, Value};
 use tokio_util::sync::DropGuard;
 
-#[doc(hidden)]
-pub use self::adoption::Adoption;
+use self::admin::writers::Writers;
 pub use self::connection::{Access, Address};
 use self::connection::{ConnectionPool, ScriptCall};
 pub use self::durability::Durability;
 use self::durability::DurabilityCheck;
+pub use self::encryption::reencrypt::Rotation;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
-use self::format::Registration;
 use self::frame::Frame;
 use self::identity::Identities;
+#[doc(hidden)]
+pub use self::identity::adoption::Adoption;
+#[doc(hidden)]
+pub use self::identity::survey::{Survey, survey};
 pub use self::inspect::inspect;
 use self::keys::Keys;
+use self::membership::format::Registration;
 pub use self::open::Options;
-pub use self::reencrypt::Rotation;
 use self::replication::Replication;
 use self::reply::{array, corrupt, string};
 pub use self::schema::SCHEMA_VERSION;
 pub use self::scripts::{Script, scripts};
-#[doc(hidden)]
-pub use self::survey::{Survey, survey};
-use self::writers::Writers;
 
 /// The store in Redis. Clones share its connections.
 #[derive(Clone)]

@@ -19,9 +19,9 @@ use serde::{Deserialize, Deserializer, Serialize};
 use crate::encryption::{Encryption, Owner};
 use crate::event::{contact_text, parse_contact};
 use crate::json::to_json;
+use crate::queries::unknown_rows::Row;
 use crate::reply::corrupt;
 use crate::schema::texts::{NumberedRowText, RowText};
-use crate::unknown_rows::Row;
 
 /// The fields that only complete rows have.
 #[derive(Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 //! Work that is too much for one script is done in bounded steps. Each leaves the data consistent, and maintenance
 //! completes what a process left unfinished.
 
+pub(crate) mod memory;
 mod passes;
 mod visits;
 
@@ -22,7 +23,7 @@ use crate::admin::flag;
 use crate::connection::{Connection, ScriptCall, server_checks};
 use crate::generations::{Generations, parse_list, retry_on_change};
 use crate::json::to_json;
-use crate::memory::{self, read_footprint};
+use crate::maintenance::memory::{self, read_footprint};
 use crate::reply::{array, array_of, corrupt, number, optional_string, string};
 use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use crate::schema::texts::DeletedEndpointText;

@@ -1,5 +1,8 @@
 //! The deliverers that are alive, and notifications between processes.
 
+pub(crate) mod census;
+pub(crate) mod format;
+
 use async_trait::async_trait;
 use recadero_core::ids::LaneId;
 use recadero_core::observe::operation::StoreOperation;
@@ -12,7 +15,7 @@ use tokio::sync::mpsc;
 
 use crate::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
 use crate::encryption::register_key;
-use crate::format::check_served;
+use crate::membership::format::check_served;
 use crate::reply::{array, string};
 use crate::{RedisStore, scripts};
 

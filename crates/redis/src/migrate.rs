@@ -34,8 +34,8 @@ use crate::Options;
 use crate::connection::{Connection, Connector, server_checks};
 use crate::durability::DurabilityCheck;
 use crate::encryption::{Encryption, check_stored_keys, register_key};
-use crate::format::{OldKeysState, StoredFormat, check_served};
 use crate::keys::Keys;
+use crate::membership::format::{OldKeysState, StoredFormat, check_served};
 use crate::replication::Replication;
 use crate::schema::SCHEMA_VERSION;
 

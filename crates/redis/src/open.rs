@@ -12,15 +12,15 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{Result, StoreError};
 
+use crate::admin::writers::Writers;
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
-use crate::format::{FORMAT_OLDEST_SERVED, Registration, StoredFormat};
 use crate::identity::Identities;
 use crate::keys::Keys;
+use crate::membership::format::{FORMAT_OLDEST_SERVED, Registration, StoredFormat};
 use crate::replication::Replication;
 use crate::reply::{array, array_of, string};
-use crate::writers::Writers;
 use crate::{RedisStore, schema, watch};
 
 /// The number of keys that a step of [`RedisStore::erase`] looks at.

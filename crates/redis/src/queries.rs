@@ -1,5 +1,9 @@
 //! What the API and the console read.
 
+pub(crate) mod all_partitions;
+pub(crate) mod query_replies;
+pub(crate) mod unknown_rows;
+
 use std::ops::Range;
 
 use async_trait::async_trait;
@@ -27,7 +31,7 @@ use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
 use crate::generations::retry_on_change;
 use crate::log_row::LogRows;
-use crate::query_replies::{
+use crate::queries::query_replies::{
     read_attempts, read_dropped_event, read_endpoint, read_past_events, read_queue_place, read_retrying_lane, sum_hours,
 };
 use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};

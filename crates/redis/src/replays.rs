@@ -11,7 +11,7 @@ use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
 use crate::generations::retry_on_change;
 use crate::maintenance::split_path;
-use crate::query_replies::split_dropped;
+use crate::queries::query_replies::split_dropped;
 use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
 use crate::unknown_fields::to_json_over;
 use crate::{RedisStore, admin, scripts};

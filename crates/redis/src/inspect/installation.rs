@@ -9,12 +9,12 @@ use recadero_core::store::Result;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
 use crate::connection::{Connection, ScriptCall, store_error};
-use crate::format::PROCESS_TIMEOUT_MS;
 use crate::keys::Keys;
+use crate::membership::format::PROCESS_TIMEOUT_MS;
 use crate::reply::{array, optional_string, string};
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;
-use crate::{Options, Survey, census, ephemeral, scripts};
+use crate::{Options, Survey, ephemeral, membership::census, scripts};
 
 const SUBJECT: &str = "roles";
 

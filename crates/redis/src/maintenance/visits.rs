@@ -17,7 +17,7 @@ use redis::Value;
 
 use super::EVENTS_PER_STEP;
 use crate::generations::Generations;
-use crate::memory::read_footprint;
+use crate::maintenance::memory::read_footprint;
 use crate::reply::{array, array_of, number, string};
 use crate::{RedisStore, scripts};
 

@@ -15,7 +15,7 @@ const OWN_MODULES: &str = "recadero";
 const WITHOUT_LAPIN: &str = "lapin=off";
 
 /// Names that modules have in other releases, each with its name in this one. A filter may use either.
-const OTHER_NAMES: [(&str, &str); 43] = [
+const OTHER_NAMES: [(&str, &str); 45] = [
     ("recadero::command", "recadero::cli"),
     ("recadero::command::dev", "recadero::dev"),
     ("recadero::consume", "recadero_intake"),
@@ -55,6 +55,8 @@ const OTHER_NAMES: [(&str, &str); 43] = [
     ("recadero_dev::app", "recadero::app"),
     ("recadero_dev::command", "recadero::command"),
     ("recadero_dev::dev", "recadero::dev"),
+    ("recadero_redis::commit", "recadero_redis::lease::commit"),
+    ("recadero_redis::format", "recadero_redis::membership::format"),
     ("recadero_web::api", "recadero_api"),
     ("recadero_web::api::sample", "recadero_api::setup::sample"),
     ("recadero_web::api::token_generations", "recadero_api::access::token_generations"),

@@ -303,9 +303,12 @@ const VISIT_BUGS: &[Bug] = &[
 
 /// The number of times that the scripts contain a text.
 fn occurrences(text: &str) -> usize {
-    let lua = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src/lua");
-    let files = [lua.join("include"), lua].into_iter().flat_map(|directory| directory.read_dir().expect("a directory"));
-    let sources = files.filter_map(|file| std::fs::read_to_string(file.expect("a file").path()).ok());
+    let source = Path::new(env!("CARGO_MANIFEST_DIR")).join("crates/redis/src");
+    let entries = |folder: &Path| folder.read_dir().into_iter().flatten().map(|entry| entry.expect("an entry").path());
+    let folders = entries(&source).chain([source.join("lua/include")]);
+    let files =
+        folders.flat_map(|folder| entries(&folder)).filter(|file| file.extension().is_some_and(|it| it == "lua"));
+    let sources = files.map(|file| std::fs::read_to_string(file).expect("a text"));
     sources.map(|source| source.matches(text).count()).sum()
 }
 

@@ -32,7 +32,7 @@ async fn pause_after_conflicts(conflicts: usize) {
 
 /// The locks for the workspaces' routing. Clones share them.
 #[derive(Clone)]
-pub(super) struct Writers(Arc<[Mutex<()>]>);
+pub(crate) struct Writers(Arc<[Mutex<()>]>);
 
 impl Default for Writers {
     fn default() -> Self {

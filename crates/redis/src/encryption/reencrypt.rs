@@ -9,11 +9,11 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 
-use crate::all_partitions::WorkspacePosition;
 use crate::connection::ScriptCall;
 use crate::encryption::{Owner, retire_keys};
 use crate::event::StoredEvent;
-use crate::query_replies::split_dropped;
+use crate::queries::all_partitions::WorkspacePosition;
+use crate::queries::query_replies::split_dropped;
 use crate::reply::{array, array_of, bytes, string};
 use crate::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
 use crate::{RedisStore, scripts, stored_config};

@@ -23,7 +23,7 @@ const EVENTS_MAX: usize = 16;
 const BYTES_MAX: usize = 32 * 1024;
 
 /// How many events a commit reads if it leases its lane again.
-pub(super) fn events_to_read(commit: &Commit) -> u8 {
+pub(crate) fn events_to_read(commit: &Commit) -> u8 {
     if commit.row.batch.is_some() {
         // The followers of a batch are read when they are leased.
         1
@@ -50,7 +50,7 @@ enum SharedBody {
 impl RedisStore {
     /// Reads what `lua/include/next_events.lua` returns, for each commit. The events of a lane end before the first one that
     /// cannot be read.
-    pub(super) fn read_next_events(
+    pub(crate) fn read_next_events(
         &self,
         commits: &[&Commit],
         events: Value,

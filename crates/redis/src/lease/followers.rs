@@ -21,7 +21,7 @@ use crate::{RedisStore, log_row, scripts};
 
 impl RedisStore {
     /// The followers end before the first one that cannot be read. Its claim reports the cause.
-    pub(super) async fn extend_lease(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
+    pub(crate) async fn extend_lease(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
         let Lease { lane, event, config, .. } = lease;
         let (partition, lane_id) = (self.partition(&lane.workspace), format!("{}.{}", lane.generation, lane.index));
         let [endpoint, _, queue] = self.keys.of_delivery(partition, lane, &lane_id);
@@ -50,7 +50,7 @@ impl RedisStore {
 }
 
 /// Adds the record `batch` of a commit to a call, and the rows of its followers. Returns its `batch_at`.
-pub(super) fn add_batch(call: &mut ScriptCall, commit: &Commit) -> u32 {
+pub(crate) fn add_batch(call: &mut ScriptCall, commit: &Commit) -> u32 {
     let Some(batch) = commit.sent_batch() else { return 0 };
     let verdict = match batch.verdict {
         BatchVerdict::Accepted => VerdictCode::Accepted,

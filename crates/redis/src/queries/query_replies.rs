@@ -23,16 +23,16 @@ use redis::Value;
 
 use crate::event::StoredEvent;
 use crate::log_row::LogRows;
+use crate::queries::unknown_rows::Row;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
-use crate::unknown_rows::Row;
 use crate::{packed_summary, stored_config};
 
 /// Reads the reply of `endpoint` for an endpoint that exists.
-pub(super) fn read_endpoint(
+pub(crate) fn read_endpoint(
     rows: &LogRows<'_>,
     fields: Vec<Value>,
     is_paused: bool,
@@ -121,7 +121,7 @@ fn lane_number(id: &str) -> Option<LaneNumber> {
 }
 
 /// Reads a page of the attempts log, newest first.
-pub(super) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Row<Attempt>>> {
+pub(crate) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Row<Attempt>>> {
     let [newest, recent, failures, summaries, event_types] = array_of(reply)?;
     let event_types = packed_summary::event_types(&string(event_types)?);
     let (newest, recent) = (number(newest)?, array(recent)?);
@@ -148,7 +148,7 @@ fn read_old_row(rows: &LogRows<'_>, row: Value, event_types: &[EventType]) -> Re
 }
 
 /// Reads the events in the reply of `history`. Those with an unknown outcome or reason are `None`.
-pub(super) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 5]) -> Result<Vec<Option<PastEvent>>> {
+pub(crate) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 5]) -> Result<Vec<Option<PastEvent>>> {
     let [waiting, recent, summaries, drops, event_types] = lists;
     let event_types = packed_summary::event_types(&string(event_types)?);
     let mut events = Vec::new();
@@ -183,7 +183,7 @@ fn read_drop(DropText { seq, dropped_ms, reason, event_type, id }: DropText<'_>)
 }
 
 /// Adds up the records of each of the last 24 hours, oldest hour first.
-pub(super) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStats>> {
+pub(crate) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStats>> {
     let first_hour = (now_ms / HOUR_MS).saturating_sub(STATS_HOURS - 1);
     let mut stats: Vec<HourStats> = Vec::new();
     for record in records {
@@ -216,7 +216,7 @@ fn add_hour(stats: &mut Vec<HourStats>, record: &HourRecord) {
     hour.dropped += counters[DROPPED_COUNTER];
 }
 
-pub(super) fn read_retrying_lane(reply: Value) -> Result<RetryingLane> {
+pub(crate) fn read_retrying_lane(reply: Value) -> Result<RetryingLane> {
     let [lane, attempt, due_ms, events, event] = array_of(reply)?;
     Ok(RetryingLane {
         lane: LaneId::parse(&string(lane)?).ok_or_else(|| corrupt("the name of a lane"))?,
@@ -228,7 +228,7 @@ pub(super) fn read_retrying_lane(reply: Value) -> Result<RetryingLane> {
 }
 
 /// Reads the place of an event, which is empty if the event does not wait.
-pub(super) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
+pub(crate) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
     let fields = array(reply)?;
     if fields.is_empty() {
         return Ok(None);
@@ -244,12 +244,12 @@ pub(super) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
 }
 
 /// Splits an entry of the dropped list into the time, the reason if it is known, and the metadata of the event.
-pub(super) fn split_dropped(entry: &str) -> Result<(u64, Option<DropReason>, &str)> {
+pub(crate) fn split_dropped(entry: &str) -> Result<(u64, Option<DropReason>, &str)> {
     let entry = DroppedEventText::parse(entry).ok_or_else(|| corrupt("a dropped event"))?;
     Ok((entry.dropped_ms, DropReason::parse(entry.reason), entry.metadata))
 }
 
-pub(super) fn read_dropped_event(
+pub(crate) fn read_dropped_event(
     reply: Value,
     published: impl Fn(StoredEvent) -> Result<QueuedEvent>,
 ) -> Result<Row<DroppedEvent>> {

@@ -14,7 +14,7 @@ use crate::{RedisStore, scripts};
 const ENDPOINTS_PER_CALL: usize = 128;
 
 impl RedisStore {
-    pub(super) async fn add_condition_counts(&self, counts: &[EndpointCounts]) -> Result<()> {
+    pub(crate) async fn add_condition_counts(&self, counts: &[EndpointCounts]) -> Result<()> {
         // Each endpoint once, in the order of a frame.
         let mut sums = BTreeMap::<_, ConditionCounts>::new();
         for EndpointCounts { workspace, endpoint, counts } in counts {
@@ -37,7 +37,7 @@ impl RedisStore {
         Ok(())
     }
 
-    pub(super) async fn read_condition_hours(
+    pub(crate) async fn read_condition_hours(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,

@@ -22,12 +22,12 @@ use crate::unknown_fields::to_json_over;
 const SEPARATOR: char = '\0';
 
 /// A route as it is stored behind a routing.
-pub(super) fn added_route(route: &Route, version: u64) -> Vec<u8> {
+pub(crate) fn added_route(route: &Route, version: u64) -> Vec<u8> {
     [format!("{SEPARATOR}{version} ").into_bytes(), to_json(route)].concat()
 }
 
 /// The JSON of a stored routing, with the routes that were added behind it.
-pub(super) fn with_added_routes(stored: &str) -> Result<Cow<'_, str>> {
+pub(crate) fn with_added_routes(stored: &str) -> Result<Cow<'_, str>> {
     let Some((json, added)) = stored.split_once(SEPARATOR) else { return Ok(Cow::Borrowed(stored)) };
     let mut routing = RoutingText::parse(json)?;
     for route in added.split(SEPARATOR) {
@@ -49,7 +49,7 @@ struct Known<'a> {
     routes: Vec<&'a RawValue>,
 }
 
-pub(super) struct RoutingText<'a> {
+pub(crate) struct RoutingText<'a> {
     known: Known<'a>,
     /// The fields of a later release.
     others: BTreeMap<&'a str, &'a RawValue>,

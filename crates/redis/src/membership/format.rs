@@ -27,20 +27,20 @@ use crate::reply::{array, array_of, number, optional_string, string};
 use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::{ABSENT, ProcessText};
-use crate::{RedisStore, admin, census, scripts};
+use crate::{RedisStore, admin, membership::census, scripts};
 
 /// The oldest format that this release serves without a migration.
-pub(super) const FORMAT_OLDEST_SERVED: u64 = 3;
+pub(crate) const FORMAT_OLDEST_SERVED: u64 = 3;
 
 /// A process without a heartbeat for this long is no longer registered.
-pub(super) const PROCESS_TIMEOUT_MS: u64 = 10_000;
+pub(crate) const PROCESS_TIMEOUT_MS: u64 = 10_000;
 
 /// The fields of [`StoredFormat`].
 const FIELDS: [&str; 5] = ["schema", "partitions", "raising_from", "old_keys", "archive_since_ms"];
 
 /// What `meta` says about the data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) struct StoredFormat {
+pub(crate) struct StoredFormat {
     pub schema: u64,
     pub partitions: Option<u64>,
     pub raising_from: Option<u64>,
@@ -50,7 +50,7 @@ pub(super) struct StoredFormat {
 
 /// What became of the keys of format 1.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(super) enum OldKeysState {
+pub(crate) enum OldKeysState {
     /// There never were any, or they are still in use.
     Untouched,
     /// Those whose names the new format needs were renamed.
@@ -154,7 +154,7 @@ impl StoredFormat {
 }
 
 /// Refuses a format that this release cannot serve.
-pub(super) fn check_served(format: u64) -> Result<()> {
+pub(crate) fn check_served(format: u64) -> Result<()> {
     let advice = match format {
         FORMAT_OLDEST_SERVED..=SCHEMA_VERSION => return Ok(()),
         ..FORMAT_OLDEST_SERVED => "stop the old release and run `recadero migrate`, which keeps all data",
@@ -171,7 +171,7 @@ type WorkingRoles = Box<dyn Fn() -> Roles + Send + Sync>;
 
 /// This process in `meta`, and the format and the other processes as of its last heartbeat.
 #[derive(Clone)]
-pub(super) struct Registration {
+pub(crate) struct Registration {
     field: Arc<str>,
     /// The name of its connections, which has its roles and its host.
     name: Arc<str>,
@@ -229,7 +229,7 @@ impl RedisStore {
     }
 
     /// Renews the registration of this process, and reads the format. `member` is its name as a deliverer.
-    pub(super) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
+    pub(crate) async fn register(&self, connection: &mut Connection, member: Option<&str>) -> Result<()> {
         let Registration { field, name, working, known, census, is_warned } = &self.registration;
         let working = working.get().map(|working| census::working_text(working()));
         let process = ProcessText {

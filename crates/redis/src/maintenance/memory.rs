@@ -21,7 +21,7 @@ const LIMIT_CHECK_EVERY: Duration = Duration::from_millis(100);
 const LIMIT_CHECK_PARTS: u64 = 100;
 
 /// The bytes that a server uses, and its limit or 0. `memory_max` applies if it shows none.
-pub(super) fn usage(info: &ServerInfo, memory_max: Option<u64>) -> (u64, u64) {
+pub(crate) fn usage(info: &ServerInfo, memory_max: Option<u64>) -> (u64, u64) {
     match info.memory_usage() {
         (used, 0) => (used, memory_max.unwrap_or(0)),
         usage => usage,
@@ -29,7 +29,7 @@ pub(super) fn usage(info: &ServerInfo, memory_max: Option<u64>) -> (u64, u64) {
 }
 
 /// Reads the usage of all primaries that answer. Fails if none does.
-pub(super) async fn read_usage(connection: &Connection, memory_max: Option<u64>) -> Result<MemoryUsage> {
+pub(crate) async fn read_usage(connection: &Connection, memory_max: Option<u64>) -> Result<MemoryUsage> {
     let primaries = connection.primaries();
     let reads: Vec<_> =
         primaries.iter().map(|primary| server_checks::memory_info_of(connection.clone(), primary)).collect();
@@ -47,7 +47,7 @@ pub(super) async fn read_usage(connection: &Connection, memory_max: Option<u64>)
 }
 
 /// Reads the usage of each primary that answers, and the reports of its partitions. Fails if none answers.
-pub(super) async fn read_nodes(
+pub(crate) async fn read_nodes(
     connection: &mut Connection,
     keys: &Keys,
     (partitions, spans_partitions): (u16, bool),
@@ -114,7 +114,7 @@ fn answered<T>(results: Vec<Result<T>>) -> Result<Vec<T>> {
 }
 
 /// Reads what `footprint_of` in `lua/include/footprint.lua` returns.
-pub(super) fn read_footprint(reply: Value) -> Result<Footprint> {
+pub(crate) fn read_footprint(reply: Value) -> Result<Footprint> {
     let [waiting, dropped, history, spare_deliveries, spare_failures, evictable, behind] = array_of(reply)?.map(number);
     Ok(Footprint {
         waiting: waiting?,
@@ -130,7 +130,7 @@ pub(super) fn read_footprint(reply: Value) -> Result<Footprint> {
 
 /// Refuses appends at `RECADERO_REDIS_MAX_MEMORY`, as Redis does at `maxmemory`.
 #[derive(Default)]
-pub(super) struct LimitCheck {
+pub(crate) struct LimitCheck {
     /// When all primaries were last found to have room, in monotonic time.
     checked_at: Option<Duration>,
     appended_bytes: u64,

@@ -9,9 +9,9 @@ use redis::Cmd;
 use serde::Deserialize;
 
 use crate::connection::{Connection, Connector, store_error};
-use crate::format::StoredFormat;
 use crate::identity::{self, Identities};
 use crate::keys::Keys;
+use crate::membership::format::StoredFormat;
 use crate::open::Options;
 use crate::reply::{array, string};
 

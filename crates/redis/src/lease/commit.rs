@@ -22,8 +22,8 @@ use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use crate::connection::ScriptCall;
+use crate::lease::next_events::events_to_read;
 use crate::lease::token_bytes;
-use crate::next_events::events_to_read;
 use crate::record::Record;
 use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
 use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
@@ -32,11 +32,11 @@ use crate::schema::{
     Step,
 };
 use crate::scripts::Script;
-use crate::{RedisStore, followers, frame, scripts};
+use crate::{RedisStore, frame, lease::followers, scripts};
 
 impl RedisStore {
     /// Commits outcomes of different lanes.
-    pub(super) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
+    pub(crate) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
         // What happens to an endpoint depends on the order of its outcomes, so they stay in one call.
         let is_plain = |commit: &Commit| commit.outcome == Outcome::Delivered && commit.row.batch.is_none();
         let unusual: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();

@@ -29,7 +29,7 @@ type ParseMember = fn(&str) -> Result<(WorkspaceId, EndpointId)>;
 
 /// Where a walk through all workspaces continues.
 #[derive(Default)]
-pub(super) struct WorkspacePosition {
+pub(crate) struct WorkspacePosition {
     partition: u16,
     after: Option<String>,
 }
@@ -43,7 +43,7 @@ struct Scan<'a> {
 }
 
 impl RedisStore {
-    pub(super) async fn find_workspaces(
+    pub(crate) async fn find_workspaces(
         &self,
         seek: Seek<&WorkspaceId>,
         query: Option<&str>,
@@ -88,7 +88,7 @@ impl RedisStore {
         scan.finish(found)
     }
 
-    pub(super) async fn read_overview(&self, limit: usize) -> Result<Overview> {
+    pub(crate) async fn read_overview(&self, limit: usize) -> Result<Overview> {
         let limit = limit.min(PAGE_ROWS_MAX);
         let scan = Scan::new(self);
         let targets = self.each_partition();
@@ -120,7 +120,7 @@ impl RedisStore {
         })
     }
 
-    pub(super) async fn search_endpoints(
+    pub(crate) async fn search_endpoints(
         &self,
         text: &str,
         limit: usize,
@@ -140,7 +140,7 @@ impl RedisStore {
         scan.finish(found)
     }
 
-    pub(super) async fn search_records(&self, search: &Search) -> Result<Found> {
+    pub(crate) async fn search_records(&self, search: &Search) -> Result<Found> {
         let scan = Scan::new(self);
         let mut position = search.after.as_ref().map_or_else(WorkspacePosition::default, |after| WorkspacePosition {
             partition: self.partition(after).0,
@@ -169,7 +169,7 @@ impl RedisStore {
         Ok(found)
     }
 
-    pub(super) async fn search_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
+    pub(crate) async fn search_event(&self, event: &EventId) -> Result<Readable<Vec<WorkspaceId>>> {
         let scan = Scan::new(self);
         let (mut found, mut position) = (Vec::new(), WorkspacePosition::default());
         while let Some(workspaces) = scan.next_workspaces(&mut position).await? {
@@ -199,7 +199,7 @@ impl RedisStore {
     }
 
     /// Returns more workspaces of one partition, possibly none. `None` at the end of the last partition.
-    pub(super) async fn next_workspaces(
+    pub(crate) async fn next_workspaces(
         &self,
         WorkspacePosition { partition, after }: &mut WorkspacePosition,
     ) -> Result<Option<Vec<(Partition, WorkspaceId)>>> {

@@ -10,12 +10,12 @@ use crate::RedisStore;
 const READS_MAX: usize = 64;
 
 /// The position of a row in its list, and the row if this release knows it.
-pub(super) type Row<T> = (u64, Option<T>);
+pub(crate) type Row<T> = (u64, Option<T>);
 
 impl RedisStore {
     /// Reads a page of known rows. Others are replaced by those behind them, because a page that is not full is the last.
     /// `read` returns `limit` rows behind a position, or the first ones of the page without one.
-    pub(super) async fn known_page<T, F>(
+    pub(crate) async fn known_page<T, F>(
         &self,
         list: &'static str,
         limit: usize,
@@ -39,7 +39,7 @@ impl RedisStore {
     }
 
     /// Leaves out the unknown rows, and reports them.
-    pub(super) fn known_rows<T>(&self, list: &'static str, rows: impl ExactSizeIterator<Item = Option<T>>) -> Vec<T> {
+    pub(crate) fn known_rows<T>(&self, list: &'static str, rows: impl ExactSizeIterator<Item = Option<T>>) -> Vec<T> {
         let all = rows.len();
         let known: Vec<T> = rows.flatten().collect();
         if known.len() < all {

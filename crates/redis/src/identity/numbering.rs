@@ -15,9 +15,9 @@ use redis::Value;
 
 use crate::connection::ScriptCall;
 use crate::identity::Change;
+use crate::identity::survey::workspaces_after;
 use crate::reply::{array, number};
 use crate::scripts::Script;
-use crate::survey::workspaces_after;
 use crate::{RedisStore, scripts};
 
 /// The maximum number of endpoints in one call. An adoption also rewrites their recent rows.
@@ -27,7 +27,7 @@ type Stamps = Vec<(Partition, Stamp)>;
 
 impl RedisStore {
     /// Adds the argument of `count_appends` to a call, and returns what it expects.
-    pub(super) fn expect_appends(
+    pub(crate) fn expect_appends(
         &self,
         call: &mut ScriptCall,
         partitions: impl IntoIterator<Item = Partition>,
@@ -45,7 +45,7 @@ impl RedisStore {
     }
 
     /// Takes in the result of `count_appends`, and returns the stamps after the call.
-    pub(super) fn note_appends(&self, mut stamps: Stamps, counts: Value) -> Result<Stamps> {
+    pub(crate) fn note_appends(&self, mut stamps: Stamps, counts: Value) -> Result<Stamps> {
         for ((partition, stamp), count) in stamps.iter_mut().zip(array(counts)?) {
             stamp.appends = number(count)?;
             self.identities.note_append(*partition, *stamp);
@@ -54,7 +54,7 @@ impl RedisStore {
     }
 
     /// Ends the jumps of these partitions. Processes take them in different orders, and thus share the work.
-    pub(super) async fn finish_jumps(&self, partitions: &[Partition]) {
+    pub(crate) async fn finish_jumps(&self, partitions: &[Partition]) {
         let mut partitions = partitions.to_vec();
         partitions.shuffle(&mut rand::rng());
         for partition in partitions {
@@ -86,7 +86,7 @@ impl RedisStore {
 
     /// Runs a script that returns a count for all endpoints of a partition. `report` gets the sum of each workspace, or `None`
     /// if its data is damaged.
-    pub(super) async fn run_for_all_endpoints(
+    pub(crate) async fn run_for_all_endpoints(
         &self,
         script: &'static Script,
         partition: Partition,

@@ -12,12 +12,12 @@ const FORMAT_REGISTERED: u64 = 4;
 const NO_ROLE: &str = "none";
 
 /// The field `working` of the record `process`.
-pub(super) fn working_text(working: Roles) -> String {
+pub(crate) fn working_text(working: Roles) -> String {
     if working == Roles::default() { NO_ROLE.to_owned() } else { working.name() }
 }
 
 /// Counts the live processes of a store with this format.
-pub(super) fn count<'a>(processes: impl IntoIterator<Item = ProcessText<'a>>, format: u64) -> Census {
+pub(crate) fn count<'a>(processes: impl IntoIterator<Item = ProcessText<'a>>, format: u64) -> Census {
     let all = Roles::select(|_| true);
     let mut census = Census::default();
     for process in processes {
