@@ -181,9 +181,15 @@ impl SimStore {
         }
     }
 
-    async fn append(&self, process: &str, events: Vec<Append>, permits: ReservedPermits) -> Result<Appended> {
+    async fn append(
+        &self,
+        process: &str,
+        events: Vec<Append>,
+        permits: ReservedPermits,
+        unknown: &BTreeSet<LaneId>,
+    ) -> Result<Appended> {
         let dropped_before = self.dropped().await;
-        let reply = self.memory.append(&events, permits).await;
+        let reply = self.memory.append_with_configs(&events, permits, unknown).await;
         for pre_lease in reply.iter().flat_map(|appended| &appended.pre_leases) {
             let endpoint = self.memory.endpoint(&pre_lease.lane.workspace, &pre_lease.lane.endpoint).await.unwrap();
             let config = endpoint.expect("a leased lane has an endpoint").config;
@@ -398,9 +404,24 @@ impl Connection {
 #[async_trait]
 impl Appender for Connection {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_with_configs(events, permits, &BTreeSet::new()).await
+    }
+
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        self.assert_one_group(workspaces.iter());
+        self.process.call(self.memory().routings(workspaces)).await
+    }
+
+    async fn append_with_configs(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        unknown: &BTreeSet<LaneId>,
+    ) -> Result<Appended> {
         self.assert_one_group(events.iter().map(|event| &event.workspace));
         let (store, name, events) = (self.store.clone(), self.process.name.clone(), events.to_vec());
-        let effect = async move { store.append(&name, events, permits).await };
+        let unknown = unknown.clone();
+        let effect = async move { store.append(&name, events, permits, &unknown).await };
         self.process.call_with_faults("append", effect).await
     }
 
@@ -475,10 +496,17 @@ impl LeaseStore for Connection {
     }
 
     async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
-        let (store, lane) = (self.store.clone(), lane.clone());
+        self.give_back_all(&[(lane.clone(), token)]).await
+    }
+
+    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+        self.assert_one_group(leases.iter().map(|(lane, _)| &lane.workspace));
+        let (store, leases) = (self.store.clone(), leases.to_vec());
         let effect = async move {
-            let reply = store.memory.give_back(&lane, token).await;
-            store.op_log.record(|| (Op::GiveBack(lane, token), format_reply(&reply)));
+            let reply = store.memory.give_back_all(&leases).await;
+            for (lane, token) in leases {
+                store.op_log.record(|| (Op::GiveBack(lane, token), format_reply(&reply)));
+            }
             reply
         };
         self.process.call_with_faults("give back", effect).await
@@ -575,6 +603,10 @@ impl OutboxStore for Connection {
             self.store.op_log.record(|| (Op::Notices(partition, limit), op_log::format_notices(&reply)));
         }
         reply
+    }
+
+    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>> {
+        self.process.call(self.memory().with_due_notices(partitions)).await
     }
 
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, sent: NoticeResult) -> Result<()> {

@@ -2,6 +2,7 @@
 
 mod pre_leases;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -12,6 +13,7 @@ use super::Result;
 use super::condition_counts::EndpointCounts;
 use super::dropped_events::DroppedEvents;
 use super::queued_event::QueuedEvent;
+use super::records::Config;
 use crate::events::event::Event;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, LaneId, Partition, WorkspaceId};
 use crate::routing::route::{Routing, RoutingTable};
@@ -87,6 +89,24 @@ pub trait Appender: Send + Sync {
     /// - While the bodies of its waiting and dropped events have too many bytes, the oldest event of the dropped list
     ///   is deleted, or, if that list is empty, the oldest waiting event. The latter is not kept for resending.
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended>;
+
+    /// The same, and [`Appended::configs`] has the configuration of each endpoint of which a lane in `unknown` is leased.
+    /// The default returns none, and those lanes are claimed.
+    #[doc(hidden)]
+    async fn append_with_configs(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        _unknown: &BTreeSet<LaneId>,
+    ) -> Result<Appended> {
+        self.append(events, permits).await
+    }
+
+    /// Reads the routings of workspaces of one call group. It may leave some out: an append then returns them.
+    #[doc(hidden)]
+    async fn routings(&self, _workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        Ok(Vec::new())
+    }
 
     /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with.
     async fn persist(&self) -> Result<()>;
@@ -180,6 +200,9 @@ pub struct Appended {
     pub ready: Vec<LaneId>,
     /// Lanes that the append leased.
     pub pre_leases: Vec<PreLease>,
+    /// See [`Appender::append_with_configs`]. Each comes with one of its endpoint's leased lanes.
+    #[doc(hidden)]
+    pub configs: Vec<(LaneId, Arc<Config>)>,
     /// The events that were dropped to enforce limits.
     pub dropped: Vec<DroppedEvents>,
     /// The current routing of each workspace whose events were ignored.

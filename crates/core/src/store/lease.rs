@@ -94,6 +94,15 @@ pub trait LeaseStore: Send + Sync {
     /// This has no effect unless `token` holds the lease, which it does past the end until another token takes the lane
     /// over.
     async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()>;
+
+    /// The same for lanes of one call group, in few calls. If it fails, some may have been given back.
+    #[doc(hidden)]
+    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+        for (lane, token) in leases {
+            self.give_back(lane, *token).await?;
+        }
+        Ok(())
+    }
 }
 
 /// The two kinds of lanes. Each has its own permits (contract, section 3, *Isolation*).

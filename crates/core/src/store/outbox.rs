@@ -73,6 +73,12 @@ pub trait OutboxStore: Send + Sync {
     /// For RabbitMQ, a notice about the state of an endpoint is not due before the previous one was sent.
     async fn lease_notices(&self, partition: Partition, limit: usize) -> Result<Vec<LeasedNotice>>;
 
+    /// Those of these partitions, which are of one call group, in which a notice may be due.
+    #[doc(hidden)]
+    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>> {
+        Ok(partitions.to_vec())
+    }
+
     /// Records the result for a notice. It has no effect if the notice is no longer in the outbox.
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, result: NoticeResult) -> Result<()>;
 

@@ -6,6 +6,7 @@ use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
     Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
@@ -52,6 +53,22 @@ impl AppendStore for MemoryStore {
 #[async_trait]
 impl Appender for MemoryStore {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_with_configs(events, permits, &BTreeSet::new()).await
+    }
+
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        let state = self.lock();
+        let routing =
+            |id| state.workspaces.get(id).map_or_else(|| WorkspaceState::default().routing(), WorkspaceState::routing);
+        Ok(workspaces.iter().map(|id| (id.clone(), routing(id))).collect())
+    }
+
+    async fn append_with_configs(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        unknown: &BTreeSet<LaneId>,
+    ) -> Result<Appended> {
         let mut state = self.lock();
         if state.policy.memory_max.is_some_and(|max| state.memory_usage().0 >= max) {
             return Err(StoreError::Full("it has reached its memory limit".to_owned()));
@@ -78,6 +95,14 @@ impl Appender for MemoryStore {
             let workspace = workspaces.get_mut(workspace);
             if let Some(endpoint) = workspace.and_then(|workspace| workspace.endpoints.get_mut(endpoint)) {
                 enforce_limits(endpoint, &mut operation);
+            }
+        }
+        let mut sent = BTreeSet::new();
+        for PreLease { lane, .. } in &appended.pre_leases {
+            if unknown.contains(lane) && sent.insert((&lane.workspace, &lane.endpoint)) {
+                appended
+                    .configs
+                    .push((lane.clone(), workspaces[&lane.workspace].endpoints[&lane.endpoint].config.clone()));
             }
         }
         // The limits may have emptied a lane again.

@@ -70,11 +70,18 @@ impl LeaseStore for MemoryStore {
     }
 
     async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
+        self.give_back_all(&[(lane.clone(), token)]).await
+    }
+
+    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
         let mut state = self.lock();
-        let Some((endpoint, operation)) = state.change_endpoint(&lane.workspace, &lane.endpoint) else { return Ok(()) };
-        if let Some(lane) = endpoint.lanes.get_mut(lane).filter(|lane| lane.is_leased_to(token)) {
-            lane.lease = None;
-            lane.make_ready(operation.now_ms);
+        for (lane, token) in leases {
+            if let Some((endpoint, operation)) = state.change_endpoint(&lane.workspace, &lane.endpoint)
+                && let Some(lane) = endpoint.lanes.get_mut(lane).filter(|lane| lane.is_leased_to(*token))
+            {
+                lane.lease = None;
+                lane.make_ready(operation.now_ms);
+            }
         }
         Ok(())
     }

@@ -34,6 +34,19 @@ impl OutboxStore for MemoryStore {
         Ok(due.into_iter().filter_map(lease).collect())
     }
 
+    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let mut has_due = |partition: &Partition| {
+            let outbox = state.outbox(*partition);
+            outbox
+                .entries
+                .iter()
+                .any(|((_, channel), entry)| entry.due_ms <= now_ms && outbox.is_next(&entry.notice, *channel))
+        };
+        Ok(partitions.iter().copied().filter(|partition| has_due(partition)).collect())
+    }
+
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, result: NoticeResult) -> Result<()> {
         let mut state = self.lock();
         let now_ms = state.now_ms;

@@ -1,6 +1,7 @@
 //! Pre-leases: leases that an append takes, which saves a claim for each idle lane
 //! (docs/design.md#pre-leases).
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use crate::ids::LaneId;
@@ -64,6 +65,16 @@ impl PreLease {
 pub trait PermitReservation: Send + Sync {
     /// The permits that the append may use.
     fn permits(&self) -> ReservedPermits;
+
+    /// The lanes of the append whose configuration the deliverer lacks.
+    #[doc(hidden)]
+    fn unknown_configs(&self) -> BTreeSet<LaneId> {
+        BTreeSet::new()
+    }
+
+    /// Hands over the configurations that the append has returned, before its leases.
+    #[doc(hidden)]
+    fn use_configs(&self, _configs: Vec<(LaneId, Arc<Config>)>) {}
 
     /// Hands over the leases that the append has taken.
     fn use_pre_leases(self: Box<Self>, pre_leases: Vec<PreLease>);
