@@ -20,6 +20,8 @@ ADDED_BY_REDIS = """
 """.split()
 REMOVED_BY_REDIS = "arg debug dofile getfenv io loadfile module newproxy os package print require setfenv".split()
 
+DECLARATIONS = "".join(path.read_text() for path in sorted(SOURCE.glob("*/scripts.rs")))
+
 KEY_FUNCTIONS = ["new_partition", "new_workspace", "new_endpoint", "new_lane"]
 
 
@@ -29,18 +31,29 @@ def top_level_locals(text):
     return functions + [name for names in lists for name in names.split(", ")]
 
 
+def constants_of_enum(name, variants):
+    return [(name + re.sub("([A-Z])", r"_\1", variant)).upper() for variant in re.findall(r"(\w+) =", variants)]
+
+
+def generated_names():
+    """The names that any file can use. `recadero scripts` fails if a script uses one that its declaration lacks."""
+    replies = [re.sub(r"(?<=.)([A-Z])", r"_\1", name).lower() for name in re.findall(r"struct (\w+Reply)", DECLARATIONS)]
+    enums = re.findall(r'enum \w+ as "(\w+)" {(.*?)}', DECLARATIONS, re.DOTALL)
+    codes = [name for enum in enums for name in constants_of_enum(*enum)]
+    return ["context", "used_fields_of_policy", *KEY_FUNCTIONS, *replies, *codes]
+
+
 def names_of_record(record):
     """The names that `schema::lua_definition` defines."""
     enum = re.search(rf'enum \w+ as "{record}" {{(.*?)}}', SCHEMA, re.DOTALL)
     if enum:
-        variants = re.findall(r"(\w+) =", enum[1])
-        return [(record + re.sub("([A-Z])", r"_\1", variant)).upper() for variant in variants]
+        return constants_of_enum(record, enum[1])
     struct = re.search(rf'struct (\w+)\S* as "{record}"', SCHEMA)
     if not struct:
         sys.exit(f"tests/lint/lua.py: the schema has no record {record}")
-    if re.search(rf"\b{struct[1]}::stored_lua", SCHEMA):
-        return [f"read_{record}", f"pack_{record}"]
-    return [f"read_{record}", f"pack_{record}", f"make_{record}"]
+    inline = [f"fields_of_{record}", f"with_{record}"]
+    own = "whole" if f"stored::<{struct[1]}>" in SCHEMA else "make"
+    return [f"read_{record}", f"pack_{record}", f"{own}_{record}", *inline]
 
 
 def names_of_directive(line, included):
@@ -49,7 +62,7 @@ def names_of_directive(line, included):
     if directive == "--@constants":
         return words
     if directive == "--@keys":
-        return KEY_FUNCTIONS
+        return [f"{words[0]}_{key}".upper() for key in words[1:]]
     if directive == "--@records":
         return [name for record in words for name in names_of_record(record)]
     if directive == "--@include":
@@ -73,7 +86,7 @@ def text_for_luacheck(path):
     for line in text.splitlines():
         names = names_of_directive(line, included)
         lines.append(f"-- luacheck: globals {' '.join(names)}" if names else line)
-    if path.parent.name == "include":
+    if path.parent.name == "include" and top_level_locals(text):
         # Other files use them.
         lines.append(f"return {', '.join(top_level_locals(text))}")
     return "\n".join(lines) + "\n"
@@ -81,8 +94,8 @@ def text_for_luacheck(path):
 
 def passes(path):
     command = ["luacheck", "-", "--filename", str(path), "--no-config", "--formatter", "plain", "--codes"]
-    command += ["--no-max-line-length", "--std", "lua51", "--globals", "KEYS", "ARGV"]
-    command += ["--read-globals", *ADDED_BY_REDIS, "--not-globals", *REMOVED_BY_REDIS]
+    command += ["--no-max-line-length", "--std", "lua51", "--globals", "KEYS", "ARGV", "args"]
+    command += ["--read-globals", *ADDED_BY_REDIS, *generated_names(), "--not-globals", *REMOVED_BY_REDIS]
     return subprocess.run(command, input=text_for_luacheck(path), text=True).returncode == 0
 
 

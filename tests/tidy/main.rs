@@ -246,18 +246,8 @@ fn undocumented_lua(file: &File) -> Vec<String> {
     if header.first().is_none_or(|line| line.trim_matches(['-', ' ']).is_empty()) {
         violations.push("describe its purpose in the first line".into());
     }
-    // Files that scripts include have no input and output of their own.
-    let is_script = !file.path.contains("/include/");
-    let describes = |text: &str| header.iter().any(|line| line.contains(text));
-    if is_script && !["Returns ", "returns ", "See `"].into_iter().any(describes) {
-        violations.push("its header does not say what it returns".into());
-    }
-    for (n, line) in file.text.lines().enumerate().skip(header.len()).filter(|_| is_script) {
-        let undescribed = numbered_inputs(line).into_iter().filter(|input| {
-            // The last description can be of all further arguments: `ARGV[5…]`.
-            !describes(&format!("{input}]")) && !describes(&format!("{input}…]"))
-        });
-        violations.extend(undescribed.map(|input| format!("line {}: its header does not describe {input}]", n + 1)));
+    for (n, line) in file.text.lines().enumerate().filter(|(_, line)| reads_numbered_input(line)) {
+        violations.push(format!("line {}: declare the argument in scripts.rs: {}", n + 1, line.trim()));
     }
     for (n, line) in file.text.lines().enumerate().filter(|(_, line)| unpacks_whole_list(line)) {
         violations.push(format!("line {}: unpack a list in chunks: {}", n + 1, line.trim()));
@@ -265,14 +255,11 @@ fn undocumented_lua(file: &File) -> Vec<String> {
     violations
 }
 
-/// The keys and arguments that a line of Lua reads by their numbers, such as `ARGV[4`.
-fn numbered_inputs(line: &str) -> Vec<String> {
+/// Whether a line of Lua reads a key or an argument by its number, as in `ARGV[4]`.
+fn reads_numbered_input(line: &str) -> bool {
     let line_of_code = line.split("--").next().unwrap_or_default();
-    let inputs = ["KEYS[", "ARGV["].into_iter().flat_map(|start| {
-        let numbers = line_of_code.split(start).skip(1).filter_map(|rest| rest.split(']').next()?.parse::<u32>().ok());
-        numbers.map(move |number| format!("{start}{number}"))
-    });
-    inputs.collect()
+    let mut indexes = ["KEYS[", "ARGV["].into_iter().flat_map(|start| line_of_code.split(start).skip(1));
+    indexes.any(|index| index.starts_with(|first: char| first.is_ascii_digit()))
 }
 
 /// Whether a line unpacks a list other than in chunks or with constant bounds. Lua's stack overflows at 8,000 elements.
@@ -289,20 +276,18 @@ fn unpacks_whole_list(line: &str) -> bool {
 }
 
 #[test]
-fn lua_scripts_describe_their_input_and_output() {
+fn lua_scripts_say_their_purpose_and_name_their_input() {
     check(|file| file.path.ends_with(".lua"), undocumented_lua);
 }
 
 #[test]
 fn an_undocumented_lua_script_is_found() {
-    const RIGHT: &str =
-        "-- Does.\n--\n-- KEYS[1]  one\n-- ARGV[1…] more\n-- Returns {ok}\n--@include a\nlocal b = KEYS[1]\n";
+    const RIGHT: &str = "-- Does.\n--\n--@include a\nlocal b = args.one\n";
     let violations = |text: &str| undocumented_lua(&File::new("src/store/redis/lua/a.lua", text)).len();
     assert_eq!(violations(RIGHT), 0);
-    assert_eq!(violations(&format!("{RIGHT}return ARGV[1] .. ARGV[rest + 1] -- not ARGV[2]")), 0);
+    assert_eq!(violations(&format!("{RIGHT}return KEYS[lane_at] -- not ARGV[2]")), 0);
     assert_eq!(violations(&format!("{RIGHT}return redis.call('GET', KEYS[2])")), 1);
-    assert_eq!(violations(&RIGHT.replace("Returns", "Gives")), 1);
-    assert_eq!(violations("local a = KEYS[1]"), 3);
+    assert_eq!(violations("local a = ARGV[1]"), 2);
     for whole in
         ["unpack(list)", "unpack(ARGV, 1, #ARGV)", "f(unpack(e, A, B), unpack(call('LRANGE', list, first, last)))"]
     {
@@ -317,8 +302,6 @@ fn an_undocumented_lua_script_is_found() {
     ] {
         assert_eq!(violations(&format!("{RIGHT}call('RPUSH', key, {part})")), 0, "{part}");
     }
-    let include = File::new("src/store/redis/lua/include/a.lua", "-- Shared.\nlocal a = ARGV[1]");
-    assert_eq!(undocumented_lua(&include).len(), 0);
 }
 
 // Only one function decides which characters are invisible.

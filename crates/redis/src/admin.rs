@@ -5,6 +5,7 @@
 
 pub(crate) mod erasure;
 pub(crate) mod routing_text;
+pub(crate) mod scripts;
 pub(crate) mod writers;
 
 use std::time::Duration;
@@ -26,14 +27,18 @@ use recadero_core::store::restore::{RestoreProgress, RestoreRequest, RestoreStep
 use recadero_core::store::{AdminStore, Result};
 use redis::Value;
 
-use crate::admin::routing_text::{RoutingText, added_route, with_added_routes};
+use self::routing_text::{RoutingText, added_route, with_added_routes};
+use self::scripts::{
+    Delete, Disable, Enable, HandOver, HandoverCode, PutCode, PutEndpoint, PutWorkspace, ReadRouting, RecordTest,
+    Resend, Restore, RevokeTokens, RoutingChange, RoutingReply, SwitchCode, UnblockLane,
+};
 use crate::append::read_routing;
-use crate::connection::ScriptCall;
-use crate::generations::{Generation, Generations, RETRIES_MAX, retry_on_change, too_many_changes};
-use crate::reply::{array_of, bytes, number, string};
+use crate::generations::{Generation, Generations};
+use crate::reply::bytes;
 use crate::schema::texts::{ABSENT, CertificateText, RateText, RetentionText};
+use crate::scripts::arguments::{Digits, Key};
 use crate::unknown_fields::to_json_over;
-use crate::{RedisStore, scripts, stored_config};
+use crate::{RedisStore, stored_config};
 
 /// The maximum number of events that one step of discarding drops.
 const DISCARDS_PER_STEP: usize = 1_000;
@@ -58,9 +63,11 @@ impl AdminStore for RedisStore {
 
     async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<u64> {
         let partition = self.partition(workspace);
-        let keys = vec![self.keys.workspace(partition, workspace), self.keys.partition(partition)];
-        let call = ScriptCall { script: &scripts::REVOKE_TOKENS, keys, arguments: vec![self.now()] };
-        number(self.run_change(StoreOperation::RevokeTokens, partition, &call).await?)
+        let call = self.call(&RevokeTokens {
+            workspace: Key(self.keys.workspace(partition, workspace)),
+            partition: Key(self.keys.partition(partition)),
+        });
+        self.run_change(StoreOperation::RevokeTokens, partition, &call).await
     }
 
     async fn put_endpoint(&self, workspace: &WorkspaceId, endpoint: &EndpointId, config: &Config) -> Result<PutResult> {
@@ -86,8 +93,7 @@ impl AdminStore for RedisStore {
         endpoint: &EndpointId,
         request: RestoreRequest,
     ) -> Result<RestoreStep> {
-        let restore =
-            |store: Self| async move { retry_on_change(|| store.try_restore(workspace, endpoint, request)).await };
+        let restore = |store: Self| async move { store.restore_step(workspace, endpoint, request).await };
         match request.only_counts {
             true => self.timed(StoreOperation::Restore, restore(self.clone())).await,
             false => self.change(StoreOperation::Restore, self.partition(workspace), restore).await,
@@ -100,8 +106,7 @@ impl AdminStore for RedisStore {
         endpoint: &EndpointId,
         request: HandoverRequest,
     ) -> Result<HandoverStep> {
-        let step =
-            |store: Self| async move { retry_on_change(|| store.try_hand_over(workspace, endpoint, request)).await };
+        let step = |store: Self| async move { store.hand_over_step(workspace, endpoint, request).await };
         self.change(StoreOperation::HandOver, self.partition(workspace), step).await
     }
 
@@ -117,9 +122,14 @@ impl AdminStore for RedisStore {
                 self.change(StoreOperation::Enable, partition, enable).await
             }
             Switch::Disable => {
-                let call = self.endpoint_call(&scripts::DISABLE, workspace, endpoint);
-                let result = self.run_change(StoreOperation::Disable, partition, &call).await?;
-                Ok(switched(&string(result)?, 0))
+                let call = self.endpoint_call(workspace, endpoint, &Disable {});
+                let change = match self.run_change(StoreOperation::Disable, partition, &call).await? {
+                    SwitchCode::Status => StatusChange::Status,
+                    SwitchCode::Reason => StatusChange::Reason,
+                    SwitchCode::Nothing => StatusChange::Nothing,
+                    SwitchCode::Missing => return Ok(None),
+                };
+                Ok(Some(Switched { change, discarded: 0 }))
             }
         }
     }
@@ -131,8 +141,7 @@ impl AdminStore for RedisStore {
         from: ResendFrom,
         events: &[EventId],
     ) -> Result<ResendResult> {
-        let resend =
-            |store: Self| async move { retry_on_change(|| store.try_resend(workspace, endpoint, from, events)).await };
+        let resend = |store: Self| async move { store.resend_events(workspace, endpoint, from, events).await };
         self.change(StoreOperation::Resend, self.partition(workspace), resend).await
     }
 
@@ -142,22 +151,14 @@ impl AdminStore for RedisStore {
         endpoint: &EndpointId,
         row: &AttemptRow,
     ) -> Result<Option<u64>> {
-        let mut call = self.endpoint_call(&scripts::RECORD_TEST, workspace, endpoint);
-        call.arg(self.log_rows(workspace, endpoint).encode(row, 0)).arg(TEST_REPEAT_ROWS.to_string());
-        let row_number = self.run_change(StoreOperation::RecordTest, self.partition(workspace), &call).await?;
-        Ok(Some(number(row_number)?).filter(|number| *number > 0))
+        let row = self.log_rows(workspace, endpoint).encode(row, 0).into();
+        let call = self.endpoint_call(workspace, endpoint, &RecordTest { row, searched_rows: TEST_REPEAT_ROWS });
+        self.run_change(StoreOperation::RecordTest, self.partition(workspace), &call).await
     }
 
     async fn unblock(&self, lane: &LaneId, event: &EventId, how: Unblock) -> Result<bool> {
-        let mut frame = self.frame();
-        frame.add_lane(lane);
-        let mut call = self.call(&scripts::UNBLOCK, &frame.sorted());
-        call.arg(event.to_string()).arg(match how {
-            Unblock::Retry => "retry",
-            Unblock::Skip => "skip",
-        });
-        let done = self.run_change(StoreOperation::Unblock, self.partition(&lane.workspace), &call).await?;
-        Ok(number(done)? == 1)
+        let call = self.lane_call(lane, &UnblockLane { event: event.to_string(), retries: how == Unblock::Retry });
+        self.run_change(StoreOperation::Unblock, self.partition(&lane.workspace), &call).await
     }
 }
 
@@ -166,16 +167,6 @@ struct StoredWorkspace {
     /// The endpoints that have to adopt its new settings.
     to_apply: Vec<Route>,
     regains_webhooks: bool,
-}
-
-/// What a change has read of a workspace's routing.
-struct StoredRouting {
-    /// Empty if the routing was never set, or was not read.
-    json: String,
-    /// The version, if a route can be added without reading the others.
-    version_to_add_to: Option<u64>,
-    /// The time of the store.
-    now_ms: u64,
 }
 
 /// The routing of a workspace, as it is stored, and the version that a change gives it.
@@ -203,21 +194,18 @@ impl RedisStore {
             routing.version = next_version;
             routing.plan = Some(record.plan.clone());
         }
-        let mut frame = self.frame();
-        frame.add_workspace(workspace);
-        let mut call = self.call(&scripts::PUT_WORKSPACE, &frame.sorted());
-        call.arg(read_version.to_string())
-            .arg(routing.version.to_string())
-            .arg(to_json_over(&routing, stored.as_bytes()));
         let previous = self.workspace_field(workspace, "record").await?.unwrap_or_default();
-        call.arg(to_json_over(record, previous.as_bytes())).arg(record.plan.clone()).arg(flag(regains_webhooks));
-        call.arg(rate_text(record.rate)).arg(retention_text(record.retention));
-        let to_apply = match string(self.connections.run(&call).await?)?.as_str() {
-            "changed" => return Ok(None),
-            "apply" => routing.routes,
-            _ => Vec::new(),
+        let put = PutWorkspace {
+            routing: routing_change(read_version, &routing, &stored),
+            record: to_json_over(record, previous.as_bytes()).into(),
+            plan: record.plan.clone(),
+            regains_webhooks,
+            rate: record.rate.map(rate_text).unwrap_or_default(),
+            retention: retention_text(record.retention),
         };
-        Ok(Some(StoredWorkspace { to_apply, regains_webhooks }))
+        let reply = self.connections.run(&self.workspace_call(workspace, &put)).await?;
+        let to_apply = if reply.concerns_endpoints { routing.routes } else { Vec::new() };
+        Ok((!reply.has_routing_changed).then_some(StoredWorkspace { to_apply, regains_webhooks }))
     }
 
     async fn try_put_endpoint(
@@ -229,8 +217,8 @@ impl RedisStore {
         // The limit on conditions needs all routes.
         let only_adds =
             config.version == 1 && config.conditions.is_empty() && self.registration.format() >= FORMAT_IMPORTS;
-        let StoredRouting { json, version_to_add_to, now_ms } = self.stored_routing(workspace, only_adds).await?;
-        let routing = RoutingText::parse(&json)?;
+        let RoutingReply { text, version_to_add_to, now_ms } = self.stored_routing(workspace, only_adds).await?;
+        let routing = RoutingText::parse(&text)?;
         let generations = self.generations(workspace, endpoint).await?;
         let generation = generation_for(&generations, config.lanes);
         let route = Route {
@@ -245,43 +233,47 @@ impl RedisStore {
         {
             return Ok(Some(PutResult::ConditionsLimit));
         }
-        let mut call = self.all_lanes_call(&scripts::PUT_ENDPOINT, workspace, endpoint, &generations);
         let read_version = version_to_add_to.unwrap_or(routing.version());
-        let next_version = next_routing_version(read_version, now_ms);
-        call.arg(read_version.to_string()).arg(next_version.to_string()).arg(match version_to_add_to {
-            Some(_) => added_route(&route, next_version),
-            None => routing.with(&route, next_version),
-        });
+        let version = next_routing_version(read_version, now_ms);
+        let text = match version_to_add_to {
+            Some(_) => added_route(&route, version),
+            None => routing.with(&route, version),
+        };
         let previous = if config.version > 1 { self.stored_config(workspace, endpoint).await? } else { None };
         let previous = previous.unwrap_or_default();
-        call.arg(stored_config::encode(&self.encryption, workspace, endpoint, config, &previous));
-        call.arg(config.version.to_string());
-        call.arg(generations.version).arg(generation.number.to_string()).arg(generation.lanes.to_string());
-        call.arg(self.policy.limits.endpoints.to_string()).arg(LANE_GENERATIONS_MAX.to_string());
-        call.arg(rate_text(config.rate)).arg(flag(config.recover)).arg(
-            match (config.unverified, config.starts_disabled) {
-                (true, _) => DisableReason::Unverified.as_str(),
-                (false, true) => DisableReason::Manual.as_str(),
-                (false, false) => "",
-            },
-        );
+        let disabled_reason = match config.unverified {
+            true => Some(DisableReason::Unverified),
+            false => config.starts_disabled.then_some(DisableReason::Manual),
+        };
         let certificate = config.client_certificate.as_ref();
-        let certificate =
-            certificate.map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint });
-        call.arg(certificate.map(|it| it.text()).unwrap_or_default());
-        let previous = stored_config::decode(&self.encryption, workspace, endpoint, &previous);
-        call.arg(flag(previous.is_ok_and(|previous| previous.url != config.url)));
-        call.arg(config.external_id.clone().unwrap_or_default()).arg(flag(version_to_add_to.is_some()));
-        Ok(Some(match string(self.connections.run(&call).await?)?.as_str() {
-            "changed" => return Ok(None),
-            "done" => PutResult::Done,
+        let put = PutEndpoint {
+            routing: RoutingChange { read_version: Digits(read_version), version: Digits(version), text: text.into() },
+            only_adds_route: version_to_add_to.is_some(),
+            config: stored_config::encode(&self.encryption, workspace, endpoint, config, &previous).into(),
+            config_version: config.version,
+            generation: generation.number.into(),
+            lanes: generation.lanes.into(),
+            endpoints_max: self.policy.limits.endpoints as usize,
+            generations_max: LANE_GENERATIONS_MAX,
+            rate: config.rate.map(rate_text),
+            can_recover: config.recover,
+            disabled_reason: disabled_reason.map(|reason| reason.as_str().to_owned()),
+            certificate: certificate
+                .map(|it| CertificateText { warn_at_ms: it.warn_at_ms(), fingerprint: &it.fingerprint }.text()),
+            changes_url: stored_config::decode(&self.encryption, workspace, endpoint, &previous)
+                .is_ok_and(|previous| previous.url != config.url),
+            external_id: config.external_id.clone().unwrap_or_default(),
+        };
+        Ok(Some(match self.connections.run(&self.all_lanes_call(workspace, endpoint, &generations, &put)).await? {
+            PutCode::Changed => return Ok(None),
+            PutCode::Done => PutResult::Done,
             // The caller may repeat the call because it got no reply.
-            "conflict" if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
-            "limit" => PutResult::LimitReached,
-            "missing" => PutResult::Missing,
-            "taken" => PutResult::ExternalIdTaken,
-            "draining" => PutResult::Draining,
-            _ => PutResult::Conflict,
+            PutCode::Conflict if self.has_config(workspace, endpoint, config).await? => PutResult::Done,
+            PutCode::Conflict => PutResult::Conflict,
+            PutCode::Limit => PutResult::LimitReached,
+            PutCode::Missing => PutResult::Missing,
+            PutCode::Taken => PutResult::ExternalIdTaken,
+            PutCode::Draining => PutResult::Draining,
         }))
     }
 
@@ -289,111 +281,83 @@ impl RedisStore {
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
-        discard: bool,
+        discards: bool,
     ) -> Result<Option<Switched>> {
-        let (mut total_dropped, mut last_event) = (0, String::new());
-        let mut conflicts = 0;
-        while conflicts < RETRIES_MAX {
-            let generations = self.generations(workspace, endpoint).await?;
-            if !generations.exists() {
-                return Ok(None);
-            }
-            let mut call = self.all_lanes_call(&scripts::ENABLE, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(flag(discard)).arg(DISCARDS_PER_STEP.to_string()).arg(last_event.clone());
-            let [result, dropped, last, _ready] = array_of(self.connections.run(&call).await?)?;
-            total_dropped += number(dropped)?;
-            match string(result)?.as_str() {
-                "more" => last_event = number(last)?.to_string(),
-                "changed" => conflicts += 1,
-                result => return Ok(switched(result, total_dropped)),
+        let (mut discarded, mut last_seq) = (0, None);
+        loop {
+            let enable = Enable { discards, limit: DISCARDS_PER_STEP, last_seq };
+            let Some(step) = self.run_on_lanes(workspace, endpoint, &enable).await? else { return Ok(None) };
+            discarded += step.dropped;
+            last_seq = step.continue_until;
+            if last_seq.is_none() {
+                let change = if step.was_enabled { StatusChange::Nothing } else { StatusChange::Status };
+                return Ok(Some(Switched { change, discarded }));
             }
         }
-        Err(too_many_changes())
     }
 
-    async fn try_restore(
+    async fn restore_step(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         request: RestoreRequest,
-    ) -> Result<Option<RestoreStep>> {
-        let generations = self.generations(workspace, endpoint).await?;
-        let mut call = self.all_lanes_call(&scripts::RESTORE, workspace, endpoint, &generations);
-        call.arg(generations.version).arg(request.below.map_or_else(|| "+inf".to_owned(), |seq| format!("({seq}")));
-        call.arg(request.limit.to_string()).arg(flag(request.only_counts));
-        let [result, restored, detail] = array_of(self.connections.run(&call).await?)?;
-        let progress = match string(result)?.as_str() {
-            "changed" => return Ok(None),
-            "leased" => RestoreProgress::Leased,
-            "more" => RestoreProgress::Below(number(detail)?),
-            _ => RestoreProgress::Done { gone: number(detail)? },
+    ) -> Result<RestoreStep> {
+        let restore =
+            Restore { below: request.below.map(Digits), limit: request.limit, only_counts: request.only_counts };
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, &restore).await? else {
+            return Ok(RestoreStep { restored: 0, progress: RestoreProgress::Done { gone: 0 } });
         };
-        Ok(Some(RestoreStep { restored: number(restored)?, progress }))
+        let progress = match reply.continue_below {
+            _ if reply.is_leased => RestoreProgress::Leased,
+            Some(seq) => RestoreProgress::Below(seq),
+            None => RestoreProgress::Done { gone: reply.gone },
+        };
+        Ok(RestoreStep { restored: reply.restored, progress })
     }
 
-    async fn try_hand_over(
+    async fn hand_over_step(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         request: HandoverRequest,
-    ) -> Result<Option<HandoverStep>> {
-        let generations = self.generations(workspace, endpoint).await?;
-        let mut call = self.all_lanes_call(&scripts::HAND_OVER, workspace, endpoint, &generations);
-        call.arg(generations.version).arg(request.last_seq.to_string()).arg(request.limit.to_string());
-        let [result, removed] = array_of(self.connections.run(&call).await?)?;
-        Ok(match string(result)?.as_str() {
-            "changed" => None,
-            "leased" => Some(HandoverStep::Leased),
-            "not_disabled" => Some(HandoverStep::NotDisabled),
-            "more" => Some(HandoverStep::More(number(removed)?)),
-            _ => Some(HandoverStep::Done(number(removed)?)),
+    ) -> Result<HandoverStep> {
+        let hand_over = HandOver { last_seq: request.last_seq, limit: request.limit };
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, &hand_over).await? else {
+            return Ok(HandoverStep::Done(0));
+        };
+        Ok(match reply.result {
+            HandoverCode::Done => HandoverStep::Done(reply.removed),
+            HandoverCode::More => HandoverStep::More(reply.removed),
+            HandoverCode::Leased => HandoverStep::Leased,
+            HandoverCode::NotDisabled => HandoverStep::NotDisabled,
         })
     }
 
-    async fn try_resend(
+    async fn resend_events(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         from: ResendFrom,
         events: &[EventId],
-    ) -> Result<Option<ResendResult>> {
-        let generations = self.generations(workspace, endpoint).await?;
-        if !generations.exists() {
-            return Ok(Some(ResendResult { done: vec![false; events.len()], ready: Vec::new() }));
-        }
-        let mut call = self.all_lanes_call(&scripts::RESEND, workspace, endpoint, &generations);
-        call.arg(generations.version).arg(match from {
-            ResendFrom::Dropped => "dropped",
-            ResendFrom::Kept => "kept",
-        });
-        for event in events {
-            call.arg(event.to_string());
-        }
-        let expected = self.expect_appends(&mut call, [self.partition(workspace)]);
-        let [result, done, ready, appends] = array_of(self.connections.run(&call).await?)?;
-        self.note_appends(expected, appends)?;
-        if string(result)? == "changed" {
-            return Ok(None);
-        }
-        let mut done: Vec<bool> = string(done)?.chars().map(|letter| letter == '1').collect();
-        done.resize(events.len(), false); // The endpoint may have been deleted.
-        Ok(Some(ResendResult { done, ready: self.lanes(ready)? }))
+    ) -> Result<ResendResult> {
+        let (expectation, expected) = self.identities.expect_appends(self.partition(workspace));
+        let ids = events.iter().map(EventId::to_string).collect();
+        let resend = Resend { are_dropped: from == ResendFrom::Dropped, ids, expectation };
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, &resend).await? else {
+            return Ok(ResendResult { done: vec![false; events.len()], ready: Vec::new() });
+        };
+        self.identities.note_append(expected, reply.appends);
+        Ok(ResendResult { done: reply.done, ready: reply.ready })
     }
 
-    async fn stored_routing(&self, workspace: &WorkspaceId, only_adds: bool) -> Result<StoredRouting> {
-        let keys = vec![self.keys.workspace(self.partition(workspace), workspace)];
-        let mut call = ScriptCall { script: &scripts::ROUTING, keys, arguments: vec![self.now()] };
-        call.arg(flag(only_adds));
-        let [stored, now_ms, version] = array_of(self.connections.run(&call).await?)?;
-        Ok(StoredRouting {
-            json: with_added_routes(&string(stored)?)?.into_owned(),
-            version_to_add_to: Some(number(version)?).filter(|version| *version > 0),
-            now_ms: number(now_ms)?,
-        })
+    async fn stored_routing(&self, workspace: &WorkspaceId, only_adds: bool) -> Result<RoutingReply> {
+        let workspace = Key(self.keys.workspace(self.partition(workspace), workspace));
+        let reply = self.connections.run(&self.call(&ReadRouting { workspace, only_adds })).await?;
+        Ok(RoutingReply { text: with_added_routes(&reply.text)?.into_owned(), ..reply })
     }
 
     async fn routing_to_change(&self, workspace: &WorkspaceId) -> Result<RoutingToChange> {
-        let StoredRouting { json: stored, now_ms, .. } = self.stored_routing(workspace, false).await?;
+        let RoutingReply { text: stored, now_ms, .. } = self.stored_routing(workspace, false).await?;
         let routing = read_routing(&stored)?;
         let next_version = next_routing_version(routing.version, now_ms);
         Ok(RoutingToChange { routing, stored, next_version })
@@ -436,16 +400,13 @@ impl RedisStore {
         let mut frame = self.frame();
         frame.add_workspace(workspace);
         routes.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
-        let mut call = self.call(&scripts::DELETE, &frame.sorted());
-        call.arg(read_version.to_string())
-            .arg(routing.version.to_string())
-            .arg(to_json_over(&routing, stored.as_bytes()));
-        call.arg(flag(endpoint.is_none()));
-        let [result, dropped] = array_of(self.connections.run(&call).await?)?;
-        Ok(match string(result)?.as_str() {
-            "changed" => None,
-            "missing" => Some(NOTHING),
-            _ => Some(Deletion { routes, dropped: Some(number(dropped)?) }),
+        let delete =
+            Delete { routing: routing_change(read_version, &routing, &stored), deletes_workspace: endpoint.is_none() };
+        let reply = self.connections.run(&self.frame_call(&frame.sorted(), &delete)).await?;
+        Ok(match reply.dropped {
+            _ if reply.has_routing_changed => None,
+            None => Some(NOTHING),
+            dropped => Some(Deletion { routes, dropped }),
         })
     }
 }
@@ -463,22 +424,17 @@ fn generation_for(generations: &Generations, lanes: u16) -> Generation {
     }
 }
 
-/// Reads the result of the scripts `enable` and `disable`.
-fn switched(result: &str, discarded: u64) -> Option<Switched> {
-    let change = match result {
-        "missing" => return None,
-        "same" => StatusChange::Nothing,
-        "reason" => StatusChange::Reason,
-        _ => StatusChange::Status,
-    };
-    Some(Switched { change, discarded })
+/// Replaces the routing that was read as `stored`, with this version.
+fn routing_change(read_version: u64, routing: &Routing, stored: &str) -> RoutingChange {
+    let text = to_json_over(routing, stored.as_bytes()).into();
+    RoutingChange { read_version: Digits(read_version), version: Digits(routing.version), text }
 }
 
 /// A rate as scripts read it.
-fn rate_text(rate: Option<Rate>) -> String {
+fn rate_text(rate: Rate) -> String {
     let mut pace = Pace::default();
-    pace.set_rate(rate);
-    rate.map(|_| RateText { interval_us: pace.interval_us, burst: pace.burst }.text()).unwrap_or_default()
+    pace.set_rate(Some(rate));
+    RateText { interval_us: pace.interval_us, burst: pace.burst }.text()
 }
 
 /// A retention as scripts read it.
@@ -486,9 +442,4 @@ fn retention_text(retention: Retention) -> String {
     let log_age = retention.log_days.map(|_| millis(retention.log_age(Duration::MAX)).to_string());
     let log_age_ms = log_age.as_deref().unwrap_or(ABSENT);
     RetentionText { log_age_ms, deletes_payloads: retention.deletes_payloads.into() }.text()
-}
-
-/// A Boolean argument of a script.
-pub(super) fn flag(value: bool) -> &'static str {
-    if value { "1" } else { "0" }
 }

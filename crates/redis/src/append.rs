@@ -1,41 +1,38 @@
 //! Appends events over a connection of their own, and waits until they are durable.
 
-pub(crate) mod condition_counts;
+mod call;
+mod condition_counts;
 mod limits;
+pub(crate) mod scripts;
 
-use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::Bytes;
-use futures_util::future::{join, try_join_all};
+use futures_util::future::try_join_all;
 use recadero_core::batching::fitting_prefix;
-use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::ids::{EventId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
 use recadero_core::sha256;
-use recadero_core::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
-};
+use recadero_core::store::append::{Append, AppendStore, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero_core::store::condition_counts::EndpointCounts;
-use recadero_core::store::format::FORMAT_ID_CONTENTS;
 use recadero_core::store::identity::Stamp;
 use recadero_core::store::{Result, StoreError};
 use tokio::sync::Mutex;
 
 use self::limits::FullEndpoints;
-use crate::connection::{Connection, ScriptCall, aof_repair, server_checks, store_error};
+use self::scripts::CountUnknownIds;
+use crate::RedisStore;
+use crate::connection::{Connection, aof_repair, server_checks, store_error};
 use crate::durability::SYNC_BEGUN_AFTER;
-use crate::frame::{Frame, number as to_number};
 use crate::keys::Keys;
-use crate::lease::token_bytes;
 use crate::maintenance::memory::{self, LimitCheck};
-use crate::record::Record;
-use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
-use crate::schema::{AppendArguments, AppendedEvent, PreLeaseReply, constants};
-use crate::{RedisStore, event, scripts};
+use crate::reply::{array, corrupt, optional_string};
+use crate::schema::constants;
+use crate::scripts::arguments::Key;
 
 /// The maximum number of events in one call.
 const EVENTS_PER_CALL: usize = 256;
@@ -144,118 +141,6 @@ impl RedisAppender {
         })
     }
 
-    /// Appends events in one call, and adds the result.
-    async fn append_group(&self, events: &[Append], permits: ReservedPermits, appended: &mut Appended) -> Result<()> {
-        let (mut call, frame) = self.append_call(events, permits, &appended.routings);
-        let expected = self.store.expect_appends(&mut call, frame.partitions());
-        let connection = self.connection().await?;
-        let trims = self.expected_trims(events).await;
-        let (reply, trimmed) = join(call.run(&mut connection.clone()), limits::run_all(trims, &connection)).await;
-        let [outcomes, now_ms, ready, pre_leases, beyond_limits, routings, stored_until, appends] =
-            array_of(self.close_on_error(reply).await?)?;
-        let stamps = self.store.note_appends(expected, appends)?;
-        self.unacknowledged.lock().await.extend(stamps);
-        let letters = bytes(outcomes)?;
-        let conflicts = letters.iter().enumerate().filter(|(_, letter)| **letter == constants::APPEND_CONFLICT);
-        appended.conflicts.extend(conflicts.map(|(position, _)| appended.outcomes.len() + position));
-        let outcomes = letters.into_iter().map(outcome).collect::<Result<Vec<_>>>()?;
-        if self.store.durability_check.is_some() || self.store.replication.is_some() {
-            let mut unconfirmed = self.unconfirmed.lock().await;
-            // The final part is accepted only after the others, so it is enough to confirm that one.
-            for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
-                unconfirmed
-                    .entry(self.store.partition(&event.workspace))
-                    .or_default()
-                    .push(id_digest(&event.workspace, &event.id));
-            }
-        }
-        for partial in array(stored_until)? {
-            let [position, endpoint] = array_of(partial)?;
-            let position = appended.outcomes.len() + small_number(position)? as usize;
-            appended.stored_until.push((position, EndpointId::trusted(string(endpoint)?)));
-        }
-        appended.outcomes.extend(outcomes);
-        appended.ready.extend(self.store.lanes(ready)?);
-        let now_ms = number(now_ms)?;
-        let pre_leases = bytes(pre_leases)?;
-        let mut rest = &pre_leases[..];
-        while !rest.is_empty() {
-            let lease = PreLeaseReply::decode(&mut rest).ok_or_else(|| corrupt("a lease"))?;
-            let event = events.get(lease.event as usize).ok_or_else(|| corrupt("a lease"))?;
-            let lane = event.lanes.iter().find(|lane| frame.lane_number(lane) == lease.lane);
-            appended.pre_leases.push(PreLease {
-                lane: lane.cloned().ok_or_else(|| corrupt("a lease"))?,
-                token: permits.token,
-                seq: lease.seq,
-                enable_epoch: lease.enable_epoch,
-                config_version: lease.config_version,
-                event: Arc::new(event.queued_event(now_ms)),
-            });
-        }
-        self.enforce_limits(beyond_limits, trimmed, appended).await?;
-        for routing in array(routings)? {
-            let [workspace, routing] = array_of(routing)?;
-            let workspace = WorkspaceId::trusted(string(workspace)?);
-            if appended.routings.iter().all(|(known, _)| *known != workspace) {
-                appended.routings.push((workspace, read_routing(&string(routing)?)?));
-            }
-        }
-        Ok(())
-    }
-
-    /// The call for a group of events, without its last argument. `outdated` has the workspaces of which an earlier group had events that were
-    /// ignored.
-    fn append_call<'a>(
-        &self,
-        events: &'a [Append],
-        permits: ReservedPermits,
-        outdated: &[(WorkspaceId, Routing)],
-    ) -> (ScriptCall, Frame<'a>) {
-        let mut frame = self.store.frame();
-        for event in events {
-            frame.add_workspace(&event.workspace);
-            event.lanes.iter().for_each(|lane| frame.add_lane(lane));
-        }
-        let frame = frame.sorted();
-        let mut call = self.store.call(&scripts::APPEND, &frame);
-        let mut header = Vec::new();
-        let permits = AppendArguments {
-            token: token_bytes(permits.token),
-            permits: u32::try_from(permits.count).unwrap_or(u32::MAX),
-            events: to_number(events.len()).into(),
-            writes_sets: (self.store.append_format() < FORMAT_ID_CONTENTS).into(),
-        };
-        permits.encode(&mut header);
-        for events in events.chunk_by(|a, b| self.store.partition(&a.workspace) == self.store.partition(&b.workspace)) {
-            header.extend_from_slice(&to_number(events.len()).to_be_bytes());
-            for event in events {
-                // No event may overtake one that was ignored. Version 0 is never the current one.
-                let is_outdated = outdated.iter().any(|(workspace, _)| *workspace == event.workspace);
-                let appended = AppendedEvent {
-                    workspace: frame.workspace_number(&event.workspace),
-                    routing_version: if is_outdated { 0 } else { event.routing_version },
-                    bytes: u32::try_from(event.body.len()).unwrap_or(u32::MAX),
-                    content: event.content_digest(),
-                    lanes: to_number(event.lanes.len()),
-                    part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
-                    part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
-                };
-                appended.encode(&mut header);
-                for lane in &event.lanes {
-                    header.extend_from_slice(&frame.lane_number(lane).to_be_bytes());
-                }
-            }
-        }
-        call.arg(header);
-        for event in events {
-            call.arg(id_digest(&event.workspace, &event.id).to_vec());
-        }
-        for event in events.iter().filter(|event| !event.lanes.is_empty()) {
-            call.arg(event::encode(event)).arg(self.store.stored_body(&event.workspace, &event.id, &event.body));
-        }
-        (call, frame)
-    }
-
     /// Checks that the current primaries know the events. In a Cluster, a replica without them may have become a primary
     /// and may have handed the role back, without any connection being closed.
     async fn check_known(
@@ -264,10 +149,9 @@ impl RedisAppender {
         unconfirmed: &BTreeMap<Partition, Vec<IdDigest>>,
     ) -> Result<()> {
         let unknown = unconfirmed.iter().filter(|(_, ids)| !ids.is_empty()).map(async |(partition, ids)| {
-            let keys = self.store.keys.ids(*partition).collect();
-            let arguments = ids.iter().map(|id| Bytes::copy_from_slice(id)).collect();
-            let call = ScriptCall { script: &scripts::COUNT_UNKNOWN_IDS, keys, arguments };
-            number(call.run(&mut connection.clone()).await?)
+            let hashes = self.store.keys.ids(*partition).map(Key).collect();
+            let digests = ids.iter().map(|id| Bytes::copy_from_slice(id)).collect();
+            self.store.call(&CountUnknownIds { hashes, digests }).run(&mut connection.clone()).await
         });
         match try_join_all(unknown).await?.iter().sum() {
             0 => Ok(()),
@@ -279,13 +163,40 @@ impl RedisAppender {
 #[async_trait]
 impl Appender for RedisAppender {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_with_configs(events, permits, &BTreeSet::new()).await
+    }
+
+    async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
+        let mut commands = redis::Pipeline::with_capacity(workspaces.len());
+        for workspace in workspaces {
+            let key = self.store.keys.workspace(self.store.partition(workspace), workspace);
+            commands.cmd("HMGET").arg(key).arg("routing").arg("added_routes");
+        }
+        let read = async { self.connection().await?.send_all(&commands).await.map_err(store_error) };
+        let routing = |(workspace, fields): (&WorkspaceId, _)| -> Result<_> {
+            let parts = array(fields)?.into_iter().map(optional_string).collect::<Result<Vec<_>>>()?;
+            Ok((workspace.clone(), read_routing(&parts.into_iter().flatten().collect::<String>())?))
+        };
+        match self.store.timed(StoreOperation::Routing, read).await {
+            // The append finds out which workspace is damaged.
+            Err(StoreError::Refused(_)) => Ok(Vec::new()),
+            replies => Ok(workspaces.iter().zip(self.close_on_error(replies).await?).flat_map(routing).collect()),
+        }
+    }
+
+    async fn append_with_configs(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        unknown: &BTreeSet<LaneId>,
+    ) -> Result<Appended> {
         let append = async {
             self.check_server().await?;
             self.check_limit(events).await?;
             let mut appended = Appended::default();
             for group in groups(events) {
                 let count = permits.count.saturating_sub(appended.pre_leases.len());
-                self.append_group(group, ReservedPermits { count, ..permits }, &mut appended).await?;
+                self.append_group(group, ReservedPermits { count, ..permits }, unknown, &mut appended).await?;
             }
             appended.dropped.sort();
             Ok(appended)
@@ -344,17 +255,6 @@ async fn check_server(connection: &mut Connection, keys: &Keys) -> Result<()> {
         tracing::debug!(%error, "could not request a rewrite of the append-only file; will try again");
     }
     Ok(())
-}
-
-fn outcome(letter: u8) -> Result<AppendOutcome> {
-    match letter {
-        constants::APPEND_STORED => Ok(AppendOutcome::Stored),
-        constants::APPEND_PARTIAL => Ok(AppendOutcome::Partial),
-        constants::APPEND_DUPLICATE | constants::APPEND_CONFLICT => Ok(AppendOutcome::Duplicate),
-        constants::APPEND_UNMATCHED => Ok(AppendOutcome::Unmatched),
-        constants::APPEND_OUTDATED => Ok(AppendOutcome::Outdated),
-        _ => Err(corrupt("the result of an append")),
-    }
 }
 
 pub(super) fn id_digest(workspace: &WorkspaceId, event: &EventId) -> IdDigest {

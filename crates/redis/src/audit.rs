@@ -1,5 +1,7 @@
 //! The audit log. See `lua/include/audit.lua`.
 
+pub(crate) mod scripts;
+
 use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::ids::WorkspaceId;
@@ -9,39 +11,33 @@ use recadero_core::store::audit::{AUDIT_AGE_MAX, AuditRow, AuditStore};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 
-use crate::connection::ScriptCall;
+use self::scripts::{AuditLog, RecordAudit};
+use crate::RedisStore;
 use crate::json::to_json;
-use crate::queries::add_position;
-use crate::reply::{array, corrupt, string};
-use crate::{RedisStore, scripts};
+use crate::queries::page_of;
+use crate::scripts::arguments::Key;
+use crate::scripts::replies::Pairs;
 
 #[async_trait]
 impl AuditStore for RedisStore {
     async fn record_audit(&self, workspace: Option<&WorkspaceId>, entry: &AuditEntry) -> Result<()> {
         let workspace = log_of(workspace);
-        let mut frame = self.frame();
-        frame.add_workspace(&workspace);
-        let mut call = self.call(&scripts::RECORD_AUDIT, &frame.sorted());
         let is_read = entry.action == AuditAction::PayloadRead;
-        call.arg(entry.id.clone()).arg(to_json(entry)).arg(u8::from(is_read).to_string());
-        self.run_change(StoreOperation::RecordAudit, self.partition(&workspace), &call).await.map(drop)
+        let call = self
+            .workspace_call(&workspace, &RecordAudit { id: entry.id.clone(), entry: to_json(entry).into(), is_read });
+        self.run_change(StoreOperation::RecordAudit, self.partition(&workspace), &call).await
     }
 
     async fn audit_log(&self, workspace: Option<&WorkspaceId>, seek: Seek<u64>, limit: usize) -> Result<Vec<AuditRow>> {
         let (workspace, limit) = (&log_of(workspace), limit.min(PAGE_ROWS_MAX));
         let read = |position| async move {
-            let keys = vec![self.keys.audit_log(self.partition(workspace), workspace)];
-            let mut call = ScriptCall { script: &scripts::AUDIT_LOG, keys, arguments: vec![self.now()] };
-            add_position(&mut call, seek, position);
-            call.arg(limit.to_string()).arg(millis(AUDIT_AGE_MAX).to_string());
-            let reply = array(self.timed(StoreOperation::AuditLog, self.connections.run(&call)).await?)?;
-            let mut reply = reply.into_iter();
-            let mut rows = Vec::new();
-            while let (Some(entry), Some(number)) = (reply.next(), reply.next()) {
-                let number = string(number)?.parse().map_err(|_| corrupt("the number of an audit log's entry"))?;
-                rows.push((number, parse_entry(&string(entry)?).map(|entry| AuditRow { number, entry })));
-            }
-            Ok(rows)
+            let log = Key(self.keys.audit_log(self.partition(workspace), workspace));
+            let call =
+                self.call(&AuditLog { log, page: page_of(seek, position, limit), age_max_ms: millis(AUDIT_AGE_MAX) });
+            let Pairs(entries) = self.timed(StoreOperation::AuditLog, self.connections.run(&call)).await?;
+            let row =
+                |(entry, number): (String, u64)| (number, parse_entry(&entry).map(|entry| AuditRow { number, entry }));
+            Ok(entries.into_iter().map(row).collect())
         };
         let mut rows = self.known_page("audit", limit, read).await?;
         if seek.is_backward() {

@@ -27,6 +27,7 @@ mod error;
 pub(super) mod permissions;
 mod pool;
 mod script_call;
+pub(crate) mod scripts;
 mod sentinel;
 mod server;
 pub(super) mod server_checks;

@@ -10,6 +10,7 @@
 
 mod key;
 pub(crate) mod reencrypt;
+pub(crate) mod scripts;
 mod stored_keys;
 
 use std::sync::Arc;

@@ -1,6 +1,8 @@
 //! Short texts that expire. Each has a key of its own. Scripts decide whether a text has expired, by the store's time;
 //! the expiry of the key only frees its memory.
 
+pub(crate) mod scripts;
+
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -10,32 +12,27 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::ephemeral::{EphemeralKey, EphemeralStore};
 
-use crate::connection::ScriptCall;
-use crate::reply::optional_string;
-use crate::{RedisStore, scripts};
+use self::scripts::{Get, GetAndDelete, PutIfAbsent};
+use crate::RedisStore;
+use crate::scripts::arguments::Key;
 
 #[async_trait]
 impl EphemeralStore for RedisStore {
     async fn put_if_absent(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<Option<String>> {
-        let mut call = self.ephemeral_call(&scripts::PUT_IF_ABSENT, key);
-        call.arg(text.to_owned()).arg(millis(duration).to_string());
-        optional_string(self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &call).await?)
+        self.put_ephemeral(key, text, duration, false).await
     }
 
     async fn put(&self, key: &EphemeralKey, text: &str, duration: Duration) -> Result<()> {
-        let mut call = self.ephemeral_call(&scripts::PUT_IF_ABSENT, key);
-        call.arg(text.to_owned()).arg(millis(duration).to_string()).arg("replace".to_owned());
-        self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &call).await.map(drop)
+        self.put_ephemeral(key, text, duration, true).await.map(drop)
     }
 
     async fn get(&self, key: &EphemeralKey) -> Result<Option<String>> {
-        let call = self.ephemeral_call(&scripts::GET, key);
-        optional_string(self.timed(StoreOperation::Get, self.connections.run(&call)).await?)
+        self.timed(StoreOperation::Get, self.connections.run(&self.call(&Get { key: self.ephemeral_key(key) }))).await
     }
 
     async fn get_and_delete(&self, key: &EphemeralKey) -> Result<Option<String>> {
-        let call = self.ephemeral_call(&scripts::GET_AND_DELETE, key);
-        optional_string(self.run_change(StoreOperation::GetAndDelete, self.ephemeral_partition(key), &call).await?)
+        let call = self.call(&GetAndDelete { key: self.ephemeral_key(key) });
+        self.run_change(StoreOperation::GetAndDelete, self.ephemeral_partition(key), &call).await
     }
 }
 
@@ -50,8 +47,23 @@ impl RedisStore {
         partition_of(key, self.partitions)
     }
 
-    fn ephemeral_call(&self, script: &'static scripts::Script, key: &EphemeralKey) -> ScriptCall {
-        let partition = self.ephemeral_partition(key);
-        ScriptCall { script, keys: vec![self.keys.ephemeral(partition, key)], arguments: vec![self.now()] }
+    fn ephemeral_key(&self, key: &EphemeralKey) -> Key {
+        Key(self.keys.ephemeral(self.ephemeral_partition(key), key))
+    }
+
+    async fn put_ephemeral(
+        &self,
+        key: &EphemeralKey,
+        text: &str,
+        duration: Duration,
+        replaces: bool,
+    ) -> Result<Option<String>> {
+        let put = PutIfAbsent {
+            key: self.ephemeral_key(key),
+            text: text.to_owned(),
+            duration_ms: millis(duration),
+            replaces,
+        };
+        self.run_change(StoreOperation::PutIfAbsent, self.ephemeral_partition(key), &self.call(&put)).await
     }
 }

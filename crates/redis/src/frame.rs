@@ -2,10 +2,14 @@
 //!
 //! `lua/include/frame.lua` loads them. Redis needs all keys of a script to be named by the caller.
 
+use std::collections::BTreeMap;
+
 use bytes::Bytes;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 
 use crate::keys::{KEY_BYTES, Keys};
+use crate::record::Record as _;
+use crate::schema::Place;
 use crate::schema::constants::{Count, ENDPOINT_KIND, PARTITION_KIND, WORKSPACE_KIND};
 use crate::scripts::Script;
 
@@ -17,6 +21,8 @@ pub(super) struct Frame<'a> {
     /// The positions in `things` of those that are lanes. Empty until the frame is sorted.
     lanes: Vec<usize>,
     workspaces: Vec<(Partition, &'a WorkspaceId)>,
+    /// The versions of the lane generations by which the lanes of endpoints were named.
+    versions: BTreeMap<(&'a WorkspaceId, &'a EndpointId), String>,
 }
 
 /// A workspace, an endpoint or a lane, with its owners.
@@ -32,7 +38,7 @@ struct Thing<'a> {
 impl<'a> Frame<'a> {
     /// An empty frame for a store with this number of partitions.
     pub fn new(partitions: u16) -> Self {
-        Self { partitions, things: Vec::new(), lanes: Vec::new(), workspaces: Vec::new() }
+        Self { partitions, things: Vec::new(), lanes: Vec::new(), workspaces: Vec::new(), versions: BTreeMap::new() }
     }
 
     pub fn add_workspace(&mut self, workspace: &'a WorkspaceId) {
@@ -43,8 +49,17 @@ impl<'a> Frame<'a> {
         self.add(workspace, Some(endpoint), None);
     }
 
-    pub fn add_endpoint_lane(&mut self, workspace: &'a WorkspaceId, endpoint: &'a EndpointId, lane: (u32, u16)) {
-        self.add(workspace, Some(endpoint), Some(lane));
+    /// Adds an endpoint with lanes, each a generation and an index, of this version of its lane generations.
+    pub fn add_named_lanes(
+        &mut self,
+        workspace: &'a WorkspaceId,
+        endpoint: &'a EndpointId,
+        version: &str,
+        lanes: impl Iterator<Item = (u32, u16)>,
+    ) {
+        self.add_endpoint(workspace, endpoint);
+        self.versions.insert((workspace, endpoint), version.to_owned());
+        lanes.for_each(|lane| self.add(workspace, Some(endpoint), Some(lane)));
     }
 
     pub fn add_lane(&mut self, lane: &'a LaneId) {
@@ -91,19 +106,23 @@ impl<'a> Frame<'a> {
         number(things.expect("the workspace was added") + 1)
     }
 
-    /// The keys for the script, and its argument `frame`.
-    pub fn encode(&self, script: &Script, keys: &Keys) -> (Vec<String>, Bytes) {
+    /// The keys for a script, and where it finds them.
+    pub fn layout(&self, script: &Script, keys: &Keys) -> Layout {
         let names = &script.keys;
         let mut encoder = Encoder { keys: Vec::with_capacity(4 * self.things.len()), frame: Vec::new() };
         let partition_count = encoder.begin_count();
         let (mut workspace_count, mut endpoint_count, mut lane_count) = (0, 0, 0);
         let mut prefix = String::new();
+        let mut place = Place { partition_at: 0, workspace_at: 0, endpoint_at: 0, lane_at: 0, lane_id: String::new() };
+        let mut workspaces = Vec::new();
+        let mut lanes = Vec::new();
         let mut previous: Option<&Thing<'_>> = None;
         for thing in &self.things {
             let has_new_partition = previous.is_none_or(|previous| previous.partition != thing.partition);
             if has_new_partition {
                 encoder.increment(partition_count);
                 prefix = keys.partition_prefix(thing.partition);
+                place.partition_at = encoder.next_key_at();
                 for name in &names.partition {
                     encoder.add_key(&[&prefix, if *name == "key" { PARTITION_KIND } else { name }]);
                 }
@@ -112,6 +131,8 @@ impl<'a> Frame<'a> {
             let has_new_workspace = previous.is_none_or(|previous| previous.workspace != thing.workspace);
             if has_new_workspace {
                 encoder.increment(workspace_count);
+                place.workspace_at = encoder.next_key_at();
+                Place { endpoint_at: 0, lane_at: 0, lane_id: String::new(), ..place }.encode(&mut workspaces);
                 encoder.add_keys(&prefix, WORKSPACE_KIND, &names.workspace, &[thing.workspace.as_str()]);
                 endpoint_count = encoder.begin_count();
             }
@@ -119,21 +140,35 @@ impl<'a> Frame<'a> {
                 let path = [thing.workspace.as_str(), "/", endpoint.as_str()];
                 if has_new_workspace || previous.is_none_or(|previous| previous.endpoint != Some(endpoint)) {
                     encoder.increment(endpoint_count);
+                    place.endpoint_at = encoder.next_key_at();
                     encoder.add_keys(&prefix, ENDPOINT_KIND, &names.endpoint, &path);
+                    encoder.add_text(self.versions.get(&(thing.workspace, endpoint)).map_or("", String::as_str));
                     lane_count = encoder.begin_count();
                 }
                 if let Some((generation, index)) = thing.lane {
                     encoder.increment(lane_count);
-                    let id = format!("{generation}.{index}");
-                    encoder.add_keys(&prefix, "lane", &names.lane, &[path[0], path[1], path[2], ".", &id]);
-                    encoder.frame.extend_from_slice(id.as_bytes());
-                    encoder.frame.push(0);
+                    place.lane_at = encoder.next_key_at();
+                    place.lane_id = format!("{generation}.{index}");
+                    place.encode(&mut lanes);
+                    encoder.add_keys(&prefix, "lane", &names.lane, &[path[0], path[1], path[2], ".", &place.lane_id]);
+                    encoder.add_text(&place.lane_id);
                 }
             }
             previous = Some(thing);
         }
-        (encoder.keys, encoder.frame.into())
+        Layout { keys: encoder.keys, frame: encoder.frame.into(), workspaces: workspaces.into(), lanes: lanes.into() }
     }
+}
+
+/// The keys of a call, and their order as a script reads it: as a whole frame, or as places.
+pub(super) struct Layout {
+    pub keys: Vec<String>,
+    /// See `lua/include/frame.lua`.
+    pub frame: Bytes,
+    /// The record `place` of each workspace.
+    pub workspaces: Bytes,
+    /// The same for each lane. See `lua/include/places.lua`.
+    pub lanes: Bytes,
 }
 
 struct Encoder {
@@ -164,6 +199,15 @@ impl Encoder {
         }
     }
 
+    fn add_text(&mut self, text: &str) {
+        self.frame.extend_from_slice(text.as_bytes());
+        self.frame.push(0);
+    }
+
+    fn next_key_at(&self) -> u32 {
+        u32::try_from(self.keys.len() + 1).expect("a call has fewer than 65,536 things, each with a few keys")
+    }
+
     fn add_key(&mut self, parts: &[&str]) {
         self.keys.push(parts.concat());
     }
@@ -177,7 +221,9 @@ pub(super) fn number(count: usize) -> Count {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::scripts;
+    use crate::lease::scripts::GiveBack;
+    use crate::record::packed;
+    use crate::scripts::Call as _;
 
     #[test]
     fn things_follow_their_owners() {
@@ -194,7 +240,7 @@ mod tests {
         frame.add_workspace(&idle);
         let frame = frame.sorted();
         assert_eq!(lanes.each_ref().map(|lane| frame.lane_number(lane)), [3, 2, 1, 2]);
-        let (keys, encoded) = frame.encode(&scripts::GIVE_BACK, &Keys::new("r"));
+        let Layout { keys, frame: encoded, lanes: places, .. } = frame.layout(GiveBack::script(), &Keys::new("r"));
         assert_eq!(
             keys,
             [
@@ -211,8 +257,16 @@ mod tests {
         );
         assert_eq!(
             &encoded[..],
-            b"\0\x01\0\x03\0\x01\0\x021.0\x001.1\0\0\x01\0\x011.0\0\0\0",
+            b"\0\x01\0\x03\0\x01\0\0\x021.0\x001.1\0\0\x01\0\0\x011.0\0\0\0",
             "one partition, three workspaces; an endpoint with two lanes, one with one lane, and none"
         );
+        let place = |workspace_at, id: &str| Place {
+            partition_at: 1,
+            workspace_at,
+            endpoint_at: workspace_at + 1,
+            lane_at: workspace_at + 2,
+            lane_id: id.to_owned(),
+        };
+        assert_eq!(places, packed([place(5, "1.0"), place(5, "1.1"), place(7, "1.0")]));
     }
 }

@@ -1,7 +1,7 @@
 //! The lane generations of an endpoint, as `lua/include/generations.lua` stores them.
 //!
 //! A script can only use keys that its caller names. An operation on all lanes of an endpoint therefore reads the lane
-//! generations first, and passes their version to the script. If they have changed by then, the script does nothing and
+//! generations first, and passes their version in the frame. If they have changed by then, the script does nothing and
 //! the operation starts again.
 
 use std::future::Future;
@@ -16,8 +16,10 @@ use crate::frame::Frame;
 use crate::record::Record;
 use crate::reply::{array_of, bytes, corrupt, optional_string};
 use crate::schema::EndpointRecord;
+use crate::schema::constants::{ENDPOINT_MISSING, LANES_CHANGED};
 use crate::schema::texts::{EndedGenerationText, GenerationListText, GenerationText};
-use crate::scripts::Script;
+use crate::scripts::replies::Reply;
+use crate::scripts::{Call, Declarations};
 
 /// How often an operation starts again because of concurrent changes.
 pub(super) const RETRIES_MAX: usize = 16;
@@ -59,12 +61,9 @@ impl Generations {
 
     /// Adds all lanes to a frame, also those of generations that have ended.
     pub fn add_all_lanes<'a>(&self, frame: &mut Frame<'a>, workspace: &'a WorkspaceId, endpoint: &'a EndpointId) {
-        frame.add_endpoint(workspace, endpoint);
-        for generation in self.current.iter().chain(&self.ended) {
-            for index in 0..generation.lanes {
-                frame.add_endpoint_lane(workspace, endpoint, (generation.number, index));
-            }
-        }
+        let generations = self.current.iter().chain(&self.ended);
+        let lanes = generations.flat_map(|generation| (0..generation.lanes).map(|index| (generation.number, index)));
+        frame.add_named_lanes(workspace, endpoint, &self.version, lanes);
     }
 
     pub fn lane_count(&self) -> usize {
@@ -115,26 +114,71 @@ impl RedisStore {
     }
 
     /// A call of a script for an endpoint without its lanes.
-    pub(super) fn endpoint_call(
+    pub(super) fn endpoint_call<C: Call>(
         &self,
-        script: &'static Script,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
-    ) -> ScriptCall {
-        self.all_lanes_call(script, workspace, endpoint, &Generations::default())
+        arguments: &C,
+    ) -> ScriptCall<C::Reply> {
+        self.all_lanes_call(workspace, endpoint, &Generations::default(), arguments)
     }
 
     /// A call of a script for an endpoint with all of its lanes.
-    pub(super) fn all_lanes_call(
+    pub(super) fn all_lanes_call<C: Call>(
         &self,
-        script: &'static Script,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         generations: &Generations,
-    ) -> ScriptCall {
+        arguments: &C,
+    ) -> ScriptCall<C::Reply> {
         let mut frame = self.frame();
         generations.add_all_lanes(&mut frame, workspace, endpoint);
-        self.call(script, &frame.sorted())
+        self.frame_call(&frame.sorted(), arguments)
+    }
+
+    /// Runs a script that includes `all_lanes`. Returns `None` if the endpoint does not exist.
+    pub(super) async fn run_on_lanes<R: Reply, C: Call<Reply = OnLanes<R>>>(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        arguments: &C,
+    ) -> Result<Option<R>> {
+        for _ in 0..RETRIES_MAX {
+            let generations = self.generations(workspace, endpoint).await?;
+            if !generations.exists() {
+                return Ok(None);
+            }
+            let call = self.all_lanes_call(workspace, endpoint, &generations, arguments);
+            match self.connections.run(&call).await? {
+                OnLanes::Done(reply) => return Ok(Some(reply)),
+                OnLanes::Missing => return Ok(None),
+                OnLanes::Changed => {}
+            }
+        }
+        Err(too_many_changes())
+    }
+}
+
+/// The reply for an endpoint whose lanes the caller has named.
+pub(super) enum OnLanes<R> {
+    Done(R),
+    /// The endpoint does not exist.
+    Missing,
+    /// It has other lanes by now: read its lane generations, and call again.
+    Changed,
+}
+
+impl<R: Reply> Reply for OnLanes<R> {
+    fn read(value: Value) -> Result<Self> {
+        match &value {
+            Value::SimpleString(status) if status == ENDPOINT_MISSING => Ok(Self::Missing),
+            Value::SimpleString(status) if status == LANES_CHANGED => Ok(Self::Changed),
+            _ => R::read(value).map(Self::Done),
+        }
+    }
+
+    fn declare(declarations: &mut Declarations) {
+        R::declare(declarations);
     }
 }
 

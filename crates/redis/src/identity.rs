@@ -4,6 +4,7 @@
 pub(crate) mod adoption;
 mod known;
 pub(crate) mod numbering;
+pub(crate) mod scripts;
 mod stored;
 pub(crate) mod survey;
 

@@ -21,7 +21,7 @@ use crate::membership::format::StoredFormat;
 use crate::open::{Options, UNUSED_DELIVERER};
 use crate::reply::{array, number, string};
 use crate::schema::SCHEMA_VERSION;
-use crate::{memory, replication};
+use crate::{maintenance::memory, replication};
 
 const SUBJECT: &str = "redis";
 

@@ -2,6 +2,7 @@
 
 mod element;
 mod needed_keys;
+pub(crate) mod scripts;
 
 use std::collections::BTreeMap;
 
@@ -17,14 +18,19 @@ use recadero_core::store::journal::{
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
+use self::scripts::{
+    ArchivedEvent, CutJournal, CutJournalOf, CutReply, ElementsReply, ErasuresReply, JournalKeys, JournalReply, Link,
+    LinkArchive, MarkErased, ReadJournal, ReadNotes, ReadStatus, ResendArchived, SampleJournal, StoredErasures,
+    TrimJournal,
+};
 use crate::connection::ScriptCall;
 use crate::encryption::check_stored_keys;
-use crate::generations::retry_on_change;
 use crate::json::to_json;
-use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::reply::{array_of, corrupt, number, optional_string};
 use crate::schema::texts::GapText;
-use crate::scripts::Script;
-use crate::{RedisStore, event, scripts};
+use crate::scripts::arguments::{Digits, Key};
+use crate::scripts::replies::Caught;
+use crate::{RedisStore, event};
 
 /// How much of its last element identifies the end of a part. It has the time, the endpoint and a number.
 const CHECK_BYTES: usize = 512;
@@ -47,16 +53,16 @@ impl JournalStore for RedisStore {
     }
 
     async fn link_archive(&self, read: ArchiveLink, new: ArchiveLink, since_ms: Option<u64>) -> Result<bool> {
-        let mut call =
-            ScriptCall { script: &scripts::LINK_ARCHIVE, keys: vec![self.keys.meta()], arguments: vec![self.now()] };
-        for link in [read, new] {
-            call.arg(link.state.as_str()).arg(link.identity.to_string());
-        }
-        call.arg(since_ms.map(|since_ms| since_ms.to_string()).unwrap_or_default());
+        let link = |link: ArchiveLink| Link { state: link.state.as_str().to_owned(), identity: Digits(link.identity) };
+        let call = self.call(&LinkArchive {
+            meta: Key(self.keys.meta()),
+            read: link(read),
+            new: link(new),
+            since_ms: since_ms.map(Digits),
+        });
         // A store that a failover sets back to before this would take its archive for another's.
         let partitions: Vec<_> = (0..self.partitions).map(Partition).collect();
-        let link = self.replicated(partitions, |store| async move { store.connections.run(&call).await });
-        Ok(number(link.await?)? == 1)
+        self.replicated(partitions, |store| async move { store.connections.run(&call).await }).await
     }
 
     async fn journal_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
@@ -74,55 +80,52 @@ impl JournalStore for RedisStore {
             let check = async |connection: &mut _| check_stored_keys(connection, &self.keys, &self.encryption).await;
             self.connections.with_connection(check).await?;
         }
-        let call = self.journal_call(&scripts::JOURNAL_NOTES, &[partition]);
-        let [gap, gap_of, erasures] =
-            array_of(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)?;
-        part.gap = read_gap(gap)?;
-        part.gap_of = read_workspace(gap_of)?;
-        for waiting in array(erasures)? {
-            let [workspace, lines] = array_of(waiting)?;
-            let workspace = WorkspaceId::trusted(string(workspace)?);
-            part.erasures.extend(read_erasures(lines)?.into_iter().map(|erasure| (workspace.clone(), erasure)));
+        let call = self.call(&ReadNotes { partition: self.journal_keys(partition) });
+        let notes = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
+        part.gap = read_gap(notes.gap)?;
+        part.gap_of = read_workspace(notes.gap_of);
+        for ErasuresReply { workspace, lines } in notes.erasures {
+            part.erasures.extend(read_erasures(&lines)?.into_iter().map(|erasure| (workspace.clone(), erasure)));
         }
         Ok(part)
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
-        let mut call = self.journal_call(&scripts::TRIM_JOURNAL, &[partition]);
-        call.arg(part.end.records.to_string()).arg(part.end.bytes.to_string()).arg(part.end.check.clone());
         let gap = part.gap.map(|Gap { since_ms, until_ms, records }| GapText { since_ms, until_ms, records }.text());
-        call.arg(position.to_string()).arg(gap.unwrap_or_default());
-        call.arg(part.end.cuts.to_string()).arg(part.end.length.to_string());
         let latest: BTreeMap<_, _> = part.complete_erasures().map(|(workspace, it)| (workspace, it.at_ms)).collect();
-        for (workspace, at_ms) in latest {
-            call.arg(workspace.to_string()).arg(at_ms.to_string());
-        }
-        self.timed(StoreOperation::TrimJournal, self.connections.run(&call)).await.map(drop)
+        let stored =
+            |(workspace, until_ms): (&WorkspaceId, u64)| StoredErasures { workspace: workspace.to_string(), until_ms };
+        let call = self.call(&TrimJournal {
+            partition: self.journal_keys(partition),
+            records: part.end.records,
+            bytes: part.end.bytes,
+            check: part.end.check.clone().into(),
+            cuts: part.end.cuts,
+            length: part.end.length as u64,
+            position: Digits(position),
+            gap: gap.unwrap_or_default(),
+            erasures: latest.into_iter().map(stored).collect(),
+        });
+        self.timed(StoreOperation::TrimJournal, self.connections.run(&call)).await
     }
 
     async fn cut_journal(&self, partition: Partition, bytes: u64) -> Result<u64> {
-        let mut call = self.journal_call(&scripts::CUT_JOURNAL, &[partition]);
-        call.arg(bytes.to_string());
-        self.cut_in_steps(&call).await
+        self.cut_in_steps(&self.call(&CutJournal { partition: self.journal_keys(partition), bytes_max: bytes })).await
     }
 
     async fn cut_journal_of(&self, workspace: &WorkspaceId, bytes: u64) -> Result<u64> {
-        let mut call = self.journal_call(&scripts::CUT_JOURNAL_OF, &[self.partition(workspace)]);
-        call.arg(bytes.to_string()).arg(workspace.to_string());
-        self.cut_in_steps(&call).await
+        let partition = self.journal_keys(self.partition(workspace));
+        self.cut_in_steps(&self.call(&CutJournalOf { partition, bytes_max: bytes, workspace: workspace.to_string() }))
+            .await
     }
 
     async fn sample_journal(&self, partition: Partition) -> Result<Vec<(WorkspaceId, u64)>> {
-        let mut sample = Vec::new();
-        if self.registration.format() >= FORMAT_WORKSPACE_CUTS {
-            let mut call = self.journal_call(&scripts::SAMPLE_JOURNAL, &[partition]);
-            call.arg(SAMPLED_RECORDS.to_string());
-            for element in array(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)? {
-                let [workspace, bytes] = array_of(element)?;
-                sample.push((WorkspaceId::trusted(string(workspace)?), number(bytes)?));
-            }
+        if self.registration.format() < FORMAT_WORKSPACE_CUTS {
+            return Ok(Vec::new());
         }
-        Ok(sample)
+        let call = self.call(&SampleJournal { partition: self.journal_keys(partition), limit: SAMPLED_RECORDS });
+        let sample = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
+        Ok(sample.into_iter().map(|element| (element.workspace, element.bytes)).collect())
     }
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
@@ -132,12 +135,8 @@ impl JournalStore for RedisStore {
     }
 
     async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
-        let mut frame = self.frame();
-        frame.add_workspace(workspace);
-        let mut call = self.call(&scripts::MARK_ERASED, &frame.sorted());
-        call.arg(to_json(subject));
-        let at_ms = number(self.run_change(StoreOperation::EraseContact, self.partition(workspace), &call).await?)?;
-        Ok((at_ms > 0).then_some(at_ms))
+        let call = self.workspace_call(workspace, &MarkErased { subject: to_json(subject).into() });
+        self.run_change(StoreOperation::EraseContact, self.partition(workspace), &call).await
     }
 
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
@@ -148,7 +147,7 @@ impl JournalStore for RedisStore {
         commands.cmd("HGET").arg(self.keys.of_partition(partition, "erasures")).arg(workspace.as_str());
         let replies = self.timed(StoreOperation::JournalStatus, self.connections.send_all(&commands)).await?;
         let [erased_ms, lines] = array_of(Value::Array(replies))?;
-        Ok((read_erasures(lines)?, number(erased_ms)?))
+        Ok((read_erasures(&optional_string(lines)?.unwrap_or_default())?, number(erased_ms)?))
     }
 
     async fn resend_archived(
@@ -157,44 +156,38 @@ impl JournalStore for RedisStore {
         endpoint: &EndpointId,
         request: &ArchivedResend,
     ) -> Result<Option<Vec<LaneId>>> {
-        let resend = |store: Self| async move {
-            retry_on_change(|| store.try_resend_archived(workspace, endpoint, request)).await
-        };
+        let resend = |store: Self| async move { store.append_archived(workspace, endpoint, request).await };
         self.change(StoreOperation::Resend, self.partition(workspace), resend).await
     }
 }
 
 impl RedisStore {
-    fn journal_call(&self, script: &'static Script, partitions: &[Partition]) -> ScriptCall {
-        let mut keys = Vec::new();
-        for partition in partitions {
-            keys.push(self.keys.partition(*partition));
-            keys.extend(["journal", "erasures"].map(|name| self.keys.of_partition(*partition, name)));
+    fn journal_keys(&self, partition: Partition) -> JournalKeys {
+        JournalKeys {
+            key: Key(self.keys.partition(partition)),
+            journal: self.partition_key(partition, "journal"),
+            erasures: self.partition_key(partition, "erasures"),
         }
-        ScriptCall { script, keys, arguments: vec![self.now()] }
     }
 
-    async fn cut_in_steps(&self, call: &ScriptCall) -> Result<u64> {
+    async fn cut_in_steps(&self, call: &ScriptCall<CutReply>) -> Result<u64> {
         let mut lost = 0;
         loop {
-            let [result, records] =
-                array_of(self.timed(StoreOperation::CutJournal, self.connections.run(call)).await?)?;
-            lost += number(records)?;
-            if string(result)? == "done" {
+            let step = self.timed(StoreOperation::CutJournal, self.connections.run(call)).await?;
+            lost += step.records;
+            if !step.has_more {
                 return Ok(lost);
             }
         }
     }
 
     async fn group_status(&self, partitions: &[Partition]) -> Vec<Result<JournalStatus>> {
-        let call = self.journal_call(&scripts::JOURNAL_STATUS, partitions);
-        let reply = self.timed(StoreOperation::JournalStatus, self.connections.run(&call)).await;
-        let journals = reply.and_then(array_of).and_then(|[now_ms, journals]| Ok((number(now_ms)?, array(journals)?)));
-        match journals {
-            Ok((now_ms, journals)) => partitions
+        let call = self.call(&ReadStatus { partitions: partitions.iter().map(|it| self.journal_keys(*it)).collect() });
+        match self.timed(StoreOperation::JournalStatus, self.connections.run(&call)).await {
+            Ok(reply) => partitions
                 .iter()
-                .zip(journals)
-                .map(|(partition, reply)| read_status(*partition, now_ms, reply))
+                .zip(reply.journals)
+                .map(|(partition, it)| read_status(*partition, reply.now_ms, it))
                 .collect(),
             Err(error) => vec![Err(error); partitions.len()],
         }
@@ -205,26 +198,18 @@ impl RedisStore {
         let mut part = JournalPart::default();
         let mut size = 0;
         loop {
-            let mut call = self.journal_call(&scripts::READ_JOURNAL, &[partition]);
-            call.arg(if part.records.is_empty() { String::new() } else { part.end.records.to_string() });
-            let reply = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
-            let [now_ms, removed, removed_bytes, position, elements, has_more, cuts] = array_of(reply)?;
-            let cuts = number(cuts)?;
+            let after = (!part.records.is_empty()).then_some(part.end.records);
+            let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after });
+            let ElementsReply { now_ms, removed, removed_bytes, position, elements, has_more, cuts } =
+                self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
             if part.records.is_empty() {
-                part.position = number(position)?;
-                part.end = JournalEnd {
-                    records: number(removed)?,
-                    bytes: number(removed_bytes)?,
-                    cuts,
-                    ..JournalEnd::default()
-                };
+                part.position = position;
+                part.end = JournalEnd { records: removed, bytes: removed_bytes, cuts, ..JournalEnd::default() };
             } else if cuts != part.end.cuts {
                 return Ok(JournalPart { has_more: true, ..part });
             }
-            let elements = array(elements)?;
             let is_interrupted = elements.is_empty();
             for element in elements {
-                let element = bytes(element)?;
                 let (at_ms, record) = self.read_element(&element, part.until_ms);
                 part.until_ms = at_ms.saturating_sub(1);
                 let is_late = part.records.first().is_some_and(|(first_ms, _)| at_ms >= first_ms + PART_SPAN_MS_MAX);
@@ -240,8 +225,8 @@ impl RedisStore {
                 part.end.check.clear();
                 part.end.check.extend(element.iter().take(CHECK_BYTES));
             }
-            if number(has_more)? == 0 {
-                return Ok(JournalPart { until_ms: number(now_ms)?, ..part });
+            if !has_more {
+                return Ok(JournalPart { until_ms: now_ms, ..part });
             }
             if is_interrupted {
                 return Ok(JournalPart { has_more: true, ..part });
@@ -249,81 +234,72 @@ impl RedisStore {
         }
     }
 
-    /// `None` if the lane generations have changed.
-    async fn try_resend_archived(
+    async fn append_archived(
         &self,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         request: &ArchivedResend,
-    ) -> Result<Option<Option<Vec<LaneId>>>> {
-        let generations = self.generations(workspace, endpoint).await?;
-        if !generations.exists() {
-            return Ok(Some(None));
-        }
-        let mut call = self.all_lanes_call(&scripts::RESEND_ARCHIVED, workspace, endpoint, &generations);
-        call.arg(generations.version).arg(request.erased_ms.to_string());
-        match &request.replay {
-            Some(replay) => self.add_replay(&mut call, workspace, endpoint, replay).await?,
-            None => call.arguments.extend(["", "", ""].map(Into::into)),
-        }
+    ) -> Result<Option<Vec<LaneId>>> {
+        let replay = match &request.replay {
+            Some(replay) => Some(self.replay_update(workspace, endpoint, replay).await?),
+            None => None,
+        };
         let (events_max, bytes_max) = replay_room(&self.policy.limits);
-        call.arg(events_max.to_string()).arg(bytes_max.to_string());
-        for event in &request.events {
-            call.arg(event::encode_archived(event)).arg(self.stored_body(workspace, &event.id, &event.body));
+        let events = request.events.iter().map(|event| ArchivedEvent {
+            metadata: event::encode_archived(event),
+            body: self.stored_body(workspace, &event.id, &event.body),
+        });
+        let (expectation, expected) = self.identities.expect_appends(self.partition(workspace));
+        let resend = ResendArchived {
+            erased_ms: Digits(request.erased_ms),
+            replay,
+            events_max,
+            bytes_max,
+            events: events.collect(),
+            expectation,
+        };
+        let Some(reply) = self.run_on_lanes(workspace, endpoint, &resend).await? else { return Ok(None) };
+        if let Some(appends) = reply.appends {
+            self.identities.note_append(expected, appends);
         }
-        let expected = self.expect_appends(&mut call, [self.partition(workspace)]);
-        let [result, ready, appends] = array_of(self.connections.run(&call).await?)?;
-        self.note_appends(expected, appends)?;
-        Ok(match string(result)?.as_str() {
-            "changed" => None,
-            "refused" => Some(None),
-            _ => Some(Some(self.lanes(ready)?)),
-        })
+        Ok(reply.ready)
     }
 }
 
-fn read_status(partition: Partition, now_ms: u64, reply: Value) -> Result<JournalStatus> {
-    if !matches!(reply, Value::Array(_)) {
-        return Err(StoreError::Refused(format!("the journal of partition {}: {}", partition.0, string(reply)?)));
-    }
-    let [bytes, oldest_ms, erasures, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap] =
-        array_of(reply)?;
-    let oldest_ms = number(oldest_ms)?;
+fn read_status(partition: Partition, now_ms: u64, Caught(reply): Caught<JournalReply>) -> Result<JournalStatus> {
+    let reply =
+        reply.map_err(|error| StoreError::Refused(format!("the journal of partition {}: {error}", partition.0)))?;
     Ok(JournalStatus {
         partition,
         now_ms,
-        bytes: number(bytes)?,
-        oldest_ms: (oldest_ms > 0).then_some(oldest_ms),
-        has_erasures: number(erasures)? > 0,
-        last_gap: read_gap(last_gap)?,
-        gap_of: read_workspace(gap_of)?,
-        earlier_gap: read_gap(earlier_gap)?,
-        position: number(position)?,
-        set_back_ms: number(set_back_ms)?,
-        trims: number(trims)?,
-        cleaned_ms: number(cleaned_ms)?,
+        bytes: reply.bytes,
+        oldest_ms: reply.oldest_ms.filter(|at_ms| *at_ms > 0),
+        has_erasures: reply.has_erasures,
+        last_gap: read_gap(reply.last_gap)?,
+        gap_of: read_workspace(reply.gap_of),
+        earlier_gap: read_gap(reply.earlier_gap)?,
+        position: reply.position,
+        set_back_ms: reply.set_back_ms,
+        trims: reply.trims,
+        cleaned_ms: reply.cleaned_ms,
     })
 }
 
-fn read_workspace(reply: Value) -> Result<Option<WorkspaceId>> {
-    Ok(optional_string(reply)?.filter(|name| !name.is_empty()).map(WorkspaceId::trusted))
+fn read_workspace(name: String) -> Option<WorkspaceId> {
+    (!name.is_empty()).then(|| WorkspaceId::trusted(name))
 }
 
-fn read_gap(reply: Value) -> Result<Option<Gap>> {
-    let Some(text) = optional_string(reply)? else { return Ok(None) };
+fn read_gap(text: Option<String>) -> Result<Option<Gap>> {
+    let Some(text) = text else { return Ok(None) };
     let GapText { since_ms, until_ms, records } = GapText::parse(&text).ok_or_else(|| corrupt("a gap"))?;
     Ok(Some(Gap { since_ms, until_ms, records }))
 }
 
 /// An erasure that cannot be read is an error, because passing over it would show what it covers.
-fn read_erasures(lines: Value) -> Result<Vec<Erasure>> {
+fn read_erasures(lines: &str) -> Result<Vec<Erasure>> {
     let read = |line: &str| {
         let (at_ms, subject) = line.split_once(' ')?;
         Some(Erasure { at_ms: at_ms.parse().ok()?, subject: serde_json::from_str(subject).ok()? })
     };
-    optional_string(lines)?
-        .unwrap_or_default()
-        .lines()
-        .map(|line| read(line).ok_or_else(|| corrupt("an erasure")))
-        .collect()
+    lines.lines().map(|line| read(line).ok_or_else(|| corrupt("an erasure"))).collect()
 }

@@ -104,15 +104,9 @@ impl Keys {
         self.of_partition(partition, ENDPOINT_KIND) + ":" + path
     }
 
-    /// The keys that the script `commit_deliveries` needs of a lane. `id` is `<generation>.<index>`.
-    pub fn of_delivery(&self, partition: Partition, lane: &LaneId, id: &str) -> [String; 3] {
-        let prefix = self.partition_prefix(partition);
-        let (workspace, endpoint) = (lane.workspace.as_str(), lane.endpoint.as_str());
-        [
-            [&prefix, ENDPOINT_KIND, ":", workspace, "/", endpoint].concat(),
-            [&prefix, "log:", workspace, "/", endpoint].concat(),
-            [&prefix, QUEUE_KIND, ":", workspace, "/", endpoint, ".", id].concat(),
-        ]
+    /// The queue of a lane.
+    pub fn queue(&self, partition: Partition, lane: &LaneId) -> String {
+        self.of_partition(partition, &format!("{QUEUE_KIND}:{lane}"))
     }
 
     /// The hashes of seen ids.
@@ -159,9 +153,6 @@ mod tests {
             assert_eq!(name, stored);
         }
         assert_eq!(keys.ephemeral(partition, &ephemeral), format!("r:{{p0007}}:ephemeral:{}", ephemeral.as_str()));
-        assert_eq!(
-            keys.of_delivery(partition, &lane, "1.2"),
-            ["r:{p0007}:endpoint:w/e", "r:{p0007}:log:w/e", "r:{p0007}:queue:w/e.1.2"]
-        );
+        assert_eq!(keys.queue(partition, &lane), "r:{p0007}:queue:w/e.1.2");
     }
 }

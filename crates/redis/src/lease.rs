@@ -1,8 +1,9 @@
 //! Finds due lanes and leases them. `commit` records the outcomes.
 
-pub(crate) mod commit;
-pub(crate) mod followers;
-pub(crate) mod next_events;
+mod commit;
+mod followers;
+mod next_events;
+pub(crate) mod scripts;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,16 +22,19 @@ use recadero_core::store::lease::{
 };
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
-use redis::Value;
 
+use self::scripts::{ClaimCode, ClaimLanes, ClaimReply, DueSetReply, FindDue, GiveBack, Renew};
 use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
-use crate::frame::Frame;
+use crate::frame::{Frame, Layout};
 use crate::record::Record;
-use crate::reply::{array, array_of, bytes, corrupt, number, string};
+use crate::reply::corrupt;
 use crate::schema::constants::HEALTHY;
 use crate::schema::{AttemptRecord, ClaimArguments, LeaseReply};
-use crate::{RedisStore, scripts, stored_config};
+use crate::scripts::Call as _;
+use crate::scripts::arguments::Digits;
+use crate::scripts::replies::Pairs;
+use crate::{RedisStore, stored_config};
 
 /// The maximum number of lanes in one call. Larger groups take several.
 const LANES_PER_CALL: usize = 128;
@@ -51,11 +55,8 @@ impl LeaseStore for RedisStore {
     }
 
     async fn renew(&self, lease: &Lease, timeout: Duration) -> Result<bool> {
-        let mut frame = self.frame();
-        frame.add_lane(&lease.lane);
-        let mut call = self.call(&scripts::RENEW, &frame.sorted());
-        call.arg(attempt_of(lease).to_bytes()).arg(millis(timeout + LEASE_MARGIN).to_string());
-        Ok(number(self.timed(StoreOperation::Renew, self.connections.run(&call)).await?)? == 1)
+        let renew = Renew { attempt: attempt_of(lease).to_bytes(), duration_ms: millis(timeout + LEASE_MARGIN) };
+        self.timed(StoreOperation::Renew, self.connections.run(&self.lane_call(&lease.lane, &renew))).await
     }
 
     async fn lease_followers(&self, lease: &Lease, limits: BatchLimits) -> Result<Vec<Follower>> {
@@ -74,26 +75,45 @@ impl LeaseStore for RedisStore {
     }
 
     async fn give_back(&self, lane: &LaneId, token: Token) -> Result<()> {
-        let mut frame = self.frame();
-        frame.add_lane(lane);
-        let mut call = self.call(&scripts::GIVE_BACK, &frame.sorted());
-        call.arg(token_bytes(token).to_vec());
-        self.timed(StoreOperation::GiveBack, self.connections.run(&call)).await.map(drop)
+        self.give_back_all(&[(lane.clone(), token)]).await
+    }
+
+    async fn give_back_all(&self, leases: &[(LaneId, Token)]) -> Result<()> {
+        for leases in distinct_lanes(leases, |(lane, _)| lane) {
+            let (frame, order) = self.lanes_in_order(leases, |(lane, _)| lane);
+            let tokens = order.iter().map(|at| Bytes::copy_from_slice(&token_bytes(leases[*at].1))).collect();
+            let call = self.frame_call(&frame, &GiveBack { tokens });
+            self.timed(StoreOperation::GiveBack, self.connections.run(&call)).await?;
+        }
+        Ok(())
     }
 }
 
 impl RedisStore {
+    /// Lets claims and commits take their general paths also in the usual case. Tests compare the data that both leave.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn without_usual_cases(self) -> Self {
+        Self { tries_usual_cases: false, ..self }
+    }
+
     async fn find_due(&self, queries: &[DueQuery]) -> Result<Vec<Vec<Due>>> {
         let key = |query: &DueQuery| match query.pool {
-            Pool::Healthy => self.keys.of_partition(query.partition, "due_healthy"),
-            Pool::Suspect => self.keys.of_partition(query.partition, "due_suspect"),
+            Pool::Healthy => self.partition_key(query.partition, "due_healthy"),
+            Pool::Suspect => self.partition_key(query.partition, "due_suspect"),
         };
-        let limits = queries.iter().map(|query| Bytes::from(query.limit.to_string()));
-        let arguments = std::iter::once(self.now()).chain(limits).collect();
-        let call = ScriptCall { script: &scripts::DUE, keys: queries.iter().map(key).collect(), arguments };
-        let mut reply = array(self.connections.run(&call).await?)?.into_iter();
-        let now_ms = number(reply.next().unwrap_or_default())?;
-        reply.map(|lanes| due_lanes(array(lanes)?, now_ms)).collect()
+        let limits = queries.iter().map(|query| Digits(query.limit as u64)).collect();
+        let reply =
+            self.connections.run(&self.call(&FindDue { sets: queries.iter().map(key).collect(), limits })).await?;
+        let due = |(name, due_ms): (String, u64)| {
+            let lane = LaneId::parse(&name).ok_or_else(|| corrupt("the name of a lane"))?;
+            Ok(Due { lane, due_ms, late_ms: reply.now_ms.saturating_sub(due_ms) })
+        };
+        let mut found = vec![Vec::new(); queries.len()];
+        for DueSetReply { position, members: Pairs(members) } in reply.sets {
+            found[position - 1] = members.into_iter().map(due).collect::<Result<_>>()?;
+        }
+        Ok(found)
     }
 
     pub(super) async fn claim_lanes(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
@@ -106,15 +126,18 @@ impl RedisStore {
 
     async fn claim_group(&self, requests: &[ClaimRequest]) -> Result<Vec<Claim>> {
         let (frame, order) = self.lanes_in_order(requests, |request| &request.lane);
-        let mut arguments = Vec::new();
-        for position in &order {
+        let request = |position: &usize| {
             let ClaimRequest { token, ref config, takeover_until_ms, .. } = requests[*position];
-            let config_version = config.as_ref().map_or(0, |config| config.version);
-            ClaimArguments { token: token_bytes(token), config_version, takeover_until_ms }.encode(&mut arguments);
-        }
-        let mut call = self.call(&scripts::CLAIM, &frame);
-        call.arg(arguments);
-        let replies = array(self.connections.run(&call).await?)?;
+            let known_version = config.as_ref().map_or(0, |config| config.version);
+            ClaimArguments { token: token_bytes(token), known_version, takeover_until_ms }.to_bytes()
+        };
+        let Layout { keys, lanes: places, .. } = frame.layout(ClaimLanes::script(), &self.keys);
+        let claim = ClaimLanes {
+            places,
+            requests: order.iter().map(request).collect(),
+            tries_usual_case: self.tries_usual_cases,
+        };
+        let replies = self.connections.run(&ScriptCall::with(self.context(), keys, &claim)).await?;
         let mut claims = vec![Claim::Unavailable; requests.len()];
         for (position, reply) in order.into_iter().zip(replies) {
             claims[position] = self.read_claim(&requests[position], reply)?;
@@ -122,23 +145,18 @@ impl RedisStore {
         Ok(claims)
     }
 
-    fn read_claim(&self, request: &ClaimRequest, reply: Value) -> Result<Claim> {
-        if !matches!(reply, Value::Array(_)) {
-            return match string(reply)?.as_str() {
-                "held" => Ok(Claim::Held),
-                "unavailable" => Ok(Claim::Unavailable),
-                other => {
-                    let wait_ms = other.strip_prefix("waiting ").and_then(|wait_ms| wait_ms.parse().ok());
-                    let wait_ms = wait_ms.ok_or_else(|| corrupt("the result of a claim"))?;
-                    Ok(Claim::Waiting(Duration::from_millis(wait_ms)))
-                }
-            };
+    fn read_claim(&self, request: &ClaimRequest, reply: ClaimReply) -> Result<Claim> {
+        let ClaimReply { result, lease, metadata, body, shared_body, config, wait_ms } = reply;
+        match result {
+            ClaimCode::Held => return Ok(Claim::Held),
+            ClaimCode::Unavailable => return Ok(Claim::Unavailable),
+            ClaimCode::Waiting => return Ok(Claim::Waiting(Duration::from_millis(wait_ms))),
+            ClaimCode::Leased => {}
         }
-        let [lease, metadata, body, shared_body, config] = array_of(reply)?;
-        let lease = LeaseReply::decode(&mut &bytes(lease)?[..]).ok_or_else(|| corrupt("a lease"))?;
-        let stored = StoredEvent::decode_with_shared_body(&bytes(metadata)?, bytes(body)?, bytes(shared_body)?)?;
+        let lease = LeaseReply::decode(&mut &lease[..]).ok_or_else(|| corrupt("a lease"))?;
+        let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
         let event = self.published_event(&request.lane.workspace, stored)?;
-        let config = match (&request.config, bytes(config)?) {
+        let config = match (&request.config, config) {
             (Some(cached), config) if config.is_empty() => cached.clone(),
             (_, config) => self.read_config(&request.lane, &config)?,
         };
@@ -194,17 +212,6 @@ pub(super) fn attempt_of(lease: &Lease) -> AttemptRecord {
         retry_cycle: lease.retry_cycle,
         number: lease.attempt,
     }
-}
-
-fn due_lanes(reply: Vec<Value>, now_ms: u64) -> Result<Vec<Due>> {
-    let mut due = Vec::with_capacity(reply.len() / 2);
-    let mut reply = reply.into_iter();
-    while let (Some(lane), Some(due_ms)) = (reply.next(), reply.next()) {
-        let lane = LaneId::parse(&string(lane)?).ok_or_else(|| corrupt("the name of a lane"))?;
-        let due_ms = number(due_ms)?;
-        due.push(Due { lane, due_ms, late_ms: now_ms.saturating_sub(due_ms) });
-    }
-    Ok(due)
 }
 
 impl LeaseReply {

@@ -7,12 +7,12 @@
 //!
 //! - `schema` declares what is stored: keys, records and constants. A lane is a `LaneRecord` and a list of events,
 //!   which `lua/include/queue.lua` describes.
-//! - `lua` has the scripts, one file for each operation, and what they share in `lua/include`. `scripts` lists them and
-//!   explains their directives.
-//! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`.
+//! - Each trait of the store is implemented in the module of its name, such as `append` and `lease`. Its folder has its
+//!   scripts, one file for each operation, and their arguments and replies in `scripts.rs`.
+//! - `lua/include` has what scripts share, and `scripts` explains how they are put together.
 //! - `connection` reaches the servers. `durability` and `replication` wait until a write is safe.
-//! - `format` says which releases can use the data, and [`migrate`] brings it to the newest format.
-//! - `identity` notices that the data is lost, and `adoption` continues with other data. `numbering` keeps numbers unique
+//! - `membership::format` says which releases can use the data, and [`migrate`] brings it to the newest format.
+//! - `identity` notices that the data is lost, continues with other data, and keeps numbers unique
 //!   when a failover has lost the last writes.
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
@@ -67,7 +67,7 @@ use recadero_core::observe::telemetry::{Telemetry, TelemetryEvent};
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_COMPACT};
 use recadero_core::store::{AppendStore, Result};
-use redis::{Cmd, Value};
+use redis::Cmd;
 use tokio_util::sync::DropGuard;
 
 use self::admin::writers::Writers;
@@ -78,7 +78,7 @@ use self::durability::DurabilityCheck;
 pub use self::encryption::reencrypt::Rotation;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
-use self::frame::Frame;
+use self::frame::{Frame, Layout};
 use self::identity::Identities;
 #[doc(hidden)]
 pub use self::identity::adoption::Adoption;
@@ -89,8 +89,11 @@ use self::keys::Keys;
 use self::membership::format::Registration;
 pub use self::open::Options;
 use self::replication::Replication;
-use self::reply::{array, corrupt, string};
+use self::reply::{array, string};
 pub use self::schema::SCHEMA_VERSION;
+use self::scripts::Call;
+use self::scripts::arguments::{Context, Key};
+use self::scripts::replies::Reply;
 pub use self::scripts::{Script, scripts};
 
 /// The store in Redis. Clones share its connections.
@@ -107,6 +110,8 @@ pub struct RedisStore {
     identities: Arc<Identities>,
     /// Whether one call may use the keys of several partitions.
     spans_partitions: bool,
+    /// False only in tests: see [`Self::without_usual_cases`].
+    tries_usual_cases: bool,
     /// How appends are confirmed with the durabilities `disk` and `replica`.
     durability_check: Option<DurabilityCheck>,
     /// Whether [`Self::try_durability`] found that the server confirms writes before they are on disk.
@@ -128,15 +133,12 @@ impl RedisStore {
         Partition::of(workspace, self.partitions)
     }
 
-    /// The first argument of scripts that need the time. It is empty for the server's time.
-    fn now(&self) -> Bytes {
-        self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into())
-    }
-
-    /// The second argument of scripts that need the policy.
-    fn policy_argument(&self) -> Bytes {
+    /// What the included files of a script read.
+    fn context(&self) -> Context {
+        let now = self.script_clock.as_ref().map_or_else(Bytes::new, |clock| clock.unix_ms().to_string().into());
         let is_compact = self.registration.format() >= FORMAT_COMPACT;
-        self.policy_arguments[if self.is_archiving() { 2 } else { usize::from(is_compact) }].clone()
+        let policy = self.policy_arguments[if self.is_archiving() { 2 } else { usize::from(is_compact) }].clone();
+        Context { now, policy, frame: Bytes::new() }
     }
 
     /// Whether scripts write journals. All processes do while one has an archive, so that it misses nothing.
@@ -149,21 +151,39 @@ impl RedisStore {
         Frame::new(self.partitions)
     }
 
-    /// A call of a script that includes `frame`. The script's own arguments have to be added.
-    fn call(&self, script: &'static Script, frame: &Frame<'_>) -> ScriptCall {
-        let (keys, frame) = frame.encode(script, &self.keys);
-        ScriptCall { script, keys, arguments: vec![self.now(), self.policy_argument(), frame] }
+    /// A call of a script whose keys are among its arguments.
+    fn call<C: Call>(&self, arguments: &C) -> ScriptCall<C::Reply> {
+        ScriptCall::with(self.context(), Vec::new(), arguments)
+    }
+
+    /// A call of a script that loads a frame.
+    fn frame_call<C: Call>(&self, frame: &Frame<'_>, arguments: &C) -> ScriptCall<C::Reply> {
+        let Layout { keys, frame, .. } = frame.layout(C::script(), &self.keys);
+        ScriptCall::with(Context { frame, ..self.context() }, keys, arguments)
+    }
+
+    /// The same for a workspace without its endpoints.
+    fn workspace_call<C: Call>(&self, workspace: &WorkspaceId, arguments: &C) -> ScriptCall<C::Reply> {
+        let mut frame = self.frame();
+        frame.add_workspace(workspace);
+        self.frame_call(&frame.sorted(), arguments)
+    }
+
+    /// The same for one lane.
+    fn lane_call<C: Call>(&self, lane: &LaneId, arguments: &C) -> ScriptCall<C::Reply> {
+        let mut frame = self.frame();
+        frame.add_lane(lane);
+        self.frame_call(&frame.sorted(), arguments)
+    }
+
+    /// A key of a partition other than its hash, as an argument.
+    fn partition_key(&self, partition: Partition, name: &str) -> Key {
+        Key(self.keys.of_partition(partition, name))
     }
 
     /// Splits items into runs that one call can take. See [`AppendStore::call_group`].
     fn call_groups<'a, T>(&self, items: &'a [T], partition: impl Fn(&T) -> Partition) -> impl Iterator<Item = &'a [T]> {
         items.chunk_by(move |a, b| self.call_group(partition(a)) == self.call_group(partition(b)))
-    }
-
-    /// Reads the names of lanes that a script returns.
-    fn lanes(&self, names: Value) -> Result<Vec<LaneId>> {
-        let lane = |name| LaneId::parse(&string(name)?).ok_or_else(|| corrupt("the name of a lane"));
-        array(names)?.into_iter().map(lane).collect()
     }
 
     /// Sends a command that returns strings.
@@ -203,7 +223,12 @@ impl RedisStore {
     }
 
     /// A [change](RedisStore::change) that is one call of a script.
-    async fn run_change(&self, operation: StoreOperation, partition: Partition, call: &ScriptCall) -> Result<Value> {
+    async fn run_change<R: Reply>(
+        &self,
+        operation: StoreOperation,
+        partition: Partition,
+        call: &ScriptCall<R>,
+    ) -> Result<R> {
         self.change(operation, partition, |store| async move { store.connections.run(call).await }).await
     }
 

@@ -5,43 +5,41 @@
 
 pub(crate) mod memory;
 mod passes;
+pub(crate) mod scripts;
 mod visits;
 
 use async_trait::async_trait;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::memory_pressure::history::HistoryKind;
-use recadero_core::memory_pressure::report::{MemoryReport, NodeMemory};
+use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::memory_pressure::{EvictionCandidate, bytes_to_free, critical_bytes};
 use recadero_core::observe::operation::StoreOperation;
-use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::Result;
 use recadero_core::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, MaintenanceStore, PartitionStats};
 use redis::{Pipeline, Value};
 
-use crate::admin::flag;
-use crate::connection::{Connection, ScriptCall, server_checks};
-use crate::generations::{Generations, parse_list, retry_on_change};
+use self::scripts::{ApplyWorkspace, CutHistory, Evict, Purge, PutMemoryReport, WarnBehind};
+use crate::RedisStore;
+use crate::connection::{Connection, server_checks};
+use crate::generations::{Generations, parse_list};
 use crate::json::to_json;
-use crate::maintenance::memory::{self, read_footprint};
-use crate::reply::{array, array_of, corrupt, number, optional_string, string};
+use crate::reply::{array, corrupt, number, optional_string, string};
 use crate::schema::constants::{INACTIVE_BACKLOG_PREFIX, SUPPRESSED_NOTICES_FIELD, WAITING_EVENTS_FIELD};
 use crate::schema::texts::DeletedEndpointText;
-use crate::{RedisStore, scripts};
+use crate::scripts::arguments::Key;
+use crate::scripts::replies::Reply;
 
 /// The maximum number of events that one script deletes.
 pub(super) const EVENTS_PER_STEP: usize = 1_000;
 
-/// The result of enforcing limits.
-#[derive(Default)]
-pub(super) struct Trimmed {
-    pub dropped: Vec<(DropReason, u64)>,
-    /// Lanes that lost their last event.
-    pub emptied: Vec<LaneId>,
-    pub ready: Vec<LaneId>,
-    pub freed_bytes: u64,
-    /// The number of events that were deleted from the dropped list.
-    pub deleted: u64,
+/// An endpoint with its workspace. A script returns it as `<workspace>/<endpoint>`.
+pub(super) type EndpointPath = (WorkspaceId, EndpointId);
+
+impl Reply for EndpointPath {
+    fn read(value: Value) -> Result<Self> {
+        split_path(&string(value)?)
+    }
 }
 
 #[async_trait]
@@ -64,41 +62,23 @@ impl MaintenanceStore for RedisStore {
 
     async fn warn_behind(&self, candidate: &EvictionCandidate) -> Result<bool> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
-        let warn = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            let mut call = self.all_lanes_call(&scripts::WARN_BEHIND, workspace, endpoint, &generations);
-            call.arg(generations.version);
-            let result = string(self.connections.run(&call).await?)?;
-            Ok((result != "changed").then_some(result == "warned"))
-        });
-        self.timed(StoreOperation::Evict, warn).await
+        Ok(self.timed(StoreOperation::Evict, self.run_on_lanes(workspace, endpoint, &WarnBehind {})).await?
+            == Some(true))
     }
 
     async fn cut_history(&self, candidate: &EvictionCandidate, kind: HistoryKind) -> Result<HistoryCut> {
         let EvictionCandidate { workspace, endpoint, .. } = candidate;
-        let cut = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            let mut call = self.all_lanes_call(&scripts::CUT_HISTORY, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(flag(kind == HistoryKind::Failures));
-            let reply = array(self.connections.run(&call).await?)?;
-            match reply.len() {
-                0 => Ok(Some(HistoryCut::default())),
-                1 => Ok(None),
-                _ => {
-                    let [rows, payloads, before, left] = array_of(Value::Array(reply))?;
-                    let (before, left) = (read_footprint(before)?, read_footprint(left)?);
-                    let freed_bytes = before.history.saturating_sub(left.history);
-                    Ok(Some(HistoryCut { rows: number(rows)?, payloads: number(payloads)?, freed_bytes, left }))
-                }
-            }
-        });
-        self.timed(StoreOperation::CutHistory, cut).await
+        let cut = CutHistory { cuts_failures: kind == HistoryKind::Failures };
+        let reply = self.timed(StoreOperation::CutHistory, self.run_on_lanes(workspace, endpoint, &cut)).await?;
+        let Some(reply) = reply else { return Ok(HistoryCut::default()) };
+        let freed_bytes = reply.before.history.saturating_sub(reply.left.history);
+        Ok(HistoryCut { rows: reply.rows, payloads: reply.payloads, freed_bytes, left: Footprint::from(reply.left) })
     }
 
     async fn put_memory_report(&self, partition: Partition, report: &MemoryReport) -> Result<()> {
-        let (keys, arguments) = (vec![self.keys.partition(partition)], vec![to_json(report).into()]);
-        let call = ScriptCall { script: &scripts::PUT_MEMORY_REPORT, keys, arguments };
-        self.timed(StoreOperation::PutMemoryReport, self.connections.run(&call)).await.map(drop)
+        let call = self
+            .call(&PutMemoryReport { partition: Key(self.keys.partition(partition)), report: to_json(report).into() });
+        self.timed(StoreOperation::PutMemoryReport, self.connections.run(&call)).await
     }
 
     async fn memory_reports(&self) -> Result<Vec<NodeMemory>> {
@@ -121,37 +101,18 @@ impl RedisStore {
             if bytes == 0 || !self.may_evict(self.partition(workspace), includes_behind).await? {
                 return Ok(Evicted::default());
             }
-            let bytes = bytes.to_string();
-            let trimmed = retry_on_change(|| async {
-                let generations = self.generations(workspace, endpoint).await?;
-                if !generations.exists() {
-                    return Ok(Some(Trimmed::default()));
-                }
-                let mut call = self.limits_call(&scripts::EVICT, workspace, endpoint, &generations);
-                call.arg(bytes.clone()).arg(flag(includes_behind));
-                let mut trimmed = Trimmed::default();
-                let result = read_trimmed(self, self.connections.run(&call).await?, &mut trimmed)?;
-                Ok((result != "changed").then_some(trimmed))
+            let evict = Evict { limit: EVENTS_PER_STEP, bytes, includes_behind };
+            let Some(reply) = self.run_on_lanes(workspace, endpoint, &evict).await? else {
+                return Ok(Evicted::default());
+            };
+            Ok(Evicted {
+                freed_bytes: reply.freed_bytes,
+                dropped: reply.for_bytes,
+                ready: reply.ready,
+                deleted: reply.deleted,
             })
-            .await?;
-            let dropped = trimmed.dropped.iter().find(|(reason, _)| *reason == DropReason::BacklogBytes);
-            let dropped = dropped.map_or(0, |(_, count)| *count);
-            Ok(Evicted { freed_bytes: trimmed.freed_bytes, dropped, ready: trimmed.ready, deleted: trimmed.deleted })
         };
         self.timed(StoreOperation::Evict, evict).await
-    }
-
-    /// A call of `trim` or `evict`, with the arguments that both have.
-    pub(super) fn limits_call(
-        &self,
-        script: &'static scripts::Script,
-        workspace: &WorkspaceId,
-        endpoint: &EndpointId,
-        generations: &Generations,
-    ) -> ScriptCall {
-        let mut call = self.all_lanes_call(script, workspace, endpoint, generations);
-        call.arg(generations.version.clone()).arg(EVENTS_PER_STEP.to_string());
-        call
     }
 
     /// Whether the node of a partition is full enough for an eviction. On a single server without a limit, the caller decides.
@@ -171,9 +132,7 @@ impl RedisStore {
         endpoint: &EndpointId,
         releases_lanes: bool,
     ) -> Result<Vec<LaneId>> {
-        let mut call = self.endpoint_call(&scripts::APPLY_WORKSPACE, workspace, endpoint);
-        call.arg(flag(releases_lanes));
-        self.lanes(self.connections.run(&call).await?)
+        self.connections.run(&self.endpoint_call(workspace, endpoint, &ApplyWorkspace { releases_lanes })).await
     }
 
     /// Deletes what a deleted endpoint has left behind.
@@ -184,9 +143,9 @@ impl RedisStore {
         let Some(entry) = optional_string(self.connections.send(&command).await?)? else { return Ok(()) };
         let deleted = DeletedEndpointText::parse(&entry).ok_or_else(|| corrupt("a deleted endpoint"))?;
         let generations = Generations { current: parse_list(deleted.generations)?, ..Generations::default() };
-        let mut call = self.all_lanes_call(&scripts::PURGE, workspace, endpoint, &generations);
-        call.arg(EVENTS_PER_STEP.to_string()).arg(deleted.shares_bodies.to_string());
-        while string(self.connections.run(&call).await?)? == "more" {}
+        let purge = Purge { limit: EVENTS_PER_STEP, shares_bodies: deleted.shares_bodies == 1 };
+        let call = self.all_lanes_call(workspace, endpoint, &generations, &purge);
+        while self.connections.run(&call).await?.has_more {}
         Ok(())
     }
 
@@ -216,7 +175,7 @@ impl RedisStore {
                 (WAITING_EVENTS_FIELD, _) => stats.backlog_events += number(value)?,
                 (SUPPRESSED_NOTICES_FIELD, _) => stats.suppressed_notices += number(value)?,
                 _ => {
-                    let Some((status, plan)) = field.split_once(':') else { continue };
+                    let Some((status @ ("enabled" | "disabled"), plan)) = field.split_once(':') else { continue };
                     let plan = Some(plan).filter(|plan| !plan.is_empty());
                     let status = match (self.policy.plans.includes_webhooks(plan), status) {
                         (false, _) => EndpointStatus::Paused,
@@ -229,22 +188,6 @@ impl RedisStore {
         }
         Ok(stats)
     }
-}
-
-/// Adds the result of a step of `trim` or `evict`. Returns `done`, `more` or `changed`.
-pub(super) fn read_trimmed(store: &RedisStore, reply: Value, trimmed: &mut Trimmed) -> Result<String> {
-    let [result, for_events, for_bytes, freed_bytes, emptied, ready, deleted] = array_of(reply)?;
-    for (reason, count) in [(DropReason::BacklogEvents, for_events), (DropReason::BacklogBytes, for_bytes)] {
-        let count = number(count)?;
-        if count > 0 {
-            add(&mut trimmed.dropped, reason, count);
-        }
-    }
-    trimmed.freed_bytes += number(freed_bytes)?;
-    trimmed.deleted += number(deleted)?;
-    trimmed.emptied.extend(store.lanes(emptied)?);
-    trimmed.ready.extend(store.lanes(ready)?);
-    string(result)
 }
 
 /// Splits `<workspace>/<endpoint>`.

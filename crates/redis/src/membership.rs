@@ -2,6 +2,7 @@
 
 pub(crate) mod census;
 pub(crate) mod format;
+pub(crate) mod scripts;
 
 use async_trait::async_trait;
 use recadero_core::ids::LaneId;
@@ -13,11 +14,12 @@ use recadero_core::store::membership::MembershipStore;
 use redis::Value;
 use tokio::sync::mpsc;
 
-use crate::connection::{Connection, ScriptCall, is_command_unavailable, permissions, store_error};
+use self::format::check_served;
+use self::scripts::Heartbeat;
+use crate::RedisStore;
+use crate::connection::{Connection, is_command_unavailable, permissions, store_error};
 use crate::encryption::register_key;
-use crate::membership::format::check_served;
-use crate::reply::{array, string};
-use crate::{RedisStore, scripts};
+use crate::scripts::arguments::Key;
 
 /// A deliverer without a heartbeat for this long is considered dead.
 pub(super) const MEMBER_TIMEOUT_MS: u64 = 3_000;
@@ -28,8 +30,7 @@ const NOTIFICATIONS_MAX: usize = 16;
 impl MembershipStore for RedisStore {
     async fn heartbeat(&self, member: Option<&str>) -> Result<Vec<String>> {
         let name = member.unwrap_or_default().to_owned();
-        let arguments = vec![self.now(), MEMBER_TIMEOUT_MS.to_string().into(), name.into()];
-        let call = ScriptCall { script: &scripts::HEARTBEAT, keys: vec![self.keys.members()], arguments };
+        let call = self.call(&Heartbeat { members: Key(self.keys.members()), timeout_ms: MEMBER_TIMEOUT_MS, name });
         let heartbeat = self.connections.with_connection(async |connection| {
             // Redis may have lost the key, or `rotate_keys` may have retired it too early.
             if let Err(error) = register_key(connection, &self.keys, &self.encryption).await {
@@ -49,8 +50,7 @@ impl MembershipStore for RedisStore {
             }
             check_served(self.format()).and(alive)
         });
-        let alive = self.timed(StoreOperation::Heartbeat, heartbeat).await?;
-        array(alive)?.into_iter().map(string).collect()
+        self.timed(StoreOperation::Heartbeat, heartbeat).await
     }
 
     fn format(&self) -> u64 {

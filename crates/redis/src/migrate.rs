@@ -15,6 +15,7 @@ mod convert;
 mod format_1;
 mod keyspace;
 mod old_processes;
+pub(crate) mod scripts;
 mod writer;
 
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -145,6 +145,7 @@ impl RedisStore {
             encryption,
             durability_check,
             confirms_early: Arc::default(),
+            tries_usual_cases: true,
             writers: Writers::default(),
             clock: Clock::system(),
             script_clock,

@@ -1,5 +1,7 @@
 //! Notices that have to be sent.
 
+pub(crate) mod scripts;
+
 use async_trait::async_trait;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
@@ -10,46 +12,59 @@ use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NoticeResult};
 use recadero_core::store::{OutboxStore, Result};
 use redis::Value;
 
-use crate::connection::ScriptCall;
+use self::scripts::{LeaseNotices, NoticeReply, PutNoticeUrl, Settle};
 use crate::encryption::Owner;
 use crate::json::to_json;
-use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use crate::lease::scripts::FindDue;
+use crate::reply::{array, bytes, corrupt};
 use crate::schema::constants::{BEHIND_WARNING_KIND, NOTICE_URL_PREFIX};
 use crate::schema::texts::{EndpointNoticeText, NoticeText};
-use crate::{RedisStore, audit, scripts};
+use crate::scripts::arguments::Digits;
+use crate::{RedisStore, audit};
 
 #[async_trait]
 impl OutboxStore for RedisStore {
     async fn lease_notices(&self, partition: Partition, limit: usize) -> Result<Vec<LeasedNotice>> {
-        let arguments = vec![limit.to_string(), millis(NOTICE_LEASE).to_string()];
-        let call = self.outbox_call(&scripts::LEASE_NOTICES, partition, arguments);
+        let (outbox, notices) = (self.partition_key(partition, "outbox"), self.partition_key(partition, "notices"));
+        let call = self.call(&LeaseNotices { outbox, notices, limit, lease_ms: millis(NOTICE_LEASE) });
         let notices = self.timed(StoreOperation::LeaseNotices, self.connections.run(&call)).await?;
         // An unknown notice is due again when its lease has ended, for a process that knows it.
-        let notices = array(notices)?.into_iter().map(read_leased).collect::<Result<Vec<_>>>()?;
-        Ok(self.known_rows("notices", notices.into_iter()))
+        Ok(self.known_rows("notices", notices.into_iter().map(read_leased)))
+    }
+
+    async fn with_due_notices(&self, partitions: &[Partition]) -> Result<Vec<Partition>> {
+        let sets = partitions.iter().map(|partition| self.partition_key(*partition, "outbox")).collect();
+        let call = self.call(&FindDue { sets, limits: vec![Digits(1); partitions.len()] });
+        let reply = self.timed(StoreOperation::LeaseNotices, self.connections.run(&call)).await?;
+        Ok(reply.sets.iter().map(|set| partitions[set.position - 1]).collect())
     }
 
     async fn settle(&self, partition: Partition, id: &str, channel: Channel, result: NoticeResult) -> Result<()> {
-        let (pause, was_tried) = match result {
-            NoticeResult::Done => ("-".to_owned(), "1"),
-            NoticeResult::Retry(pause) => (millis(pause).to_string(), "1"),
-            NoticeResult::Postponed(pause) => (millis(pause).to_string(), "0"),
+        let (pause_ms, was_tried) = match result {
+            NoticeResult::Done => (None, true),
+            NoticeResult::Retry(pause) => (Some(millis(pause)), true),
+            NoticeResult::Postponed(pause) => (Some(millis(pause)), false),
         };
-        let arguments = vec![id.to_owned(), channel.as_str().to_owned(), pause, was_tried.to_owned()];
-        let call = self.outbox_call(&scripts::SETTLE, partition, arguments);
-        self.timed(StoreOperation::Settle, self.connections.run(&call)).await.map(drop)
+        let (outbox, notices) = (self.partition_key(partition, "outbox"), self.partition_key(partition, "notices"));
+        let call = self.call(&Settle {
+            outbox,
+            notices,
+            id: id.to_owned(),
+            channel: channel.as_str().to_owned(),
+            pause_ms,
+            was_tried,
+        });
+        self.timed(StoreOperation::Settle, self.connections.run(&call)).await
     }
 
     async fn put_notice_url(&self, workspace: &WorkspaceId, channel: Channel, url: Option<&NoticeUrl>) -> Result<bool> {
-        let mut frame = self.frame();
-        frame.add_workspace(workspace);
-        let mut call = self.call(&scripts::PUT_NOTICE_URL, &frame.sorted());
         let encode = |url| {
             let json = to_json(url);
-            self.encryption.encrypt(Owner::NoticeUrl(workspace, channel), &json).unwrap_or(json)
+            self.encryption.encrypt(Owner::NoticeUrl(workspace, channel), &json).unwrap_or(json).into()
         };
-        call.arg(channel.as_str()).arg(url.map(encode).unwrap_or_default());
-        Ok(number(self.run_change(StoreOperation::PutNoticeUrl, self.partition(workspace), &call).await?)? == 1)
+        let call = self
+            .workspace_call(workspace, &PutNoticeUrl { channel: channel.as_str().to_owned(), url: url.map(encode) });
+        self.run_change(StoreOperation::PutNoticeUrl, self.partition(workspace), &call).await
     }
 
     async fn notice_urls(&self, workspace: &WorkspaceId) -> Result<NoticeUrls> {
@@ -68,25 +83,9 @@ impl OutboxStore for RedisStore {
     }
 }
 
-impl RedisStore {
-    fn outbox_call(
-        &self,
-        script: &'static scripts::Script,
-        partition: Partition,
-        arguments: Vec<String>,
-    ) -> ScriptCall {
-        let keys = ["outbox", "notices"].map(|name| self.keys.of_partition(partition, name)).to_vec();
-        let arguments = std::iter::once(self.now()).chain(arguments.into_iter().map(Into::into)).collect();
-        ScriptCall { script, keys, arguments }
-    }
-}
-
 /// `None` if its channel, kind or action is unknown.
-fn read_leased(reply: Value) -> Result<Option<LeasedNotice>> {
-    let [id, channel, tries, text] = array_of(reply)?;
-    let (channel, tries) = (Channel::parse(&string(channel)?), small_number(tries)?);
-    let notice = parse_notice(string(id)?, &string(text)?);
-    Ok(notice.zip(channel).map(|(notice, channel)| LeasedNotice { notice, channel, tries }))
+fn read_leased(NoticeReply { id, channel, tries, text }: NoticeReply) -> Option<LeasedNotice> {
+    Some(LeasedNotice { notice: parse_notice(id, &text)?, channel: Channel::parse(&channel)?, tries })
 }
 
 fn parse_notice(id: String, text: &str) -> Option<Notice> {

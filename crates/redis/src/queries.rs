@@ -2,6 +2,7 @@
 
 pub(crate) mod all_partitions;
 pub(crate) mod query_replies;
+pub(crate) mod scripts;
 pub(crate) mod unknown_rows;
 
 use std::ops::Range;
@@ -23,21 +24,22 @@ use recadero_core::store::retrying_lane::RetryingLane;
 use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
-use redis::Value;
 
-use crate::admin::flag;
-use crate::append::read_routing;
-use crate::connection::ScriptCall;
-use crate::event::StoredEvent;
-use crate::generations::retry_on_change;
-use crate::log_row::LogRows;
-use crate::queries::query_replies::{
-    read_attempts, read_dropped_event, read_endpoint, read_past_events, read_queue_place, read_retrying_lane, sum_hours,
+use self::query_replies::{read_attempts, read_dropped_event, read_endpoint, read_past_events, sum_hours};
+use self::scripts::{
+    EventReply, LocateEvent, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedSpan, ReadEndpoints, ReadHistory,
+    ReadKeptPayloads, ReadLogReach, ReadQuota, ReadRetrying, ReadStats, SpanReply,
 };
-use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::RedisStore;
+use crate::append::read_routing;
+use crate::event::StoredEvent;
+use crate::generations::{OnLanes, retry_on_change};
+use crate::log_row::LogRows;
+use crate::reply::{array, corrupt, optional_string};
 use crate::schema::constants::EXTERNAL_ID_PREFIX;
 use crate::schema::texts::FailureText;
-use crate::{RedisStore, scripts};
+use crate::scripts::arguments::Digits;
+use crate::scripts::replies::Pairs;
 
 /// The maximum number of lanes in one call, unless a single endpoint has more.
 const LANES_PER_CALL: u64 = 32;
@@ -164,8 +166,7 @@ impl QueryStore for RedisStore {
         }
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = |position: Option<u64>| async move {
-            let mut call = self.endpoint_call(&scripts::ATTEMPTS, workspace, endpoint);
-            call.arg(optional(position.or(before))).arg(limit.to_string());
+            let call = self.endpoint_call(workspace, endpoint, &ReadAttempts { before: position.or(before), limit });
             let rows = self.timed(StoreOperation::Attempts, self.connections.run(&call)).await?;
             read_attempts(&self.log_rows(workspace, endpoint), rows, limit)
         };
@@ -173,10 +174,12 @@ impl QueryStore for RedisStore {
     }
 
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
-        let call = self.endpoint_call(&scripts::LOG_REACH, workspace, endpoint);
-        let times = array_of(self.timed(StoreOperation::LogReach, self.connections.run(&call)).await?)?;
-        let [oldest, complete_since, cut] = times.map(|time| number(time).map(|ms| Some(ms).filter(|ms| *ms > 0)));
-        Ok(LogReach { oldest_ms: oldest?, complete_since_ms: complete_since?, cut_ms: cut? })
+        let call = self.endpoint_call(workspace, endpoint, &ReadLogReach {});
+        let ReachReply { oldest_ms, complete_since_ms, cut_ms } =
+            self.timed(StoreOperation::LogReach, self.connections.run(&call)).await?;
+        let [oldest_ms, complete_since_ms, cut_ms] =
+            [oldest_ms, complete_since_ms, cut_ms].map(|ms| (ms > 0).then_some(ms));
+        Ok(LogReach { oldest_ms, complete_since_ms, cut_ms })
     }
 
     async fn history(
@@ -187,23 +190,11 @@ impl QueryStore for RedisStore {
         limit: usize,
     ) -> Result<History> {
         let limit = limit.min(PAGE_ROWS_MAX);
-        let history = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            let mut call = self.all_lanes_call(&scripts::HISTORY, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(after.to_string()).arg(limit.to_string());
-            let reply = array(self.connections.run(&call).await?)?;
-            match reply.len() {
-                0 => Ok(Some(History::default())),
-                1 => Ok(None),
-                _ => {
-                    let [_, last_seq, lists @ ..] = array_of::<7>(Value::Array(reply))?;
-                    let events = read_past_events(&self.log_rows(workspace, endpoint), lists)?;
-                    let events = self.known_rows("events", events.into_iter());
-                    Ok(Some(History::part(events, after, limit, number(last_seq)?)))
-                }
-            }
-        });
-        self.timed(StoreOperation::History, history).await
+        let read = ReadHistory { after, limit };
+        let reply = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        let Some(reply) = reply else { return Ok(History::default()) };
+        let events = read_past_events(&self.log_rows(workspace, endpoint), &reply)?;
+        Ok(History::part(self.known_rows("events", events.into_iter()), after, limit, reply.last_seq))
     }
 
     async fn retrying(
@@ -212,24 +203,15 @@ impl QueryStore for RedisStore {
         endpoint: &EndpointId,
         limit: usize,
     ) -> Result<Vec<RetryingLane>> {
-        let retrying = retry_on_change(|| async {
-            let generations = self.generations(workspace, endpoint).await?;
-            let mut call = self.all_lanes_call(&scripts::RETRYING, workspace, endpoint, &generations);
-            call.arg(generations.version).arg(limit.min(PAGE_ROWS_MAX).to_string());
-            let mut reply = array(self.connections.run(&call).await?)?.into_iter();
-            match reply.next().map(string).transpose()?.as_deref() {
-                None => Ok(Some(Vec::new())),
-                Some("changed") => Ok(None),
-                Some(_) => reply.map(read_retrying_lane).collect::<Result<_>>().map(Some),
-            }
-        });
-        self.timed(StoreOperation::Retrying, retrying).await
+        let read = ReadRetrying { limit: limit.min(PAGE_ROWS_MAX) };
+        let lanes = self.timed(StoreOperation::Retrying, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        Ok(lanes.into_iter().flatten().map(RetryingLane::from).collect())
     }
 
     async fn stats(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<HourStats>> {
-        let call = self.endpoint_call(&scripts::STATS, workspace, endpoint);
-        let [now_ms, hours] = array_of(self.timed(StoreOperation::Stats, self.connections.run(&call)).await?)?;
-        sum_hours(array(hours)?, number(now_ms)?)
+        let call = self.endpoint_call(workspace, endpoint, &ReadStats {});
+        let reply = self.timed(StoreOperation::Stats, self.connections.run(&call)).await?;
+        sum_hours(&reply.hours, reply.now_ms)
     }
 
     async fn condition_hours(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<ConditionHour>> {
@@ -245,10 +227,8 @@ impl QueryStore for RedisStore {
     ) -> Result<Vec<DroppedEvent>> {
         let limit = limit.min(PAGE_ROWS_MAX);
         let read = |position| async move {
-            let mut call = self.endpoint_call(&scripts::DROPPED, workspace, endpoint);
-            add_position(&mut call, seek, position);
-            call.arg(limit.to_string());
-            let rows = array(self.timed(StoreOperation::Dropped, self.connections.run(&call)).await?)?;
+            let call = self.endpoint_call(workspace, endpoint, &ReadDropped { page: page_of(seek, position, limit) });
+            let rows = self.timed(StoreOperation::Dropped, self.connections.run(&call)).await?;
             let published = |stored| self.published_event(workspace, stored);
             rows.into_iter().map(|row| read_dropped_event(row, published)).collect()
         };
@@ -267,12 +247,15 @@ impl QueryStore for RedisStore {
         after: Option<u64>,
         limit: usize,
     ) -> Result<DroppedSpan> {
-        let mut call = self.endpoint_call(&scripts::DROPPED_SPAN, workspace, endpoint);
-        call.arg(span_ms.start.to_string()).arg(span_ms.end.to_string());
-        call.arg(optional(after)).arg(limit.min(PAGE_ROWS_MAX).to_string());
-        let [next, ids] = array_of(self.timed(StoreOperation::DroppedSpan, self.connections.run(&call)).await?)?;
-        let events = array(ids)?.into_iter().map(|id| string(id).map(EventId::trusted)).collect::<Result<_>>()?;
-        Ok(DroppedSpan { events, next: Some(number(next)?).filter(|next| *next > 0) })
+        let read = ReadDroppedSpan {
+            since_ms: span_ms.start,
+            before_ms: span_ms.end,
+            after: after.map(Digits),
+            limit: limit.min(PAGE_ROWS_MAX),
+        };
+        let call = self.endpoint_call(workspace, endpoint, &read);
+        let SpanReply { events, next } = self.timed(StoreOperation::DroppedSpan, self.connections.run(&call)).await?;
+        Ok(DroppedSpan { events, next })
     }
 
     async fn kept_payloads(
@@ -282,16 +265,14 @@ impl QueryStore for RedisStore {
         limit: usize,
     ) -> Result<Vec<QueuedEvent>> {
         let generations = self.generations(workspace, endpoint).await?;
-        let mut call = self.all_lanes_call(&scripts::KEPT_PAYLOADS, workspace, endpoint, &generations);
-        call.arg(limit.min(PAGE_ROWS_MAX).to_string());
-        let payloads = array(self.timed(StoreOperation::KeptPayloads, self.connections.run(&call)).await?)?;
-        let event = |payload| {
-            let [metadata, body, shared_body] = array_of(payload)?;
-            let (metadata, body, shared_body) = (bytes(metadata)?, bytes(body)?, bytes(shared_body)?);
-            let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-            self.published_event(workspace, stored)
-        };
-        payloads.into_iter().map(event).collect()
+        let call = self.all_lanes_call(
+            workspace,
+            endpoint,
+            &generations,
+            &ReadKeptPayloads { limit: limit.min(PAGE_ROWS_MAX) },
+        );
+        let payloads = self.timed(StoreOperation::KeptPayloads, self.connections.run(&call)).await?;
+        payloads.into_iter().map(|payload| Ok(self.numbered_event(workspace, payload)?.1)).collect()
     }
 
     async fn locate_event(
@@ -337,26 +318,26 @@ impl RedisStore {
     ) -> Result<Option<(u64, LocatedEvent)>> {
         let locate = async {
             // Each call continues at a higher number, so the search ends.
-            let mut continue_at = 0;
+            let mut from = Some(0);
             let generations = self.generations(workspace, endpoint).await?;
-            loop {
-                let mut call = self.all_lanes_call(&scripts::LOCATE_EVENT, workspace, endpoint, &generations);
-                call.arg(event.to_string()).arg(continue_at.to_string()).arg(flag(finds_erased));
-                let mut reply = array(self.connections.run(&call).await?)?.into_iter();
-                let mut next = || reply.next().unwrap_or_default();
-                match string(next())?.as_str() {
-                    "found" => {
-                        let (metadata, body, shared_body) = (bytes(next())?, bytes(next())?, bytes(next())?);
-                        let stored = StoredEvent::decode_with_shared_body(&metadata, body, shared_body)?;
-                        let (seq, event) = (stored.seq, self.published_event(workspace, stored)?);
-                        return Ok(Some((seq, LocatedEvent { event, place: read_queue_place(next())? })));
-                    }
-                    "more" => continue_at = number(next())?,
-                    _ => return Ok(None),
+            while let Some(position) = from {
+                let locate = LocateEvent { event: event.to_string(), from: position, finds_erased };
+                let reply =
+                    self.connections.run(&self.all_lanes_call(workspace, endpoint, &generations, &locate)).await?;
+                if let Some(event) = reply.event {
+                    let (seq, event) = self.numbered_event(workspace, event)?;
+                    return Ok(Some((seq, LocatedEvent { event, place: reply.place.map(Into::into) })));
                 }
+                from = reply.continue_at;
             }
+            Ok(None)
         };
         self.timed(StoreOperation::LocateEvent, locate).await
+    }
+
+    fn numbered_event(&self, workspace: &WorkspaceId, reply: EventReply) -> Result<(u64, QueuedEvent)> {
+        let stored = StoredEvent::decode_with_shared_body(&reply.metadata, reply.body, reply.shared_body)?;
+        Ok((stored.seq, self.published_event(workspace, stored)?))
     }
 
     pub(super) async fn workspace_field(&self, workspace: &WorkspaceId, field: &str) -> Result<Option<String>> {
@@ -421,21 +402,16 @@ impl RedisStore {
         let frame = frame.sorted();
         let mut order: Vec<usize> = (0..ids.len()).collect();
         order.sort_unstable_by(|a, b| ids[*a].cmp(&ids[*b]));
-        let mut call = self.call(&scripts::ENDPOINT, &frame);
-        for position in &order {
-            call.arg(generations[*position].version.clone());
-        }
-        let rows = |endpoint| self.log_rows(workspace, endpoint);
+        let replies = self.connections.run(&self.frame_call(&frame, &ReadEndpoints {})).await?;
         let mut endpoints = Vec::with_capacity(ids.len());
-        for (position, reply) in order.into_iter().zip(array(self.connections.run(&call).await?)?) {
-            let fields = array(reply)?;
-            match fields.len() {
-                0 => {}
-                1 => return Ok(None),
-                _ => endpoints.push((
-                    position,
-                    read_endpoint(&rows(&ids[position]), fields, is_paused, &self.policy, self.registration.format())?,
-                )),
+        for (position, reply) in order.into_iter().zip(replies) {
+            match reply {
+                OnLanes::Missing => {}
+                OnLanes::Changed => return Ok(None),
+                OnLanes::Done(reply) => {
+                    let (rows, format) = (self.log_rows(workspace, &ids[position]), self.registration.format());
+                    endpoints.push((position, read_endpoint(&rows, &reply, is_paused, &self.policy, format)?));
+                }
             }
         }
         endpoints.sort_unstable_by_key(|(position, _)| *position);
@@ -447,15 +423,13 @@ impl RedisStore {
         let mut frame = self.frame();
         frame.add_workspace(workspace);
         routing.routes.iter().for_each(|route| frame.add_endpoint(workspace, &route.endpoint));
-        let call = self.call(&scripts::QUOTA, &frame.sorted());
-        let mut failures = array(self.connections.run(&call).await?)?.into_iter();
+        let Pairs(failures) = self.connections.run(&self.frame_call(&frame.sorted(), &ReadQuota {})).await?;
         let mut quota = QuotaUse::default();
         let window_ms = millis(self.policy.quota.window);
-        while let (Some(failure), Some(ended_ms)) = (failures.next(), failures.next()) {
-            let failure = string(failure)?;
+        for (failure, ended_ms) in failures {
             let endpoint = FailureText::parse(&failure).ok_or_else(|| corrupt("a failure"))?.endpoint;
             quota.used += 1;
-            let leaves_ms = number(ended_ms)? + window_ms;
+            let leaves_ms = ended_ms + window_ms;
             quota.next_leaves_ms = Some(quota.next_leaves_ms.map_or(leaves_ms, |next: u64| next.min(leaves_ms)));
             match quota.by_endpoint.iter_mut().find(|(id, _)| id.as_str() == endpoint) {
                 Some((_, count)) => *count += 1,
@@ -467,17 +441,11 @@ impl RedisStore {
     }
 }
 
-/// Adds the arguments of a script that reads a page: the side of the position, and the position. A page that
-/// is read in parts continues behind `last_read`.
-pub(super) fn add_position(call: &mut ScriptCall, seek: Seek<u64>, last_read: Option<u64>) {
-    let (side, position) = match seek {
-        Seek::First => ("after", None),
-        Seek::After(position) => ("after", Some(position)),
-        Seek::Before(position) => ("before", Some(position)),
+/// A page that is read in parts continues behind `last_read`.
+pub(super) fn page_of(seek: Seek<u64>, last_read: Option<u64>, limit: usize) -> Page {
+    let position = match seek {
+        Seek::First => None,
+        Seek::After(position) | Seek::Before(position) => Some(position),
     };
-    call.arg(side).arg(optional(last_read.or(position)));
-}
-
-fn optional(number: Option<u64>) -> String {
-    number.map(|number| number.to_string()).unwrap_or_default()
+    Page { is_backward: seek.is_backward(), position: last_read.or(position).map(Digits), limit }
 }

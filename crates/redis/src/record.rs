@@ -4,12 +4,14 @@ use std::fmt::Write as _;
 
 use bytes::Bytes;
 
+/// Name, format and smallest size of a field. The format is that of Lua's `struct` library.
+pub(super) type FieldFormat = (&'static str, &'static str, usize);
+
 /// A record. See [`record!`].
 pub(super) trait Record: Sized {
     /// The name in Lua.
     const NAME: &'static str;
-    /// Name, format and smallest size of each field. The format is that of Lua's `struct` library.
-    const FIELDS: &'static [(&'static str, &'static str, usize)];
+    const FIELDS: &'static [FieldFormat];
 
     fn encode(&self, output: &mut Vec<u8>);
 
@@ -43,16 +45,18 @@ pub(super) trait Record: Sized {
         )
     }
 
-    /// The Lua functions `read_<name>(packed)` and `pack_<name>` for a record that is stored by itself. Another release
-    /// may have written fewer fields or more.
+    /// The Lua functions `read_<name>(packed)`, `pack_<name>` and `whole_<name>(packed)` for a record that is stored by itself.
+    /// Another release may have written fewer fields or more. The last function adds zeros for those that are missing.
     fn stored_lua() -> String {
         let name = Self::NAME;
         let values: String = Self::FIELDS.iter().map(|(field, ..)| format!("record.{field}, ")).collect();
         format!(
             "local function read_{name}(packed)\n{}  return record\nend\nlocal function pack_{name}(record) return \
-             struct.pack('>{}c0', {values}record.unknown or '') end\n",
+             struct.pack('>{}c0', {values}record.unknown or '') end\nlocal function whole_{name}(packed) if packed and \
+             #packed >= {size} then return packed end return (packed or '') .. string.rep('\\0', {size} - #(packed or '')) end\n",
             read_stored::<Self>(""),
             formats::<Self>(),
+            size = size::<Self>(),
         )
     }
 
@@ -75,7 +79,7 @@ fn read_stored<R: Record>(more_fields: &str) -> String {
     let table: String = fields.iter().map(|field| format!("{field} = {field}, ")).collect();
     let (fields, formats, size) = (fields.join(", "), formats::<R>(), size::<R>());
     // With a text in it, the length does not tell whether a record is complete.
-    let has_text = R::FIELDS.iter().any(|(_, format, _)| *format == String::FORMAT);
+    let has_text = !R::FIELDS.iter().all(has_fixed_size);
     let padded = format!("(packed or '') .. '{}'", "\\0".repeat(size));
     let complete = if has_text { padded } else { format!("length >= {size} and packed or {padded}") };
     format!(
@@ -89,11 +93,22 @@ pub(super) const BYTES_FORMAT: &str = "c";
 
 /// The formats of all fields of a record.
 fn formats<R: Record>() -> String {
-    let format = |(_, format, size): &(&str, &str, usize)| match *format {
-        BYTES_FORMAT => format!("{format}{size}"),
-        _ => (*format).to_owned(),
-    };
-    R::FIELDS.iter().map(format).collect()
+    R::FIELDS.iter().map(format_of).collect()
+}
+
+pub(super) fn format_of((_, format, size): &FieldFormat) -> String {
+    if *format == BYTES_FORMAT { format!("{format}{size}") } else { (*format).to_owned() }
+}
+
+pub(super) fn has_fixed_size((_, format, _): &FieldFormat) -> bool {
+    *format != String::FORMAT
+}
+
+/// Records that follow each other in one argument. That costs Redis less than an argument for each.
+pub(super) fn packed<R: Record>(records: impl IntoIterator<Item = R>) -> Bytes {
+    let mut output = Vec::new();
+    records.into_iter().for_each(|record| record.encode(&mut output));
+    output.into()
 }
 
 /// The type of a field.
@@ -223,7 +238,7 @@ macro_rules! record {
 
         impl $crate::record::Record for $record {
             const NAME: &'static str = $name;
-            const FIELDS: &'static [(&'static str, &'static str, usize)] = &[$((
+            const FIELDS: &'static [$crate::record::FieldFormat] = &[$((
                 stringify!($field),
                 <$type as $crate::record::Field>::FORMAT,
                 <$type as $crate::record::Field>::SIZE_MIN,

@@ -1,5 +1,7 @@
 //! Replays: their records, and the events that can be resent.
 
+pub(crate) mod scripts;
+
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
@@ -7,14 +9,13 @@ use recadero_core::store::replays::{Replay, ReplayState, ReplayStore, Resendable
 use recadero_core::store::{PAGE_ROWS_MAX, Result};
 use redis::Pipeline;
 
-use crate::connection::ScriptCall;
+use self::scripts::{PutReplay, ReadResendable, ReplayUpdate};
+use crate::RedisStore;
 use crate::event::StoredEvent;
-use crate::generations::retry_on_change;
 use crate::maintenance::split_path;
 use crate::queries::query_replies::split_dropped;
-use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
+use crate::reply::{array, corrupt, optional_string, string};
 use crate::unknown_fields::to_json_over;
-use crate::{RedisStore, admin, scripts};
 
 #[async_trait]
 impl ReplayStore for RedisStore {
@@ -24,9 +25,9 @@ impl ReplayStore for RedisStore {
     }
 
     async fn put_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId, replay: &Replay) -> Result<bool> {
-        let mut call = self.endpoint_call(&scripts::PUT_REPLAY, workspace, endpoint);
-        self.add_replay(&mut call, workspace, endpoint, replay).await?;
-        Ok(number(self.run_change(StoreOperation::PutReplay, self.partition(workspace), &call).await?)? == 1)
+        let replay = self.replay_update(workspace, endpoint, replay).await?;
+        let call = self.endpoint_call(workspace, endpoint, &PutReplay { replay });
+        self.run_change(StoreOperation::PutReplay, self.partition(workspace), &call).await
     }
 
     async fn replaying(&self, partitions: &[Partition]) -> Result<Vec<(WorkspaceId, EndpointId)>> {
@@ -56,54 +57,42 @@ impl ReplayStore for RedisStore {
         limit: usize,
     ) -> Result<Vec<ResendableEvent>> {
         let limit = limit.min(PAGE_ROWS_MAX);
-        let read = |position: Option<u64>| {
-            retry_on_change(move || async move {
-                let generations = self.generations(workspace, endpoint).await?;
-                let mut call = self.all_lanes_call(&scripts::RESENDABLE, workspace, endpoint, &generations);
-                call.arg(generations.version).arg(position.unwrap_or(after).to_string()).arg(limit.to_string());
-                let reply = array(self.connections.run(&call).await?)?;
-                if reply.is_empty() {
-                    return Ok(None);
-                }
-                let [dropped, kept] = array_of(redis::Value::Array(reply))?;
-                let mut events = Vec::new();
-                for entry in array(dropped)? {
-                    let entry = string(entry)?;
-                    let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
-                    let event = resendable(metadata.as_bytes())?;
-                    let dropped = reason.map(|reason| (reason, dropped_ms));
-                    events.push((event.seq, dropped.is_some().then_some(ResendableEvent { dropped, ..event })));
-                }
-                for metadata in array(kept)? {
-                    let event = resendable(&bytes(metadata)?)?;
-                    events.push((event.seq, Some(event)));
-                }
-                events.sort_by_key(|(seq, _)| *seq);
-                events.truncate(limit);
-                Ok(Some(events))
-            })
+        let read = |position: Option<u64>| async move {
+            let read = ReadResendable { after: position.unwrap_or(after), limit };
+            let Some(reply) = self.run_on_lanes(workspace, endpoint, &read).await? else { return Ok(Vec::new()) };
+            let mut events = Vec::new();
+            for entry in reply.dropped {
+                let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
+                let event = resendable(metadata.as_bytes())?;
+                let dropped = reason.map(|reason| (reason, dropped_ms));
+                events.push((event.seq, dropped.is_some().then_some(ResendableEvent { dropped, ..event })));
+            }
+            for metadata in reply.kept {
+                let event = resendable(&metadata)?;
+                events.push((event.seq, Some(event)));
+            }
+            events.sort_by_key(|(seq, _)| *seq);
+            events.truncate(limit);
+            Ok(events)
         };
         self.timed(StoreOperation::Resendable, self.known_page("dropped", limit, read)).await
     }
 }
 
 impl RedisStore {
-    /// Adds the arguments of `save_replay` to a call.
-    pub(super) async fn add_replay(
+    pub(super) async fn replay_update(
         &self,
-        call: &mut ScriptCall,
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
         replay: &Replay,
-    ) -> Result<()> {
+    ) -> Result<ReplayUpdate> {
         // A replay that has ended is replaced as a whole.
         let is_running = |stored: &String| {
             serde_json::from_str(stored).is_ok_and(|stored: Replay| stored.state == ReplayState::Running)
         };
         let previous = self.stored_replay(workspace, endpoint).await?.filter(is_running).unwrap_or_default();
-        call.arg(replay.version.to_string()).arg(to_json_over(replay, previous.as_bytes()));
-        call.arg(admin::flag(replay.state == ReplayState::Running));
-        Ok(())
+        let record = to_json_over(replay, previous.as_bytes()).into();
+        Ok(ReplayUpdate { version: replay.version, record, is_running: replay.state == ReplayState::Running })
     }
 
     async fn stored_replay(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<String>> {

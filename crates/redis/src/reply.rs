@@ -58,6 +58,12 @@ pub(super) fn small_number(value: Value) -> Result<u32> {
     u32::try_from(number).map_err(|_| too_large(number))
 }
 
+/// The item that a reply names by its position. Lua counts from 1.
+pub(super) fn nth<T>(items: &[T], position: usize) -> Result<&T> {
+    let item = position.checked_sub(1).and_then(|index| items.get(index));
+    item.ok_or_else(|| StoreError::Refused(format!("unexpected reply: position {position} of {}", items.len())))
+}
+
 /// The error for a reply of another type or length than expected. It does not contain the data of strings and arrays.
 pub(super) fn unexpected(value: &Value) -> StoreError {
     let kind = match value {

@@ -3,7 +3,8 @@
 //! A record is a sequence of fields, as Lua's `struct.pack` writes them in big-endian order. Its declaration gives it a
 //! Rust type with a codec, and three Lua functions: `read_<name>(packed, position)` returns a table with the fields and the
 //! position behind the record. `pack_<name>(table)` is the inverse, and `make_<name>(field, …)` does the same without a
-//! table. A script requests them with `--@records <name>`. [`texts`] has the records that are stored as text.
+//! table. A script requests them with `--@records <name>`. One that runs for each event reads and changes single fields
+//! instead, as `scripts/inline.rs` describes. [`texts`] has the records that are stored as text.
 //! They have the same functions, without positions. [`constants`] has the values that scripts share with Rust.
 //!
 //! A later release may add fields to the end of a record that is stored by itself: `endpoint`, `lane`, `health`,
@@ -36,10 +37,10 @@ use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
 pub(super) use self::calls::{
-    AppendArguments, AppendedEvent, BatchArguments, ClaimArguments, CommitArguments, DeliveryArguments,
-    FollowersArguments, LeaseReply, PreLeaseReply,
+    AppendedEvent, BatchArguments, ClaimArguments, CommitArguments, DeliveryArguments, Expectation, FollowersArguments,
+    LeaseReply, Place, PreLeaseReply,
 };
-use crate::record::{Narrow, Record, lua_enum, nested_records, record};
+use crate::record::{FieldFormat, Narrow, Record, lua_enum, nested_records, record};
 use crate::text_record::TextFormat;
 
 /// The newest format of all this. Format 4 adds to format 3: compressed bodies, the record `summary`, the reasons
@@ -405,39 +406,57 @@ lua_enum! {
 
 nested_records!(AttemptRecord, LastCommitRecord, CommitReply, HourRecord);
 
-/// The name of a record or enum in Lua, and what writes its Lua code.
-type Definition = (&'static str, fn() -> String);
+/// The name of a binary record in Lua, its fields, and what writes its Lua code.
+type Definition = (&'static str, &'static [FieldFormat], fn() -> String);
+
+const fn plain<R: Record>() -> Definition {
+    (R::NAME, R::FIELDS, R::lua)
+}
+
+/// A record that is stored by itself, and can grow.
+const fn stored<R: Record>() -> Definition {
+    (R::NAME, R::FIELDS, R::stored_lua)
+}
+
+const RECORDS: [Definition; 21] = [
+    stored::<EndpointRecord>(),
+    stored::<LaneRecord>(),
+    stored::<HealthRecord>(),
+    stored::<DroppedListRecord>(),
+    stored::<BatchSizeRecord>(),
+    plain::<PolicyRecord>(),
+    plain::<AttemptRecord>(),
+    plain::<SummaryRecord>(),
+    plain::<SummaryBatchRecord>(),
+    plain::<HourRecord>(),
+    plain::<CommitReply>(),
+    plain::<Place>(),
+    plain::<Expectation>(),
+    plain::<AppendedEvent>(),
+    plain::<PreLeaseReply>(),
+    plain::<ClaimArguments>(),
+    plain::<LeaseReply>(),
+    plain::<CommitArguments>(),
+    plain::<DeliveryArguments>(),
+    plain::<FollowersArguments>(),
+    plain::<BatchArguments>(),
+];
+
+/// The names and fields of the binary records.
+pub(super) fn records() -> impl Iterator<Item = (&'static str, &'static [FieldFormat])> {
+    RECORDS.into_iter().map(|(name, fields, _)| (name, fields))
+}
 
 /// The Lua code for a record or enum, or `None` if there is none with this name.
 pub(super) fn lua_definition(name: &str) -> Option<String> {
-    let definitions: [Definition; 25] = [
-        (PolicyRecord::NAME, PolicyRecord::lua),
-        (EndpointRecord::NAME, EndpointRecord::stored_lua),
-        (LaneRecord::NAME, LaneRecord::stored_lua),
-        (HealthRecord::NAME, HealthRecord::stored_lua),
-        (DroppedListRecord::NAME, DroppedListRecord::stored_lua),
-        (AttemptRecord::NAME, AttemptRecord::lua),
-        (SummaryRecord::NAME, SummaryRecord::lua),
-        (HourRecord::NAME, HourRecord::lua),
-        (AppendArguments::NAME, AppendArguments::lua),
-        (AppendedEvent::NAME, AppendedEvent::lua),
-        (PreLeaseReply::NAME, PreLeaseReply::lua),
-        (ClaimArguments::NAME, ClaimArguments::lua),
-        (LeaseReply::NAME, LeaseReply::lua),
-        (CommitArguments::NAME, CommitArguments::lua),
-        (DeliveryArguments::NAME, DeliveryArguments::lua),
-        (CommitReply::NAME, CommitReply::lua),
-        (OutcomeCode::NAME, OutcomeCode::lua),
-        (ScopeCode::NAME, ScopeCode::lua),
-        (BatchSizeRecord::NAME, BatchSizeRecord::stored_lua),
-        (SummaryBatchRecord::NAME, SummaryBatchRecord::lua),
-        (FollowersArguments::NAME, FollowersArguments::lua),
-        (BatchArguments::NAME, BatchArguments::lua),
-        (VerdictCode::NAME, VerdictCode::lua),
-        (EvidenceCode::NAME, EvidenceCode::lua),
-        (Step::NAME, Step::lua),
+    let enums: [Definition; 5] = [
+        (OutcomeCode::NAME, &[], OutcomeCode::lua),
+        (ScopeCode::NAME, &[], ScopeCode::lua),
+        (VerdictCode::NAME, &[], VerdictCode::lua),
+        (EvidenceCode::NAME, &[], EvidenceCode::lua),
+        (Step::NAME, &[], Step::lua),
     ];
-    let binary = definitions.into_iter().find(|(known, _)| *known == name).map(|(_, lua)| lua());
+    let binary = RECORDS.into_iter().chain(enums).find(|(known, ..)| *known == name).map(|(.., lua)| lua());
     binary.or_else(|| texts::FORMATS.iter().find(|format| format.name == name).map(TextFormat::lua))
 }
 

@@ -14,6 +14,7 @@ mod batches;
 mod generate;
 mod journal;
 mod lua_bugs;
+mod usual_cases;
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -143,6 +144,7 @@ const EXPECTED_RESULTS: &[&str] = &[
     "Gone",
     "Leased(",
     "pre_leases: [PreLease",
+    "configs: [(LaneId",
     "Unavailable",
     "Stored",
     "Duplicate",

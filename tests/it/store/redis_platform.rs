@@ -10,10 +10,11 @@ use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::MaintenanceStore;
 use recadero::store::append::ReservedPermits;
-use recadero::store::lease::NextStep;
+use recadero::store::lease::{DueQuery, NextStep, Pool};
 use recadero::store::records::{Retention, Workspace};
 use recadero::store::redis::{Options, RedisStore};
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::settings::policy::{Limits, Policy};
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -87,7 +88,7 @@ async fn assert_costs_do_not_grow(workspaces: usize) {
         let [few, many] = [few, many].map(|it| (it["evalsha"], it.values().sum::<u64>()));
         assert!(few.0.abs_diff(many.0) <= 6 && few.1.abs_diff(many.1) <= 60, "{of_few:?}\n{of_many:?}");
     }
-    assert!(of_many[0]["evalsha"] < 220 && of_many[0].values().sum::<u64>() < 3_500, "{:?}", of_many[0]);
+    assert!(of_many[0]["evalsha"] < 220 && of_many[0].values().sum::<u64>() < 2_300, "{:?}", of_many[0]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
@@ -143,6 +144,47 @@ async fn thousands_of_due_visits_in_one_partition_do_not_delay_those_of_another(
     request_visits(&small, workspaces[1], "1").await;
     until("the neighbour's visit", 60 * SECOND, async || due(&small).await == 0).await;
     assert!(due(&large).await > 5_000);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_full_append_leases_its_lanes_with_their_configurations_and_four_calls_give_them_back() {
+    let fixture = StoreFixture::open(&open_redis).await;
+    platform(&fixture, 0..512).await;
+    let appender = fixture.store.open_appender().await.unwrap();
+    let workspaces: Vec<_> = (0..512).map(|number| ws(&format!("w{number}"))).collect();
+    commands(fixture.server()).await;
+    let routings = appender.routings(&workspaces).await.unwrap();
+    assert_eq!((routings.len(), commands(fixture.server()).await["hmget"]), (512, 512));
+    let mut events = Vec::new();
+    for (workspace, routing) in routings {
+        assert_eq!(routing, fixture.store.routing(&workspace).await.unwrap());
+        events.push(fixture.event(workspace.as_str(), "second", None).await);
+    }
+    let lanes = events.iter().flat_map(|event| event.lanes.clone()).collect();
+    let permits = ReservedPermits { token: fixture.token(), count: 512 };
+    let appended = appender.append_with_configs(&events, permits, &lanes).await.unwrap();
+    assert_eq!((appended.pre_leases.len(), appended.configs.len()), (512, 512));
+    let queries = ALL_PARTITIONS.map(|partition| DueQuery { partition, pool: Pool::Healthy, limit: 512 });
+    assert_eq!(fixture.store.due(&queries).await.unwrap().concat().len(), 0);
+    let leases: Vec<_> = lanes.into_iter().map(|lane| (lane, permits.token)).collect();
+    // The first call also sends the script.
+    fixture.store.give_back(&lane("ep_a"), permits.token).await.unwrap();
+    commands(fixture.server()).await;
+    fixture.store.give_back_all(&leases).await.unwrap();
+    let calls = commands(fixture.server()).await["evalsha"];
+    // The process also checks the server by real time.
+    assert!((4..8).contains(&calls), "{calls} calls");
+    assert_eq!(fixture.store.due(&queries).await.unwrap().concat().len(), 512);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_counts_of_appends_do_not_pass_for_endpoints() {
+    let fixture = StoreFixture::with_endpoint(&open_redis, "ep_a").await;
+    fixture.publish(&["1"]).await;
+    fixture.server().cli(&["HSET", &key("partition"), "appended:7", "5"]).await;
+    assert_eq!(fixture.partition_stats().await.endpoints, [(EndpointStatus::Enabled, 1)]);
 }
 
 /// A disabled endpoint with two events.

@@ -1,12 +1,6 @@
 -- Deletes endpoints of a workspace, and on request the workspace, together with its new routing. What the endpoints leave
 -- behind is purged later, in bounded steps.
 --
--- ARGV[4]  the routing version that the caller has read
--- ARGV[5]  the new version
--- ARGV[6]  the new routing
--- ARGV[7]  `1` to delete the workspace as well
--- Returns {result, events dropped}. The result is `done`, `missing` or `changed` (the routing has changed: read it again).
---
 --@flags allow-oom
 --@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits
 --@keys partition journal
@@ -14,15 +8,13 @@
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
 --@records deleted_endpoint generation_list
---@constants URL_CHANNELS NOTICE_URL_PREFIX FIRST_ROUTING_VERSION ERASED_WORKSPACE
-local read_version, routing_version, routing = ARGV[4], ARGV[5], ARGV[6]
-local workspace, deletes_workspace = workspaces[1], ARGV[7] == '1'
-local stored_version = call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION
-if stored_version ~= read_version then return {'changed', 0} end
-if deletes_workspace then
-  if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return {'missing', 0} end
+--@constants URL_CHANNELS NOTICE_URL_PREFIX ERASED_WORKSPACE
+local workspace = workspaces[1]
+if not is_routing_unchanged(workspace.key, args.routing) then return delete_reply{has_routing_changed = true} end
+if args.deletes_workspace then
+  if not call('ZSCORE', workspace.partition.workspaces, workspace_id(workspace)) then return delete_reply{} end
 elseif not exists(endpoints[1]) then
-  return {'missing', 0}
+  return delete_reply{}
 end
 
 -- Returns how many events waited.
@@ -50,8 +42,8 @@ local dropped = 0
 for i = 1, #endpoints do
   if exists(endpoints[i]) then dropped = dropped + delete_endpoint(endpoints[i]) end
 end
-replace_routing(workspace.key, routing_version, routing)
-if deletes_workspace then
+replace_routing(workspace.key, args.routing)
+if args.deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
@@ -63,4 +55,4 @@ if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'reco
   for _, channel in ipairs(URL_CHANNELS) do call('HDEL', workspace.key, NOTICE_URL_PREFIX .. channel) end
 end
 save()
-return {'done', dropped}
+return delete_reply{dropped = dropped}

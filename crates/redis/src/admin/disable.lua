@@ -1,19 +1,17 @@
 -- Disables an endpoint on request.
 --
--- Returns `done`, `reason` (it was disabled for another one), `same` (it was disabled on request) or `missing`.
---
 --@flags allow-oom
 --@keys partition key outbox notices disabled visits
 --@keys workspace key failures
 --@keys endpoint key failures
 --@include endpoint_state
 local endpoint = endpoints[1]
-if not exists(endpoint) then return 'missing' end
-local result = 'done'
+if not exists(endpoint) then return SWITCH_MISSING end
+local result = SWITCH_STATUS
 if endpoint.is_enabled == 1 then
   disable(endpoint, 'manual')
 else
-  result = call('HGET', endpoint.key, 'disabled_reason') == 'manual' and 'same' or 'reason'
+  result = call('HGET', endpoint.key, 'disabled_reason') == 'manual' and SWITCH_NOTHING or SWITCH_REASON
   -- It no longer recovers automatically.
   call('HSET', endpoint.key, 'disabled_reason', 'manual')
   schedule_recovery(endpoint, 'manual', now)

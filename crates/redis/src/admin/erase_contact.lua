@@ -1,21 +1,13 @@
 -- Erases what an endpoint stores about a contact. One bounded step.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named: of each generation, that of the contact
--- ARGV[5]  the contact, as in the metadata of events
--- ARGV[6]  the contact, as in the attempts log
--- ARGV[7]  the part at which to continue, from 1; see `PARTS`
--- ARGV[8]  only elements of that part with a higher number
--- Returns {result, part and number at which the next step continues, erased waiting events, payloads, dropped events and
---         rows}. The result is `done`, `more` (call again) or `changed` (read the lane generations and call again).
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses visits journal
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include dropped old_rows erasures
+--@include dropped old_rows erasures all_lanes
 --@constants ROW_BATCH_EVENTS
-local endpoint, contact, logged_contact = endpoints[1], ARGV[5], ARGV[6]
+local endpoint, contact, logged_contact = endpoints[1], args.contact, args.logged_contact
 delete_unused_journal(partitions[1])
 local waiting, payloads, dropped, rows = 0, 0, 0, 0
 -- A step examines about this many elements, and reads about this many bytes of events. Replacing an element in the middle of
@@ -175,12 +167,13 @@ local PARTS = {
   function(after) return erase_old_rows(endpoint.log_summaries, after) end,
 }
 
-if not exists(endpoint) then return {'done', 0, 0, 0, 0, 0, 0} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0, 0, 0, 0, 0, 0} end
-local part, after = tonumber(ARGV[7]), tonumber(ARGV[8])
+local part, after = args.part, args.after
 while PARTS[part] and rest > 0 do
   local last = PARTS[part](after)
   if last then after = last else part, after = part + 1, 0 end
 end
 save()
-return {PARTS[part] and 'more' or 'done', part, after, waiting, payloads, dropped, rows}
+return erasure_reply{
+  has_more = PARTS[part] ~= nil, part = part, after = after, waiting_events = waiting, payloads = payloads,
+  dropped_events = dropped, attempts = rows,
+}

@@ -5,12 +5,12 @@ use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
-use redis::Value;
 
+use super::scripts::{EraseContact, ErasureReply};
+use crate::RedisStore;
 use crate::event::contact_text;
-use crate::generations::{Generations, retry_on_change};
-use crate::reply::{array_of, corrupt, number, string};
-use crate::{RedisStore, scripts};
+use crate::generations::{Generations, OnLanes, retry_on_change};
+use crate::reply::corrupt;
 
 #[async_trait]
 impl ErasureStore for RedisStore {
@@ -29,15 +29,18 @@ impl ErasureStore for RedisStore {
                     return Ok(Some(ErasureStep::default()));
                 }
                 let mut frame = store.frame();
-                frame.add_endpoint(workspace, endpoint);
-                for lane in lanes_of(&generations, contact) {
-                    frame.add_endpoint_lane(workspace, endpoint, lane);
+                frame.add_named_lanes(workspace, endpoint, &generations.version, lanes_of(&generations, contact));
+                let erase = EraseContact {
+                    contact: contact_text(Some(contact)),
+                    logged_contact: contact_text(Some(contact.keyed(contact_key))),
+                    part: from.part.max(1).into(),
+                    after: from.after,
+                };
+                match store.connections.run(&store.frame_call(&frame.sorted(), &erase)).await? {
+                    OnLanes::Done(reply) => read_step(&reply).map(Some),
+                    OnLanes::Missing => Ok(Some(ErasureStep::default())),
+                    OnLanes::Changed => Ok(None),
                 }
-                let mut call = store.call(&scripts::ERASE_CONTACT, &frame.sorted());
-                call.arg(generations.version).arg(contact_text(Some(contact)));
-                call.arg(contact_text(Some(contact.keyed(contact_key))));
-                call.arg(from.part.max(1).to_string()).arg(from.after.to_string());
-                read_step(store.connections.run(&call).await?)
             })
             .await
         };
@@ -53,20 +56,9 @@ fn lanes_of(generations: &Generations, ContactHash(hash): ContactHash) -> impl I
     })
 }
 
-/// Reads the result of a step. It is `None` if the lane generations have changed.
-fn read_step(reply: Value) -> Result<Option<ErasureStep>> {
-    let [result, part, after, waiting_events, payloads, dropped_events, attempts] = array_of(reply)?;
-    let erased = ErasedData {
-        waiting_events: number(waiting_events)?,
-        payloads: number(payloads)?,
-        dropped_events: number(dropped_events)?,
-        attempts: number(attempts)?,
-    };
-    let part = u8::try_from(number(part)?).map_err(|_| corrupt("the result of an erasure"))?;
-    let next = ErasurePosition { part, after: number(after)? };
-    Ok(match string(result)?.as_str() {
-        "changed" => None,
-        "more" => Some(ErasureStep { erased, next: Some(next) }),
-        _ => Some(ErasureStep { erased, next: None }),
-    })
+fn read_step(reply: &ErasureReply) -> Result<ErasureStep> {
+    let ErasureReply { has_more, part, after, waiting_events, payloads, dropped_events, attempts } = *reply;
+    let part = u8::try_from(part).map_err(|_| corrupt("the result of an erasure"))?;
+    let erased = ErasedData { waiting_events, payloads, dropped_events, attempts };
+    Ok(ErasureStep { erased, next: has_more.then_some(ErasurePosition { part, after }) })
 }

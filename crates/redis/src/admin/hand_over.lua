@@ -1,27 +1,20 @@
 -- Removes the events that another sender has delivered, and then enables the endpoint. One bounded step; `HandoverRequest` has
 -- the rules.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named
--- ARGV[5]  the number of the last event to remove
--- ARGV[6]  the maximum number of events to remove
--- Returns {result, events removed}. The result is `done`, `more` (call again), `leased` (an attempt is in progress),
---         `not_disabled` or `changed` (read the lane generations and call again).
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices disabled visits
 --@keys workspace key failures
 --@keys endpoint key failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
---@include dropped endpoint_state release backlog
+--@include dropped endpoint_state release backlog all_lanes
 --@constants DROP_SEQ
-local endpoint, last_seq, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
-if not exists(endpoint) or endpoint.is_enabled == 1 then return {'not_disabled', 0} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed', 0} end
+local endpoint, last_seq, limit = endpoints[1], args.last_seq, args.limit
+if endpoint.is_enabled == 1 then return handover_reply{result = HANDOVER_NOT_DISABLED} end
 for _, lane in ipairs(endpoint.lanes) do
-  if is_leased(lane) then return {'leased', 0} end
+  if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end
 end
 
-local dropped_ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '-inf', ARGV[5], 'LIMIT', 0, limit + 1)
+local dropped_ids = call('ZRANGEBYSCORE', endpoint.dropped_by_number, '-inf', decimal(last_seq), 'LIMIT', 0, limit + 1)
 local removed = math.min(limit, #dropped_ids)
 for i = 1, removed do delete_dropped(endpoint, dropped_ids[i]) end
 local list = dropped_list(endpoint)
@@ -43,7 +36,7 @@ end
 if is_unfinished then
   end_recovery(endpoint)
   save_and_release()
-  return {'more', removed}
+  return handover_reply{result = HANDOVER_MORE, removed = removed}
 end
 
 -- The history of drops is in the order of their times, not of their numbers.
@@ -52,8 +45,8 @@ for _, drop in ipairs(drops) do
   if tonumber(string.match(drop, DROP_SEQ)) > last_seq then later_drops[#later_drops + 1] = drop end
 end
 call('DEL', endpoint.drops)
-for first, last in chunks(1, #later_drops) do call('RPUSH', endpoint.drops, unpack(later_drops, first, last)) end
+call_with_all('RPUSH', endpoint.drops, later_drops)
 enable(endpoint, 'manual')
 release_lanes(endpoint, true)
 save()
-return {'done', removed}
+return handover_reply{result = HANDOVER_DONE, removed = removed}

@@ -1,21 +1,17 @@
 -- Adds the row of a test event to an attempts log, unless it is there already.
 --
--- ARGV[4]  the row, from `seq` on
--- ARGV[5]  how many of the newest rows are searched for it
--- Returns the number of the row, or 0 if the endpoint does not exist.
---
 --@keys partition key journal visits
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
 --@include frame old_rows
-local endpoint, row = endpoints[1], ARGV[4]
-if not exists(endpoint) then return 0 end
+local endpoint, row = endpoints[1], args.row
+if not exists(endpoint) then return nil end
 move_old_rows(endpoint)
 local last_number = (call('HGET', endpoint.key, 'log_removed') or 0) + call('LLEN', endpoint.log)
 
 -- The rest of a row may be encrypted, and then differs each time.
 local summary = string.match(row, '^[^\n]*\n')
-local newest = call('LRANGE', endpoint.log, -tonumber(ARGV[5]), -1)
+local newest = call('LRANGE', endpoint.log, -args.searched_rows, -1)
 for i = #newest, 1, -1 do
   if string.sub(string.match(newest[i], '^[^\n]*\n?'), -#summary - 1) == ' ' .. summary then
     return last_number - #newest + i

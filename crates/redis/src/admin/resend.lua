@@ -1,21 +1,14 @@
 -- Appends events to the ends of their lanes again.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named
--- ARGV[5]  `dropped` or `kept`: where the events are
--- ARGV[6…] the ids of the events; last, the argument of `count_appends`
--- Returns {result, `1` or `0` per event, names of lanes that became ready, the counts of `count_appends`}. The result is
---         `done` or `changed` (read the lane generations and call again).
---
 --@keys partition key due_healthy due_suspect body_uses visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending kept numbering
-local endpoint, source = endpoints[1], ARGV[5]
-if not exists(endpoint) then return {'done', '', {}, {}} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed', '', {}, {}} end
-local appends, refusal = count_appends()
+--@include resending kept numbering all_lanes
+local endpoint, partition = endpoints[1], partitions[1]
+local refusal = check_appends(partition, args.expectation)
 if refusal then return refusal end
+count_append(partition)
 local targets = newest_lanes(endpoint)
 
 local function resend_kept(id)
@@ -34,10 +27,7 @@ local function resend_dropped(id)
   return metadata ~= nil
 end
 
-local done = {}
-for i = 6, #ARGV - 1 do
-  local is_resent = source == 'kept' and resend_kept(ARGV[i]) or source == 'dropped' and resend_dropped(ARGV[i])
-  done[#done + 1] = is_resent and '1' or '0'
-end
+local resend, done = args.are_dropped and resend_dropped or resend_kept, {}
+for i, id in ipairs(args.ids) do done[i] = resend(id) end
 save_and_release()
-return {'done', table.concat(done), ready_lanes, appends}
+return resend_reply{done = done, ready = ready_lanes, appends = partition.appends}

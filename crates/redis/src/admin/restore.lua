@@ -1,28 +1,19 @@
 -- Puts dropped events back into the lanes of a disabled endpoint, newest first. One bounded step; `RestoreRequest` has the
 -- rules.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named, also those that have ended
--- ARGV[5]  the highest number of an event, as a bound of ZREVRANGEBYSCORE
--- ARGV[6]  the maximum number of dropped events to examine
--- ARGV[7]  `1` to only count the events
--- Returns {result, events restored, detail}. The result is `done` with the number of events that are gone, `more` with the
---         number below which to continue, `leased` (an attempt is in progress) or `changed` (read the lane generations and
---         call again).
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses visits
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
---@include dropped delivered release waiting lane_choice
+--@include dropped delivered release waiting lane_choice all_lanes
 --@constants RESTORE_STEP_BYTES
-local endpoint, highest, limit, only_counts = endpoints[1], ARGV[5], tonumber(ARGV[6]), ARGV[7] == '1'
-if not exists(endpoint) or endpoint.is_enabled == 1 then return {'done', 0, 0} end
+local endpoint, limit, only_counts = endpoints[1], args.limit, args.only_counts
+if endpoint.is_enabled == 1 then return restore_reply{} end
 local generations = generations_of(endpoint)
-if generations.version ~= ARGV[4] then return {'changed', 0, 0} end
 local list, lanes_of, delivered = dropped_list(endpoint), lanes_by_generation(endpoint), {}
 for _, lane in ipairs(endpoint.lanes) do
-  if is_leased(lane) and not only_counts then return {'leased', 0, 0} end
+  if is_leased(lane) and not only_counts then return restore_reply{is_leased = true} end
   delivered[lane] = delivered_below(lane)
 end
 
@@ -83,6 +74,7 @@ local function merge(lane, events)
   end
 end
 
+local highest = args.below and '(' .. args.below or '+inf'
 local ids = call('ZREVRANGEBYSCORE', endpoint.dropped_by_number, highest, '-inf', 'WITHSCORES', 'LIMIT', 0, limit)
 local continue_below = #ids == 2 * limit and tonumber(ids[#ids])
 local waiting_events, waiting_bytes = sum_backlog(endpoint.lanes)
@@ -102,14 +94,14 @@ for i = 1, #ids, 2 do
   local event = read_metadata(entry.metadata)
   local fits = waiting_events + restored < policy.backlog_events
     and waiting_bytes + restored_bytes + event.bytes <= policy.backlog_bytes
-  if entry.reason == 'discarded' or is_overtaken(event) then
-    -- It stays in the dropped list.
-  elseif only_counts then
+  local stays_dropped = entry.reason == 'discarded' or is_overtaken(event)
+  if only_counts and not stays_dropped then
     restored = restored + 1
-  elseif not fits then
-    continue_below = nil
-    break
-  else
+  elseif not stays_dropped then
+    if not fits then
+      continue_below = nil
+      break
+    end
     take(entry, event)
     if restored_bytes >= RESTORE_STEP_BYTES then
       continue_below = event.seq
@@ -132,5 +124,5 @@ if not only_counts then
   if continue_below then end_recovery(endpoint) end
   save_and_release()
 end
-if continue_below then return {'more', restored, continue_below} end
-return {'done', restored, gone_events(endpoint)}
+if continue_below then return restore_reply{restored = restored, continue_below = continue_below} end
+return restore_reply{restored = restored, gone = gone_events(endpoint)}

@@ -1,9 +1,5 @@
 -- Ends the wait of a lane's head: it is tried now, or dropped. `AdminStore::unblock` has the rules.
 --
--- ARGV[4]  the id of the event
--- ARGV[5]  `retry` or `skip`
--- Returns 1, or 0 if the event is not the head of the lane, is being attempted, or has no such wait.
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices journal visits
 --@keys workspace key
@@ -11,19 +7,19 @@
 --@keys lane queue kept
 --@include dropped release
 local lane = lanes[1]
-if not exists(lane.endpoint) or lane.waiting_events == 0 or is_leased(lane) then return 0 end
+if not exists(lane.endpoint) or lane.waiting_events == 0 or is_leased(lane) then return false end
 local head = waiting_metadata(lane, 0)
-if not head or read_metadata(head).id ~= ARGV[4] then return 0 end
+if not head or read_metadata(head).id ~= args.event then return false end
 
 local has_failed = lane.is_tried ~= 0
 local waits = has_failed and lane.state ~= HELD and lane.due_ms > now
-if ARGV[5] == 'retry' then
+if args.retries then
   local health = health_of(lane.endpoint)
   local is_in_pause = lane.endpoint.is_enabled == 1 and health.is_probing == 1 and health.not_before_ms > now
-  if not waits and not is_in_pause then return 0 end
+  if not waits and not is_in_pause then return false end
   if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end
 else
-  if not has_failed then return 0 end
+  if not has_failed then return false end
   drop_event(lane, true, 'discarded', true)
   count_drops(lane.endpoint, 'discarded', 1)
 end
@@ -32,6 +28,6 @@ if lane.waiting_events == 0 then
 elseif waits then
   set_state(lane, READY, now)
 end
-if ARGV[5] == 'retry' then end_pause(lane.endpoint) end
+if args.retries then end_pause(lane.endpoint) end
 save_and_release()
-return 1
+return true

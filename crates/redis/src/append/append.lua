@@ -1,207 +1,336 @@
 -- Appends events to their lanes.
 --
--- ARGV[4]  the record `append`; then groups of events of one partition: the number of events, and for each of them the
---          record `appended_event` and the numbers of its lanes in this call, from 1
--- ARGV[5…] the digest of each event's id; then, for each event that has lanes, its metadata from `bytes` on, and its body;
---          last, the argument of `count_appends`
--- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings, parts, the
---         counts of `count_appends`}, or its error.
---         The outcomes are a letter per event, one of the constants `APPEND_…`. An unmatched event has no lane, and an
---         outdated one is ignored. Pre-leases are a sequence of the record `pre_lease`. Endpoints are
---         `<workspace>/<endpoint>`. Routings are {workspace, current routing} for each outdated one. Parts are {position
---         of an ignored event, from 0, endpoint at which its stored parts end}.
+-- It reads all records first, then collects what the events of a partition add, and writes that with few commands. The lanes
+-- and endpoints that need more are left to the end, which loads them into a frame.
 --
 --@keys partition key due_healthy due_suspect bodies body_uses seen_0 seen_1 seen_2 seen_3 seen_4 journal visits
 --@keys partition ids_0 ids_1 ids_2 ids_3 ids_4
---@keys workspace key
+--@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
---@records append appended_event pre_lease retention
---@include queue backlog seen partial_events routing journal numbering
---@constants COUNT_FORMAT FIRST_ROUTING_VERSION SEEN_SETS
-local appends, refusal = count_appends()
+--@constants COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
+--@records place appended_event pre_lease endpoint lane attempt
+--@include states names chunks seen partial_events routing journal numbering visits
+
+-- 1. Read. A script that fails keeps what it has written, so this also finds the keys of a wrong type.
+
+-- The partitions and workspaces of the call, and its lanes. A lane whose endpoint is deleted is `false`.
+local checked, owners, targets = {}, {}, {}
+
+local function read_owner(partition, workspace_at)
+  local fields = call('HMGET', KEYS[workspace_at], 'routing_version', 'plan', 'partial_events', 'retention')
+  local routing_version, plan, partial_events, retention = unpack(fields, 1, 4)
+  return {
+    key = KEYS[workspace_at], configs = KEYS[workspace_at + WORKSPACE_CONFIGS], partition = partition,
+    routing_version = routing_version or FIRST_ROUTING_VERSION, plan = plan, has_partial_events = partial_events,
+    deletes_payloads = retention and string.match(retention, RETENTION_DELETES_PAYLOADS) == '1',
+  }
+end
+
+-- Returns an error if a partition is not as the caller has seen it.
+local function read_all()
+  local at, owners_by_key, partition, endpoint = 1, {}, nil, nil
+  while at <= #args.workspaces do
+    local partition_at, workspace_at, behind = fields_of_place(args.workspaces, at)
+    if not partition or partition.key ~= KEYS[partition_at] then
+      partition = new_partition(partition_at)
+      checked[#checked + 1] = partition
+      local refusal = check_appends(partition, args.expectations[#checked])
+      if refusal then return refusal end
+    end
+    local workspace = read_owner(partition, workspace_at)
+    owners[#owners + 1], owners_by_key[workspace_at], at = workspace, workspace, behind
+  end
+  at = 1
+  while at <= #args.places do
+    local workspace_at, endpoint_at, lane_at, lane_id, behind = fields_of_place(args.places, at)
+    local records, queue = call('HMGET', KEYS[endpoint_at], 'record', lane_id), KEYS[lane_at + LANE_QUEUE]
+    if not endpoint or endpoint.key ~= KEYS[endpoint_at] then
+      endpoint = new_endpoint(records[1], endpoint_at, owners_by_key[workspace_at])
+    end
+    targets[#targets + 1] = endpoint.config_version > 0 and {
+      number = #targets + 1, place_at = at, endpoint = endpoint, id = lane_id, record = whole_lane(records[2]),
+      queue = queue, length = call('LLEN', queue), bytes = 0, elements = false, first_seq = 0, first_event = 0,
+    }
+    at = behind
+  end
+  return nil
+end
+
+local refusal = read_all()
 if refusal then return refusal end
 
-local append, at = read_append(ARGV[4])
-local FIRST_DIGEST = 5
-local next_argument = FIRST_DIGEST + append.events
-local lease_end_ms = now + policy.lease_ms
-local pre_leases, permits_left = {}, append.permits
-local routings, stored_parts, lane_numbers = {}, {}, {}
+-- 2. Write what the events of a partition have added.
 
-for i = 1, #workspaces do
-  local workspace = workspaces[i]
-  local fields = call('HMGET', workspace.key, 'routing_version', 'plan', 'partial_events', 'retention')
-  workspace.routing_version = tonumber(fields[1] or FIRST_ROUTING_VERSION)
-  workspace.is_entitled, workspace.has_partial_events = includes_webhooks(fields[2]), fields[3] or nil
-  workspace.deletes_payloads = fields[4] and read_retention(fields[4]).deletes_payloads == 1
+-- What waits to be written: the lanes with new events, in the order of their first ones; fields of `bodies` and of
+-- `body_uses`; and elements of the journal.
+local pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
+local permits_left, pre_leases, configs, ready, unusual = args.permits, {}, {}, {}, {}
+
+-- Whether a claim would lease an idle, healthy lane of this endpoint at once.
+local function may_pre_lease(endpoint)
+  return endpoint.is_enabled == 1 and endpoint.is_restricted == 0 and includes_webhooks(endpoint.workspace.plan)
 end
+
+local function report_pre_lease(target)
+  local endpoint = target.endpoint
+  pre_leases[#pre_leases + 1] =
+    make_pre_lease(target.number, target.first_event, target.first_seq, endpoint.enable_epoch, endpoint.config_version)
+  if string.byte(args.wants_configs, target.number) ~= 1 or endpoint.is_config_sent then return end
+  endpoint.is_config_sent = true
+  -- Without it, the caller claims the lane, which reports the cause.
+  local config = redis.pcall('HGET', endpoint.workspace.configs, endpoint_id(endpoint))
+  if type(config) == 'string' then configs[#configs + 1] = config_reply{lane = target.number, json = config} end
+end
+
+-- Returns the record of a lane with its new events. An idle lane is leased or becomes ready, and is added to `due`.
+local function record_after_push(target, due)
+  local endpoint, record = target.endpoint, target.record
+  local state, pool, waiting_events, waiting_bytes, kept_events = fields_of_lane(record)
+  local is_usual = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
+  waiting_events, waiting_bytes = waiting_events + #target.elements / 2, waiting_bytes + target.bytes
+  if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
+  if state ~= IDLE then return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes}) end
+  if not is_usual then
+    unusual[#unusual + 1] = target.place_at
+    -- If somebody has shortened the list, the new events must not pass for kept ones.
+    kept_events = math.min(kept_events, math.floor(target.length / 2))
+    return with_lane(record, {waiting_events = waiting_events, waiting_bytes = waiting_bytes, kept_events = kept_events})
+  end
+  local name, count = name_of_queue(target.queue), #due
+  if permits_left == 0 or not may_pre_lease(endpoint) then
+    due[count + 1], due[count + 2], ready[#ready + 1] = now_text, name, name
+    return with_lane(record, {state = READY, due_ms = now, waiting_events = waiting_events, waiting_bytes = waiting_bytes})
+  end
+  permits_left = permits_left - 1
+  due[count + 1], due[count + 2] = decimal(now + policy.lease_ms), name
+  report_pre_lease(target)
+  return with_lane(record, {
+    state = LEASED, attempt = make_attempt(args.token, target.first_seq, 1, 1), due_ms = now + policy.lease_ms,
+    waiting_events = waiting_events, waiting_bytes = waiting_bytes, is_tried = 0, enable_epoch = endpoint.enable_epoch,
+    failures_at_lease = endpoint.counted_failures,
+  })
+end
+
+-- The keys that lanes share come first. If one of them is damaged, no lane has the events when they come again.
+local function write_pushed(partition)
+  local due, events = {}, 0
+  for i = 1, #pushed do
+    pushed[i].record = record_after_push(pushed[i], due)
+    events = events + #pushed[i].elements / 2
+  end
+  call_with_all('HSET', partition.bodies, new_bodies)
+  call_with_all('HSET', partition.body_uses, new_uses)
+  call_with_all('ZADD', partition.due_healthy, due)
+  partition.waiting_events = decimal((partition.waiting_events or 0) + events)
+  count_append(partition, WAITING_EVENTS_FIELD, partition.waiting_events, 'last_body', partition.last_body or '0')
+  for i = 1, #pushed do
+    local target = pushed[i]
+    call_with_all('RPUSH', target.queue, target.elements)
+    call('HSET', target.endpoint.key, 'record', pack_endpoint(target.endpoint), target.id, target.record)
+    target.length, target.elements, target.bytes = target.length + #target.elements, false, 0
+  end
+  write_journal(partition, unwritten)
+  pushed, new_bodies, new_uses, unwritten = {}, {}, {}, {}
+end
+
+-- 3. Decide what becomes of each event.
+
+-- `seen` has the content of each known id.
+local seen, outcomes, routings, stored_parts = {}, {}, {}, {}
+local event_at, texts_read = 1, 0
 
 -- Ignores an event, and all later ones of its workspace, which must not overtake it. Returns the outcome.
 local function ignore(workspace)
   workspace.is_outdated = true
-  routings[#routings + 1] = {workspace_id(workspace), stored_routing(workspace.key)}
+  routings[#routings + 1] = outdated_reply{workspace = workspace_id(workspace), routing = stored_routing(workspace.key)}
   return APPEND_OUTDATED
-end
-
--- Leases an idle lane for its only event, as a claim would. Returns false if a claim must decide.
-local function pre_lease(lane, event_index)
-  local endpoint = lane.endpoint
-  if permits_left == 0 or lane.pool == SUSPECT or lane.waiting_events > 1 then return false end
-  if endpoint.is_restricted == 1 or not may_send(endpoint) then return false end
-  lane.attempt, lane.is_tried = make_attempt(append.token, endpoint.last_seq, 1, 1), 0
-  lane.enable_epoch, lane.failures_at_lease = endpoint.enable_epoch, endpoint.counted_failures
-  set_state(lane, LEASED, lease_end_ms)
-  permits_left = permits_left - 1
-  pre_leases[#pre_leases + 1] =
-    make_pre_lease(lane_numbers[lane], event_index, endpoint.last_seq, endpoint.enable_epoch, endpoint.config_version)
-  return true
-end
-
--- Adds an event to a lane. Lanes of newer generations are held until the older ones are empty.
-local function push(lane, event, event_index, metadata, body)
-  local elements = push_event(lane, event.bytes, metadata, body)
-  if lane.state ~= IDLE then return end
-  if elements ~= 2 * (lane.kept_events + lane.waiting_events) then recount(lane) end
-  if not is_oldest(lane) then
-    set_state(lane, HELD)
-  elseif not pre_lease(lane, event_index) then
-    make_ready(lane)
-  end
 end
 
 -- Stores a body that several lanes share, unless an earlier part has stored it as `id`. Returns its id.
 local function share_body(partition, body, uses, id)
-  if id == NO_SHARED_BODY or call('HEXISTS', partition.bodies, id) == 0 then
-    id = decimal(call('HINCRBY', partition.key, 'last_body', '1'))
-    call('HSET', partition.bodies, id, body)
+  if id ~= NO_SHARED_BODY and call('HEXISTS', partition.bodies, id) == 1 then
+    call('HINCRBY', partition.body_uses, id, decimal(uses))
+    return id
   end
-  call('HINCRBY', partition.body_uses, id, decimal(uses))
-  return id
+  partition.last_body = decimal((partition.last_body or 0) + 1)
+  local count = #new_bodies
+  new_bodies[count + 1], new_bodies[count + 2] = partition.last_body, body
+  new_uses[count + 1], new_uses[count + 2] = partition.last_body, decimal(uses)
+  return partition.last_body
 end
 
--- A script that fails keeps what it has written, and its events would be appended again. So check first whether any key
--- has the wrong type.
-for i = 1, #lanes do
-  lane_numbers[lanes[i]] = i
-  call('LLEN', lanes[i].queue)
+-- Adds an event with the next number to a lane. `rest` is its metadata behind that number.
+local function push(target, position, bytes, rest, body)
+  local endpoint, elements = target.endpoint, target.elements
+  endpoint.last_seq, target.bytes = endpoint.last_seq + 1, target.bytes + bytes
+  endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
+  local metadata = decimal(endpoint.last_seq) .. rest
+  if elements then
+    local count = #elements
+    elements[count + 1], elements[count + 2] = metadata, body
+  else
+    target.elements, target.first_seq, target.first_event = {metadata, body}, endpoint.last_seq, position
+    pushed[#pushed + 1] = target
+  end
 end
 
 -- The element of the journal for an event that has just been pushed to these lanes, each of another endpoint.
-local function event_element(workspace, targets, is_first_part, metadata, body)
+local function event_element(workspace, its_targets, is_first_part, metadata, body)
   local id, recipients = workspace_id(workspace), {}
-  for i = 1, #targets do
-    local endpoint = targets[i].endpoint
-    recipients[i] = string.sub(endpoint_path(endpoint), #id + 2) .. ':' .. decimal(endpoint.last_seq) .. ' '
+  for i = 1, #its_targets do
+    local endpoint = its_targets[i].endpoint
+    recipients[i] = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq) .. ' '
   end
   return now_text .. (is_first_part and ' e ' or ' p ') .. id .. ' ' .. metadata .. '\n' .. table.concat(recipients) .. '\n'
     .. (is_first_part and not workspace.deletes_payloads and body or '')
 end
 
--- `seen` has the content of each known id.
-local seen, outcomes = {}, {}
-
--- Appends an event to its lanes. Returns the outcome.
-local function append_event(event, event_index, targets)
-  local workspace = workspaces[event.workspace]
-  local metadata, body = ARGV[next_argument], ARGV[next_argument + 1]
-  if event.lanes > 0 then next_argument = next_argument + 2 end
-  if workspace.is_outdated then return APPEND_OUTDATED end
-  if workspace.routing_version ~= event.routing_version then return ignore(workspace) end
-  local digest = ARGV[FIRST_DIGEST + event_index]
-  local stored_until, body_id = read_partial_event(workspace, digest)
-  if stored_until ~= event.part_after and not seen[digest] then
-    if stored_until ~= '' then stored_parts[#stored_parts + 1] = {event_index, stored_until} end
-    return ignore(workspace)
+-- Reads the numbers of an event's lanes, and returns those whose endpoints exist.
+local function next_targets(count)
+  local found = {}
+  for _ = 1, count do
+    local number
+    number, event_at = struct.unpack(COUNT_FORMAT, args.events, event_at)
+    found[#found + 1] = targets[number] or nil
   end
-  for i = 1, #targets do targets[i].endpoint.is_target = true end
-  if seen[digest] == '' or seen[digest] == event.content then return APPEND_DUPLICATE end
-  if seen[digest] then return APPEND_CONFLICT end
-  local lane_metadata, lane_body = metadata, body
-  if #targets > 1 then
-    body_id = share_body(workspace.partition, body, #targets, body_id)
-    lane_metadata, lane_body = metadata .. ' ' .. body_id, ''
-    for i = 1, #targets do targets[i].endpoint.shares_bodies = 1 end
-  end
-  for i = 1, #targets do push(targets[i], event, event_index, lane_metadata, lane_body) end
-  if policy.archives == 1 and event.lanes > 0 then
-    table.insert(workspace.partition.unwritten, event_element(workspace, targets, stored_until == '', metadata, body))
-  end
-  if event.part_until ~= stored_until then save_partial_event(workspace, digest, event.part_until, body_id) end
-  if event.part_until ~= '' then return APPEND_PARTIAL end
-  seen[digest] = event.content
-  return event.lanes == 0 and stored_until == '' and APPEND_UNMATCHED or APPEND_STORED
+  return found
 end
 
--- Appends the events of a partition, whose digests are ARGV[first] to ARGV[last]. All ids are remembered as seen, also
--- those of duplicates: a batch may be repeated for longer than the dedupe window until it is durable.
-local function append_to_partition(partition, first, last)
-  local hashes, sets, current, ends_ms = seen_keys(partition)
+-- Appends the next event, which has this position in the call. Returns the outcome.
+local function append_event(position)
+  local owner, routing_version, bytes, content, lane_count, has_texts, part_after, part_until, behind =
+    fields_of_appended_event(args.events, event_at)
+  event_at = behind
+  local workspace, digest, its_targets = owners[owner], args.digests[position], next_targets(lane_count)
+  local metadata, body = args.texts[texts_read + 1], args.texts[texts_read + 2]
+  texts_read = texts_read + 2 * has_texts
+  if workspace.is_outdated then return APPEND_OUTDATED end
+  if workspace.routing_version ~= routing_version then return ignore(workspace) end
+  local stored_until, body_id = read_partial_event(workspace, digest)
+  if stored_until ~= part_after and not seen[digest] then
+    if stored_until ~= '' then stored_parts[#stored_parts + 1] = part_reply{event = position, endpoint = stored_until} end
+    return ignore(workspace)
+  end
+  for i = 1, #its_targets do its_targets[i].endpoint.is_target = true end
+  if seen[digest] == '' or seen[digest] == content then return APPEND_DUPLICATE end
+  if seen[digest] then return APPEND_CONFLICT end
+  if #its_targets == 1 then
+    push(its_targets[1], position, bytes, ' ' .. now_text .. ' ' .. metadata, body)
+  elseif #its_targets > 1 then
+    body_id = share_body(workspace.partition, body, #its_targets, body_id)
+    local rest = ' ' .. now_text .. ' ' .. metadata .. ' ' .. body_id
+    for i = 1, #its_targets do
+      its_targets[i].endpoint.shares_bodies = 1
+      push(its_targets[i], position, bytes, rest, '')
+    end
+  end
+  if policy.archives == 1 and has_texts == 1 then
+    unwritten[#unwritten + 1] = event_element(workspace, its_targets, stored_until == '', metadata, body)
+  end
+  if part_until ~= stored_until then
+    -- A part counts as stored only when its lanes have it.
+    write_pushed(workspace.partition)
+    save_partial_event(workspace, digest, part_until, body_id)
+  end
+  if part_until ~= '' then return APPEND_PARTIAL end
+  seen[digest] = content
+  return lane_count == 0 and stored_until == '' and APPEND_UNMATCHED or APPEND_STORED
+end
+
+-- Finds the ids of the events from `first` to `last` that a partition has seen.
+local function read_seen(hashes, sets, first, last)
   local has_sets = call('EXISTS', unpack(sets, 1, SEEN_SETS)) > 0
   for from, to in chunks(first, last) do
     for i = 1, has_sets and #sets or 0 do
-      local found = call('SMISMEMBER', sets[i], unpack(ARGV, from, to))
+      local found = call('SMISMEMBER', sets[i], unpack(args.digests, from, to))
       for n = 1, #found do
-        if found[n] == 1 then seen[ARGV[from + n - 1]] = '' end
+        if found[n] == 1 then seen[args.digests[from + n - 1]] = '' end
       end
     end
     for i = 1, #hashes do
-      local found = call('HMGET', hashes[i], unpack(ARGV, from, to))
+      local found = call('HMGET', hashes[i], unpack(args.digests, from, to))
       for n = 1, #found do
-        if found[n] then seen[ARGV[from + n - 1]] = found[n] end
+        if found[n] then seen[args.digests[from + n - 1]] = found[n] end
       end
     end
   end
+end
+
+-- Appends the events from `first` to `last`. All ids are remembered as seen, also those of duplicates: a batch may be repeated
+-- for longer than the dedupe window until it is durable.
+local function append_to_partition(partition, first, last)
+  local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
+  local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
+  local current, ends_ms = current_seen(partition, hashes, sets)
+  read_seen(hashes, sets, first, last)
   local remembered = {}
-  partition.unwritten = {}
-  for argument = first, last do
-    local event, targets, number = nil, {}, nil
-    event, at = read_appended_event(ARGV[4], at)
-    for _ = 1, event.lanes do
-      number, at = struct.unpack(COUNT_FORMAT, ARGV[4], at)
-      if exists(lanes[number].endpoint) then targets[#targets + 1] = lanes[number] end
+  for position = first, last do
+    local outcome, digest = append_event(position), args.digests[position]
+    outcomes[position] = outcome
+    if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then
+      local count = #remembered
+      remembered[count + 1], remembered[count + 2] = digest, seen[digest]
     end
-    local outcome = append_event(event, argument - FIRST_DIGEST, targets)
-    outcomes[#outcomes + 1] = outcome
-    if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then remembered[#remembered + 1] = ARGV[argument] end
   end
-  write_journal(partition, partition.unwritten)
-  local fields = {}
-  for i = 1, #remembered do fields[2 * i - 1], fields[2 * i] = remembered[i], seen[remembered[i]] end
-  for from, to in chunks(1, #fields) do call('HSET', hashes[current], unpack(fields, from, to)) end
-  if append.writes_sets == 1 then
-    for from, to in chunks(1, #remembered) do call('SADD', sets[current], unpack(remembered, from, to)) end
+  write_pushed(partition)
+  call_with_all('HSET', hashes[current], remembered)
+  if args.writes_sets then
+    local digests = {}
+    for i = 1, #remembered / 2 do digests[i] = remembered[2 * i - 1] end
+    call_with_all('SADD', sets[current], digests)
     call('PEXPIRE', hashes[current], decimal(ends_ms - now + (SEEN_SETS - 1) * policy.dedupe_period_ms))
   end
 end
 
-local first = FIRST_DIGEST
-while first < FIRST_DIGEST + append.events do
-  local count, workspace
-  count, at = struct.unpack(COUNT_FORMAT, ARGV[4], at)
-  workspace = workspaces[read_appended_event(ARGV[4], at).workspace]
-  append_to_partition(workspace.partition, first, first + count - 1)
-  first = first + count
+while event_at <= #args.events do
+  local count
+  count, event_at = struct.unpack(COUNT_FORMAT, args.events, event_at)
+  local owner = fields_of_appended_event(args.events, event_at)
+  append_to_partition(owners[owner].partition, #outcomes + 1, #outcomes + count)
 end
-save()
 
 -- The bounds of the backlogs only ever increase. Where one exceeds a limit, all lanes are counted.
 local function exceeds_limits(endpoint)
   return endpoint.events_bound > policy.backlog_events or endpoint.bytes_bound > policy.backlog_bytes
 end
-local beyond_limits = {}
-for i = 1, #endpoints do
-  local endpoint = endpoints[i]
-  if endpoint.is_target and exceeds_limits(endpoint) then
-    set_bounds(endpoint, read_all_lanes(endpoint))
-    save_endpoint(endpoint)
-    if exceeds_limits(endpoint) then
-      beyond_limits[#beyond_limits + 1] = endpoint_path(endpoint)
-      call('HSET', endpoint.key, 'needs_trim', '1')
-    end
+
+local to_count, beyond_limits, appends = {}, {}, {}
+for i = 1, #targets do
+  local endpoint = targets[i] and targets[i].endpoint
+  if endpoint and endpoint.is_target and exceeds_limits(endpoint) then
+    to_count[#to_count + 1], endpoint.is_target = targets[i].place_at, false
   end
 end
-return {
-  table.concat(outcomes), now_text, ready_lanes, table.concat(pre_leases), beyond_limits, routings, stored_parts, appends,
+for i = 1, #checked do appends[i] = checked[i].appends end
+local reply = append_reply{
+  outcomes = table.concat(outcomes), now_ms = now_text, ready = ready, pre_leases = table.concat(pre_leases),
+  configs = configs, beyond_limits = beyond_limits, routings = routings, stored_parts = stored_parts, appends = appends,
 }
+if #unusual == 0 and #to_count == 0 then return reply end
+
+-- 4. The rest. Redis creates the functions of these files only if it gets here.
+--@include places backlog
+
+-- Idle lanes that are suspect, whose lists somebody has changed, or that wait for an older generation.
+for _, place_at in ipairs(unusual) do
+  local lane = load_lane(place_at)
+  if lane.state == IDLE then
+    if not is_complete(lane) then recount(lane) end
+    if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
+  end
+end
+save()
+for _, name in ipairs(ready_lanes) do ready[#ready + 1] = name end
+
+for _, place_at in ipairs(to_count) do
+  local endpoint = load_lane(place_at).endpoint
+  set_bounds(endpoint, read_all_lanes(endpoint))
+  save_endpoint(endpoint)
+  if exceeds_limits(endpoint) then
+    beyond_limits[#beyond_limits + 1] = endpoint_path(endpoint)
+    call('HSET', endpoint.key, 'needs_trim', '1')
+  end
+end
+return reply

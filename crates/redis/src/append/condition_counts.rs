@@ -7,8 +7,8 @@ use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::condition_counts::{ConditionCounts, ConditionHour, EndpointCounts};
 
-use crate::reply::{array, array_of, number};
-use crate::{RedisStore, scripts};
+use super::scripts::{ConditionHourReply, ConditionHours, CountConditions, Counts};
+use crate::RedisStore;
 
 /// The maximum number of endpoints in one call.
 const ENDPOINTS_PER_CALL: usize = 128;
@@ -28,11 +28,8 @@ impl RedisStore {
             for ((_, workspace, endpoint), _) in sums {
                 frame.add_endpoint(workspace, endpoint);
             }
-            let mut call = self.call(&scripts::COUNT_CONDITIONS, &frame.sorted());
-            for (_, counts) in sums {
-                call.arg(counts.matched.to_string()).arg(counts.excluded.to_string());
-            }
-            self.connections.run(&call).await?;
+            let counts = sums.iter().map(|(_, it)| Counts { matched: it.matched, excluded: it.excluded }).collect();
+            self.connections.run(&self.frame_call(&frame.sorted(), &CountConditions { counts })).await?;
         }
         Ok(())
     }
@@ -42,12 +39,11 @@ impl RedisStore {
         workspace: &WorkspaceId,
         endpoint: &EndpointId,
     ) -> Result<Vec<ConditionHour>> {
-        let call = self.endpoint_call(&scripts::CONDITION_HOURS, workspace, endpoint);
-        let read = |hour| {
-            let [hour, matched, excluded] = array_of(hour)?;
-            let counts = ConditionCounts { matched: number(matched)?, excluded: number(excluded)? };
-            Ok(ConditionHour { hour_ms: number(hour)? * HOUR_MS, counts })
+        let hours = self.connections.run(&self.endpoint_call(workspace, endpoint, &ConditionHours {})).await?;
+        let read = |ConditionHourReply { hour, matched, excluded }| ConditionHour {
+            hour_ms: hour * HOUR_MS,
+            counts: ConditionCounts { matched, excluded },
         };
-        array(self.connections.run(&call).await?)?.into_iter().map(read).collect()
+        Ok(hours.into_iter().map(read).collect())
     }
 }

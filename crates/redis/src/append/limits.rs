@@ -8,18 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::{Append, Appended};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::{Result, StoreError};
-use redis::Value;
 
 use super::RedisAppender;
 use crate::connection::{Connection, ScriptCall};
-use crate::generations::Generations;
-use crate::maintenance::{Trimmed, read_trimmed, split_path};
-use crate::reply::{array, string};
-use crate::scripts;
+use crate::generations::{Generations, OnLanes};
+use crate::maintenance::scripts::{Trim, TrimReply};
+use crate::maintenance::{EVENTS_PER_STEP, EndpointPath as Path};
 
 /// The maximum number of steps to enforce an endpoint's limits. The next append continues.
 const TRIM_STEPS_MAX: usize = 1_000;
@@ -27,20 +25,24 @@ const TRIM_STEPS_MAX: usize = 1_000;
 const FULL_FOR: Duration = Duration::from_secs(600);
 const FULL_ENDPOINTS_MAX: usize = 16_384;
 
-type Path = (WorkspaceId, EndpointId);
+type Trimmed = OnLanes<TrimReply>;
 
 /// The endpoints that were beyond their limits, each with its lane generations and the monotonic time.
 pub(super) type FullEndpoints = BTreeMap<Path, (Generations, Duration)>;
 
 /// Runs trims at the same time.
-pub(super) async fn run_all(trims: Vec<(Path, ScriptCall)>, connection: &Connection) -> Vec<(Path, Result<Value>)> {
-    let run = |(path, call): (Path, ScriptCall)| async move { (path, call.run(&mut connection.clone()).await) };
+pub(super) async fn run_all(
+    trims: Vec<(Path, ScriptCall<Trimmed>)>,
+    connection: &Connection,
+) -> Vec<(Path, Result<Trimmed>)> {
+    let run =
+        |(path, call): (Path, ScriptCall<Trimmed>)| async move { (path, call.run(&mut connection.clone()).await) };
     join_all(trims.into_iter().map(run)).await
 }
 
 impl RedisAppender {
     /// The trims that these events will probably need.
-    pub(super) async fn expected_trims(&self, events: &[Append]) -> Vec<(Path, ScriptCall)> {
+    pub(super) async fn expected_trims(&self, events: &[Append]) -> Vec<(Path, ScriptCall<Trimmed>)> {
         let full = self.full_endpoints.lock().await;
         if full.is_empty() {
             return Vec::new();
@@ -50,8 +52,8 @@ impl RedisAppender {
         let now = self.store.clock.monotonic();
         let trim = |path: Path| {
             let (generations, _) = full.get(&path).filter(|(_, full_at)| now < *full_at + FULL_FOR)?;
-            let mut call = self.store.limits_call(&scripts::TRIM, &path.0, &path.1, generations);
-            call.arg("if asked for");
+            let trim = Trim { limit: EVENTS_PER_STEP, only_if_asked_for: true };
+            let call = self.store.all_lanes_call(&path.0, &path.1, generations, &trim);
             Some((path, call))
         };
         paths.into_iter().filter_map(trim).collect()
@@ -61,46 +63,44 @@ impl RedisAppender {
     /// stored, so an error is not the fault of their publisher. If the store refuses a trim, the next append tries again.
     pub(super) async fn enforce_limits(
         &self,
-        beyond_limits: Value,
-        replies: Vec<(Path, Result<Value>)>,
+        beyond_limits: Vec<Path>,
+        replies: Vec<(Path, Result<Trimmed>)>,
         appended: &mut Appended,
     ) -> Result<()> {
         let mut finished = BTreeSet::new();
         for (path, reply) in replies {
-            let mut trimmed = Trimmed::default();
-            let result = reply.and_then(|reply| read_trimmed(&self.store, reply, &mut trimmed));
-            // A trim that has found nothing to do may have run before the append.
-            let has_removed = !trimmed.dropped.is_empty() || trimmed.deleted > 0;
-            add(&path, trimmed, appended);
-            match result {
-                Ok(result) if result == "done" && has_removed => drop(finished.insert(path)),
+            match reply {
+                Ok(OnLanes::Done(reply)) => {
+                    // A trim that has found nothing to do may have run before the append.
+                    if !reply.has_more && reply.for_events + reply.for_bytes + reply.deleted > 0 {
+                        finished.insert(path.clone());
+                    }
+                    add(&path, reply, appended);
+                }
                 Ok(_) | Err(StoreError::Refused(_)) => {}
                 Err(error) => return self.close_on_error(Err(error)).await,
             }
         }
-        for path in array(beyond_limits)? {
-            let path = split_path(&string(path)?)?;
+        for path in beyond_limits {
             if finished.contains(&path) {
                 if let Some((_, full_at)) = self.full_endpoints.lock().await.get_mut(&path) {
                     *full_at = self.store.clock.monotonic();
                 }
                 continue;
             }
-            let mut trimmed = Trimmed::default();
-            match self.trim(&path, &mut trimmed).await {
+            match self.trim(&path, appended).await {
                 Err(StoreError::Refused(reason)) => {
                     let (workspace, endpoint) = &path;
                     tracing::warn!(%workspace, %endpoint, reason, "could not enforce the limits of an endpoint");
                 }
                 result => self.close_on_error(result).await?,
             }
-            add(&path, trimmed, appended);
         }
         Ok(())
     }
 
     /// Enforces the limits of an endpoint over the connection of the append, and remembers it.
-    async fn trim(&self, path: &Path, trimmed: &mut Trimmed) -> Result<()> {
+    async fn trim(&self, path: &Path, appended: &mut Appended) -> Result<()> {
         let (workspace, endpoint) = path;
         let mut connection = self.connection().await?;
         for _ in 0..TRIM_STEPS_MAX {
@@ -108,8 +108,12 @@ impl RedisAppender {
             if !generations.exists() {
                 break;
             }
-            let call = self.store.limits_call(&scripts::TRIM, workspace, endpoint, &generations);
-            if read_trimmed(&self.store, call.run(&mut connection).await?, trimmed)? == "done" {
+            let trim = Trim { limit: EVENTS_PER_STEP, only_if_asked_for: false };
+            let call = self.store.all_lanes_call(workspace, endpoint, &generations, &trim);
+            let OnLanes::Done(reply) = call.run(&mut connection).await? else { continue };
+            let has_more = reply.has_more;
+            add(path, reply, appended);
+            if !has_more {
                 let mut full = self.full_endpoints.lock().await;
                 if full.len() >= FULL_ENDPOINTS_MAX {
                     full.clear();
@@ -122,10 +126,11 @@ impl RedisAppender {
     }
 }
 
-fn add((workspace, endpoint): &Path, trimmed: Trimmed, appended: &mut Appended) {
+fn add((workspace, endpoint): &Path, trimmed: TrimReply, appended: &mut Appended) {
     appended.ready.retain(|lane| !trimmed.emptied.contains(lane));
     appended.ready.extend(trimmed.ready);
-    for (reason, count) in trimmed.dropped {
+    let dropped = [(DropReason::BacklogEvents, trimmed.for_events), (DropReason::BacklogBytes, trimmed.for_bytes)];
+    for (reason, count) in dropped.into_iter().filter(|(_, count)| *count > 0) {
         let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
         DroppedEvents { reason, workspace, endpoint, count }.add_to(&mut appended.dropped);
     }

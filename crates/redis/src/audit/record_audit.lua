@@ -1,12 +1,7 @@
 -- Adds an entry to the audit log of a workspace, unless it is there already.
 --
--- ARGV[4]  the entry's id
--- ARGV[5]  the entry, as JSON
--- ARGV[6]  1 if it is about a payload that was read
--- Returns nothing.
---
 --@flags allow-oom
 --@keys partition key outbox notices
 --@keys workspace key audit audit_reads
 --@include audit
-record_audit(workspaces[1], ARGV[4], ARGV[5], ARGV[6] == '1')
+record_audit(workspaces[1], args.id, args.entry, args.is_read)

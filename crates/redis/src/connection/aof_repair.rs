@@ -14,9 +14,9 @@ use recadero_core::store::Result;
 use super::client::Connection;
 use super::error::store_error;
 use super::script_call::ScriptCall;
+use super::scripts::NoteRestart;
 use super::server_checks::{ServerInfo, ask_all_primaries};
-use crate::reply::number;
-use crate::scripts;
+use crate::scripts::arguments::Key;
 
 /// Requests a rewrite if the server was restarted since the last call. `run_id_key` is where its `run_id` is stored.
 pub async fn rewrite_aof_after_restart(connection: &mut Connection, run_id_key: String) -> Result<()> {
@@ -26,9 +26,8 @@ pub async fn rewrite_aof_after_restart(connection: &mut Connection, run_id_key: 
     let Some(replies) = ask_all_primaries(connection, redis::cmd("INFO")).await? else { return Ok(()) };
     let Some(info) = replies.into_iter().next().map(ServerInfo::parse).transpose()? else { return Ok(()) };
     let Some(run_id) = info.field("run_id").map(str::to_owned) else { return Ok(()) };
-    let arguments = vec![run_id.clone().into()];
-    let call = ScriptCall { script: &scripts::NOTE_RESTART, keys: vec![run_id_key.clone()], arguments };
-    let was_restarted = number(call.run(connection).await?)? != 0;
+    let call = ScriptCall::new(&NoteRestart { key: Key(run_id_key.clone()), run_id: run_id.clone() });
+    let was_restarted = call.run(connection).await?;
     if !was_restarted {
         return Ok(());
     }

@@ -19,8 +19,9 @@ use tokio::time::Instant;
 use super::client::Connection;
 use super::connector::Connector;
 use super::error::store_error;
-use super::script_call::ScriptCall;
+use super::script_call::{RawCall, ScriptCall};
 use super::silent_primaries::SilentPrimaries;
+use crate::scripts::replies::Reply;
 
 /// The number of connections. Concurrent operations are pipelined on them.
 const CONNECTIONS: usize = 2;
@@ -149,7 +150,11 @@ impl ConnectionPool {
     }
 
     /// Runs a script.
-    pub fn run<'a>(&'a self, call: &'a ScriptCall) -> BoxFuture<'a, Result<Value>> {
+    pub async fn run<R: Reply>(&self, call: &ScriptCall<R>) -> Result<R> {
+        R::read(self.run_raw(&call.raw).await?)
+    }
+
+    fn run_raw<'a>(&'a self, call: &'a RawCall) -> BoxFuture<'a, Result<Value>> {
         self.with_connection(async move |connection| call.run(connection).await).boxed()
     }
 

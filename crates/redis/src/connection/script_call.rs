@@ -1,28 +1,48 @@
 //! A call of a Lua script.
 
-use bytes::Bytes;
+use std::marker::PhantomData;
+
 use recadero_core::store::Result;
 use redis::{Cmd, ErrorKind, ServerErrorKind, Value};
 
 use super::client::Connection;
 use super::error::store_error;
-use crate::scripts::Script;
+use crate::scripts::arguments::{Context, Inputs};
+use crate::scripts::replies::Reply;
+use crate::scripts::{Call, Script};
 
-/// A script with its keys and arguments.
-#[derive(Debug)]
-pub struct ScriptCall {
-    pub script: &'static Script,
-    pub keys: Vec<String>,
-    pub arguments: Vec<Bytes>,
+/// A script with its keys and arguments. `R` is its reply.
+pub struct ScriptCall<R> {
+    pub(super) raw: RawCall,
+    reply: PhantomData<fn() -> R>,
 }
 
-impl ScriptCall {
-    /// Adds an argument.
-    pub fn arg(&mut self, argument: impl Into<Bytes>) -> &mut Self {
-        self.arguments.push(argument.into());
-        self
+/// The part of a call that does not depend on its types.
+pub(super) struct RawCall {
+    script: &'static Script,
+    inputs: Inputs,
+}
+
+impl<R: Reply> ScriptCall<R> {
+    /// A call of a script that has no policy and no frame, at the server's time.
+    pub fn new<C: Call<Reply = R>>(arguments: &C) -> Self {
+        Self::with(Context::default(), Vec::new(), arguments)
     }
 
+    /// `keys` are those of the frame.
+    pub fn with<C: Call<Reply = R>>(context: Context, keys: Vec<String>, arguments: &C) -> Self {
+        let script = C::script();
+        let mut inputs = Inputs { keys, arguments: context.into_values(&script.context) };
+        arguments.write(&mut inputs);
+        Self { raw: RawCall { script, inputs }, reply: PhantomData }
+    }
+
+    pub async fn run(&self, connection: &mut Connection) -> Result<R> {
+        R::read(self.raw.run(connection).await?)
+    }
+}
+
+impl RawCall {
     /// Runs the script. Its text is only sent if the server does not know its hash.
     pub async fn run(&self, connection: &mut Connection) -> Result<Value> {
         let by_hash = self.command("EVALSHA", &self.script.hash);
@@ -37,10 +57,11 @@ impl ScriptCall {
     fn command(&self, name: &str, script: &str) -> Cmd {
         /// Space for the name of the command, the hash of the script, and the number of keys.
         const OTHER_BYTES: usize = 64;
-        let bytes = self.keys.iter().map(String::len).chain(self.arguments.iter().map(Bytes::len)).sum::<usize>();
-        let mut command = Cmd::with_capacity(3 + self.keys.len() + self.arguments.len(), bytes + OTHER_BYTES);
-        command.arg(name).arg(script).arg(self.keys.len()).arg(&self.keys);
-        for argument in &self.arguments {
+        let Inputs { keys, arguments } = &self.inputs;
+        let bytes = keys.iter().map(String::len).chain(arguments.iter().map(bytes::Bytes::len)).sum::<usize>();
+        let mut command = Cmd::with_capacity(3 + keys.len() + arguments.len(), bytes + OTHER_BYTES);
+        command.arg(name).arg(script).arg(keys.len()).arg(keys);
+        for argument in arguments {
             command.arg(argument.as_ref());
         }
         command

@@ -9,14 +9,16 @@ use recadero_core::reporting::notice::Channel;
 use recadero_core::store::{Result, StoreError};
 use redis::{Cmd, Value};
 
-use crate::connection::ScriptCall;
+use super::scripts::{Replace, Replacement};
 use crate::encryption::{Owner, retire_keys};
 use crate::event::StoredEvent;
 use crate::queries::all_partitions::WorkspacePosition;
 use crate::queries::query_replies::split_dropped;
-use crate::reply::{array, array_of, bytes, string};
+use crate::queries::scripts::{DroppedReply, Page, ReadDropped};
+use crate::reply::{array, bytes};
 use crate::schema::constants::{ENDPOINT_KIND, NOTICE_URL_PREFIX, QUEUE_KIND};
-use crate::{RedisStore, scripts, stored_config};
+use crate::scripts::arguments::{Digits, Key};
+use crate::{RedisStore, stored_config};
 
 /// The maximum number of events, attempts or other values in one step.
 const VALUES_PER_STEP: usize = 32;
@@ -32,29 +34,26 @@ pub struct Rotation {
     pub retired: Vec<String>,
 }
 
-/// Values of a list or hash that have to be replaced.
-struct Replacements {
-    call: ScriptCall,
-    count: u64,
-}
-
-impl Replacements {
-    fn new(kind: &'static str, key: String) -> Self {
-        Self { call: ScriptCall { script: &scripts::REPLACE, keys: vec![key], arguments: vec![kind.into()] }, count: 0 }
+impl Replace {
+    fn in_list(key: String) -> Self {
+        Self { is_list: true, ..Self::in_hash(key) }
     }
 
-    /// Replaces `target`, unless `read_at` has other content by then. Both are positions or fields.
+    fn in_hash(key: String) -> Self {
+        Self { key: Key(key), is_list: false, changes: Vec::new() }
+    }
+
     fn add(&mut self, read_at: &str, read: Vec<u8>, target: &str, value: Vec<u8>) {
-        self.call.arg(read_at.to_owned()).arg(read).arg(target.to_owned()).arg(value);
-        self.count += 1;
+        let (read_at, target) = (read_at.to_owned(), target.to_owned());
+        self.changes.push(Replacement { read_at, read: read.into(), target, value: value.into() });
     }
 
     /// Returns how many values had to be replaced.
     async fn apply(self, store: &RedisStore) -> Result<u64> {
-        if self.count > 0 {
-            store.connections.run(&self.call).await?;
+        if !self.changes.is_empty() {
+            store.connections.run(&store.call(&self)).await?;
         }
-        Ok(self.count)
+        Ok(self.changes.len() as u64)
     }
 }
 
@@ -149,7 +148,7 @@ impl RedisStore {
             value => bytes(value)?,
         };
         let Some(renewed) = renew(&value)? else { return Ok(0) };
-        let mut replacements = Replacements::new("hash", key);
+        let mut replacements = Replace::in_hash(key);
         replacements.add(field, value, field, renewed);
         replacements.apply(self).await
     }
@@ -187,7 +186,7 @@ impl RedisStore {
             let mut position = first_of(&elements, end);
             end = position - 1;
             let mut elements = elements.into_iter();
-            let mut replacements = Replacements::new("list", queue.clone());
+            let mut replacements = Replace::in_list(queue.clone());
             while let (Some(metadata), Some(body)) = (elements.next(), elements.next()) {
                 let (metadata, body) = (bytes(metadata)?, bytes(body)?);
                 let stored = StoredEvent::decode(&metadata, Vec::new())?;
@@ -203,16 +202,15 @@ impl RedisStore {
     }
 
     async fn reencrypt_dropped(&self, target: &Target<'_>) -> Result<u64> {
-        let (mut count, mut after) = (0, String::new());
+        let (mut count, mut after) = (0, None);
         loop {
-            let mut call = self.endpoint_call(&scripts::DROPPED, target.workspace, target.endpoint);
-            call.arg("after").arg(after).arg(VALUES_PER_STEP.to_string());
-            let page = array(self.connections.run(&call).await?)?;
-            let mut replacements = Replacements::new("hash", target.key(self, "dropped_bodies"));
-            after = String::new();
-            for event in page {
-                let [entry, body, _] = array_of(event)?;
-                let (entry, body) = (string(entry)?, bytes(body)?);
+            let page = Page { is_backward: false, position: after.take(), limit: VALUES_PER_STEP };
+            let page = self
+                .connections
+                .run(&self.endpoint_call(target.workspace, target.endpoint, &ReadDropped { page }))
+                .await?;
+            let mut replacements = Replace::in_hash(target.key(self, "dropped_bodies"));
+            for DroppedReply { entry, body, .. } in page {
                 let (_, _, metadata) = split_dropped(&entry)?;
                 let stored = StoredEvent::decode(metadata.as_bytes(), Vec::new())?;
                 let id = &stored.event.id;
@@ -221,10 +219,10 @@ impl RedisStore {
                 } else if let Some(renewed) = self.renew_body(target, id, &body)? {
                     replacements.add(id.as_str(), body, id.as_str(), renewed);
                 }
-                after = stored.seq.to_string();
+                after = Some(Digits(stored.seq));
             }
             count += replacements.apply(self).await?;
-            if after.is_empty() {
+            if after.is_none() {
                 return Ok(count);
             }
         }
@@ -253,7 +251,7 @@ impl RedisStore {
                 }
                 let first = first_of(&page, end);
                 end = first - 1;
-                let mut replacements = Replacements::new("list", log.clone());
+                let mut replacements = Replace::in_list(log.clone());
                 for (position, row) in (first..).zip(page) {
                     let row = bytes(row)?;
                     if let Some(renewed) = renew(&row)? {

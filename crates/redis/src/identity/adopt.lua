@@ -1,7 +1,5 @@
 -- Lets the numbers of some endpoints jump, and revokes the tokens of their workspace.
 --
--- Returns the number of endpoints.
---
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key

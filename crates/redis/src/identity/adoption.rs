@@ -6,8 +6,9 @@
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::store::Result;
 
-use crate::identity::Change;
-use crate::{RedisStore, scripts};
+use super::Change;
+use super::scripts::Adopt;
+use crate::RedisStore;
 
 /// What an adoption has covered.
 #[derive(Clone, PartialEq, Eq, Default, Debug)]
@@ -54,7 +55,7 @@ impl RedisStore {
             report(&adoption);
         };
         for partition in (0..self.partitions).map(Partition) {
-            self.run_for_all_endpoints(&scripts::ADOPT, partition, &mut count).await?;
+            self.run_for_all_endpoints(&Adopt {}, partition, &mut count).await?;
         }
         Ok(adoption)
     }

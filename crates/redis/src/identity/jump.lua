@@ -1,7 +1,5 @@
 -- Lets the sequence numbers of some endpoints jump after a setback, once however many processes do it.
 --
--- Returns the number of endpoints that have jumped.
---
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key

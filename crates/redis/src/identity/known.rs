@@ -4,12 +4,14 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
+use bytes::Bytes;
 use recadero_core::ids::Partition;
 use recadero_core::store::identity::{Appends, Known, Stamp, UNKNOWN_IDENTITY};
 
-use crate::schema::texts::ExpectationText;
+use crate::record::Record as _;
+use crate::schema::Expectation;
 
-/// The number of fields `appended:<n>` that a partition can have. Processes that share one only lose [`Appends::own`].
+/// The number of fields `appended.<n>` that a partition can have. Processes that share one only lose [`Appends::own`].
 const OWN_FIELDS: u8 = 64;
 
 /// Within this time, every process has checked a partition.
@@ -38,7 +40,7 @@ impl Identities {
         Self {
             partitions: Mutex::new(vec![Seen::default(); partitions.into()]),
             has_had_workspace: AtomicBool::new(false),
-            own_field: format!("appended:{}", rand::random_range(0..OWN_FIELDS)),
+            own_field: format!("appended.{}", rand::random_range(0..OWN_FIELDS)),
         }
     }
 
@@ -60,23 +62,30 @@ impl Identities {
     }
 
     /// The record `expectation`.
-    pub fn expectation(&self, seen: Seen) -> String {
-        let expectation = ExpectationText {
-            identity: &seen.known.stamp.identity.to_string(),
+    pub fn expectation(&self, seen: Seen) -> Bytes {
+        let expectation = Expectation {
+            identity: seen.known.stamp.identity.to_string(),
             age_min_s: seen.known.stamp.age_min_s(),
-            appends: seen.appends.all,
-            own_appends: seen.appends.own,
-            own_field: &self.own_field,
+            appends_min: seen.appends.all,
+            own_appends_min: seen.appends.own,
+            own_field: self.own_field.clone(),
         };
-        expectation.text()
+        expectation.to_bytes()
     }
 
-    /// Takes in the stamp that an append of this process has left.
-    pub fn note_append(&self, partition: Partition, stamp: Stamp) {
+    /// The record `expectation` for a script that numbers events, and what [`Self::note_append`] needs afterwards.
+    pub fn expect_appends(&self, partition: Partition) -> (Bytes, (Partition, Stamp)) {
+        let seen = self.of(partition);
+        (self.expectation(seen), (partition, seen.known.stamp))
+    }
+
+    /// Takes in a partition's count after an append of this process. Returns the stamp that the append has left.
+    pub fn note_append(&self, (partition, expected): (Partition, Stamp), appends: u64) -> (Partition, Stamp) {
+        let stamp = Stamp { appends, ..expected };
         self.change(partition, stamp, |seen| {
-            seen.appends =
-                Appends { all: seen.appends.all.max(stamp.appends), own: seen.appends.own.max(stamp.appends) };
+            seen.appends = Appends { all: seen.appends.all.max(appends), own: seen.appends.own.max(appends) };
         });
+        (partition, stamp)
     }
 
     /// Takes in that the events of such appends leave RabbitMQ.

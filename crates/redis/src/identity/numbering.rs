@@ -9,50 +9,18 @@
 use futures_util::future::join_all;
 use rand::seq::SliceRandom as _;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
-use recadero_core::store::identity::Stamp;
 use recadero_core::store::{Result, StoreError};
-use redis::Value;
 
-use crate::connection::ScriptCall;
-use crate::identity::Change;
-use crate::identity::survey::workspaces_after;
-use crate::reply::{array, number};
-use crate::scripts::Script;
-use crate::{RedisStore, scripts};
+use super::Change;
+use super::scripts::Jump;
+use super::survey::workspaces_after;
+use crate::RedisStore;
+use crate::scripts::Call;
 
 /// The maximum number of endpoints in one call. An adoption also rewrites their recent rows.
 const ENDPOINTS_PER_CALL: usize = 16;
 
-type Stamps = Vec<(Partition, Stamp)>;
-
 impl RedisStore {
-    /// Adds the argument of `count_appends` to a call, and returns what it expects.
-    pub(crate) fn expect_appends(
-        &self,
-        call: &mut ScriptCall,
-        partitions: impl IntoIterator<Item = Partition>,
-    ) -> Stamps {
-        let mut argument = String::new();
-        let mut stamps = Vec::new();
-        for partition in partitions {
-            let seen = self.identities.of(partition);
-            argument += &self.identities.expectation(seen);
-            argument.push(',');
-            stamps.push((partition, seen.known.stamp));
-        }
-        call.arg(argument);
-        stamps
-    }
-
-    /// Takes in the result of `count_appends`, and returns the stamps after the call.
-    pub(crate) fn note_appends(&self, mut stamps: Stamps, counts: Value) -> Result<Stamps> {
-        for ((partition, stamp), count) in stamps.iter_mut().zip(array(counts)?) {
-            stamp.appends = number(count)?;
-            self.identities.note_append(*partition, *stamp);
-        }
-        Ok(stamps)
-    }
-
     /// Ends the jumps of these partitions. Processes take them in different orders, and thus share the work.
     pub(crate) async fn finish_jumps(&self, partitions: &[Partition]) {
         let mut partitions = partitions.to_vec();
@@ -71,7 +39,7 @@ impl RedisStore {
                 tracing::warn!(%workspace, "a workspace has damaged data; its sequence numbers may repeat");
             }
         };
-        match self.run_for_all_endpoints(&scripts::JUMP, partition, &mut warn).await {
+        match self.run_for_all_endpoints(&Jump {}, partition, &mut warn).await {
             Err(StoreError::Refused(error)) => {
                 tracing::warn!(
                     error,
@@ -88,7 +56,7 @@ impl RedisStore {
     /// if its data is damaged.
     pub(crate) async fn run_for_all_endpoints(
         &self,
-        script: &'static Script,
+        script: &(impl Call<Reply = u64> + Sync),
         partition: Partition,
         report: &mut (dyn FnMut(WorkspaceId, Option<u64>) + Send),
     ) -> Result<()> {
@@ -114,7 +82,7 @@ impl RedisStore {
     /// The script also runs for a workspace without endpoints.
     async fn run_for_endpoints(
         &self,
-        script: &'static Script,
+        script: &(impl Call<Reply = u64> + Sync),
         partition: Partition,
         workspace: &WorkspaceId,
     ) -> Result<u64> {
@@ -128,7 +96,7 @@ impl RedisStore {
             for endpoint in endpoints.iter().skip(first).take(ENDPOINTS_PER_CALL) {
                 frame.add_endpoint(workspace, endpoint);
             }
-            count += number(self.connections.run(&self.call(script, &frame.sorted())).await?)?;
+            count += self.connections.run(&self.frame_call(&frame.sorted(), script)).await?;
         }
         Ok(count)
     }

@@ -4,15 +4,17 @@ use futures_util::future::join_all;
 use recadero_core::ids::Partition;
 use recadero_core::store::identity::{Appends, Found, Stamp, UNKNOWN_IDENTITY};
 use recadero_core::store::{Result, StoreError};
-use redis::Value;
 
 use super::known::{Identities, Seen};
-use crate::admin::flag;
+use super::scripts::{
+    EndedJump, IdentityReply, Loss, PartitionKeys, ReadIdentity, Release, Setback, Start, WriteIdentity,
+};
+use crate::RedisStore;
 use crate::connection::{Connection, ScriptCall, server_checks};
 use crate::keys::Keys;
-use crate::reply::{array, array_of, corrupt, number, optional_string};
+use crate::reply::corrupt;
 use crate::schema::texts::StampText;
-use crate::{RedisStore, scripts};
+use crate::scripts::arguments::{Digits, Key};
 
 /// A partition as it was read.
 pub struct Reading {
@@ -73,30 +75,36 @@ impl RedisStore {
     pub(crate) async fn change_identities(&self, changes: &[(Partition, Change)]) -> Result<()> {
         let calls: Vec<_> =
             self.call_groups(changes, |(partition, _)| *partition).map(|group| self.change_call(group)).collect();
-        join_all(calls.iter().map(|call| self.connections.run(call))).await.into_iter().try_for_each(|it| it.map(drop))
+        join_all(calls.iter().map(|call| self.connections.run(call))).await.into_iter().collect()
     }
 
-    fn change_call(&self, changes: &[(Partition, Change)]) -> ScriptCall {
-        let keys = changes.iter().map(|(partition, _)| self.keys.partition(*partition)).collect();
-        let mut call = ScriptCall { script: &scripts::WRITE_IDENTITY, keys, arguments: vec![self.now()] };
-        let new_identity = || rand::random_range(UNKNOWN_IDENTITY + 1..=u64::MAX).to_string();
-        let archived = |until_ms: u64| if self.is_archiving() { until_ms.to_string() } else { String::new() };
-        for (_, change) in changes {
-            match change {
-                Change::Start => call.arg("start").arg(new_identity()).arg(""),
-                Change::Age => call.arg("age").arg("").arg(""),
+    fn change_call(&self, changes: &[(Partition, Change)]) -> ScriptCall<()> {
+        let mut write = WriteIdentity::default();
+        let new_identity = || Digits(rand::random_range(UNKNOWN_IDENTITY + 1..=u64::MAX));
+        let archived = |until_ms: u64| self.is_archiving().then_some(until_ms);
+        for (partition, change) in changes {
+            let key = Key(self.keys.partition(*partition));
+            match *change {
+                Change::Start => write.starts.push(Start { key, identity: new_identity() }),
+                Change::Age => write.ages.push(key),
                 Change::Mark { found_identity, mark } => {
                     let identity = mark.identity.to_string();
-                    let mark = StampText { identity: &identity, age_s: mark.age_s, appends: mark.appends };
-                    call.arg("mark").arg(found_identity.to_string()).arg(mark.text_from("identity"))
+                    let mark = StampText { identity: &identity, age_s: mark.age_s, appends: mark.appends }
+                        .text_from("identity");
+                    write.losses.push(Loss { key, found_identity: Digits(found_identity), mark });
                 }
-                Change::Hold => call.arg("hold").arg("").arg(""),
-                Change::Release { archived_ms } => call.arg("release").arg(new_identity()).arg(archived(*archived_ms)),
-                Change::Setback(seen) => call.arg("setback").arg(self.identities.expectation(*seen)).arg(archived(0)),
-                Change::Jumped(jump) => call.arg("jumped").arg(jump.to_string()).arg(""),
-            };
+                Change::Hold => write.holds.push(key),
+                Change::Release { archived_ms } => {
+                    write.releases.push(Release { key, identity: new_identity(), archived_ms: archived(archived_ms) });
+                }
+                Change::Setback(seen) => {
+                    let expectation = self.identities.expectation(seen);
+                    write.setbacks.push(Setback { key, expectation, archived_ms: archived(0) });
+                }
+                Change::Jumped(jump) => write.ended_jumps.push(EndedJump { key, jumped_to: Digits(jump) }),
+            }
         }
-        call
+        self.call(&write)
     }
 }
 
@@ -107,38 +115,49 @@ pub async fn read(
     partitions: &[Partition],
     known: &Identities,
 ) -> Result<Vec<Reading>> {
-    let keys = partitions.iter().flat_map(|it| [keys.partition(*it), keys.of_partition(*it, "workspaces")]).collect();
-    let mut call = ScriptCall { script: &scripts::READ_IDENTITY, keys, arguments: vec!["".into()] };
-    call.arg(known.own_field.clone()).arg(flag(!known.has_had_workspace()));
-    let replies = partitions.iter().zip(array(call.run(connection).await?)?);
-    Ok(replies.filter_map(|(partition, reply)| parse(*partition, reply).ok()).collect())
+    let keys_of = |partition: &Partition| PartitionKeys {
+        key: Key(keys.partition(*partition)),
+        workspaces: (!known.has_had_workspace()).then(|| Key(keys.of_partition(*partition, "workspaces"))),
+    };
+    let read =
+        ReadIdentity { partitions: partitions.iter().map(keys_of).collect(), own_field: known.own_field.clone() };
+    let replies = partitions.iter().zip(ScriptCall::new(&read).run(connection).await?);
+    Ok(replies.filter_map(|(partition, reply)| parse(*partition, reply?).ok()).collect())
 }
 
-fn parse(partition: Partition, reply: Value) -> Result<Reading> {
-    let [identity, age_s, appends, aged_ms, replaces, mark, is_age_due, own_appends, jump, has_workspace] =
-        array_of(reply)?;
+fn parse(partition: Partition, reply: IdentityReply) -> Result<Reading> {
+    let IdentityReply {
+        identity,
+        age_s,
+        appends,
+        aged_ms,
+        replaces,
+        mark,
+        is_age_due,
+        own_appends,
+        jump,
+        has_workspace,
+    } = reply;
     let invalid = || corrupt("the identity of a partition");
-    let optional_number = |value| -> Result<Option<u64>> {
-        optional_string(value)?.map(|text| text.parse().map_err(|_| invalid())).transpose()
-    };
+    let optional_number =
+        |text: Option<String>| text.map(|text| text.parse::<u64>().map_err(|_| invalid())).transpose();
     let age_s = optional_number(age_s)?.unwrap_or(0);
     let appends = optional_number(appends)?.unwrap_or(0);
     let stamp = optional_number(identity)?.map(|identity| Stamp { identity, age_s, appends });
-    let replaces = optional_string(replaces)?.unwrap_or_default();
     let replaces = replaces.split_whitespace().filter_map(|identity| identity.parse().ok()).collect();
     let parse_mark = |text: String| {
         let StampText { identity, age_s, appends } = StampText::parse(&text)?;
         Some(Stamp { identity: identity.parse().ok()?, age_s, appends })
     };
-    let mark = optional_string(mark)?.map(|text| parse_mark(text).ok_or_else(invalid)).transpose()?;
+    let mark = mark.map(|text| parse_mark(text).ok_or_else(invalid)).transpose()?;
     let found = Found { stamp, replaces, mark };
     Ok(Reading {
         partition,
         found,
         used_ms: optional_number(aged_ms)?,
-        is_age_due: number(is_age_due)? == 1,
-        appends: Appends { all: appends, own: number(own_appends)? },
+        is_age_due,
+        appends: Appends { all: appends, own: own_appends },
         jump: optional_number(jump)?,
-        has_workspace: number(has_workspace)? == 1,
+        has_workspace,
     })
 }

@@ -1,18 +1,5 @@
 -- Changes the identities of some partitions.
 --
--- KEYS[1…] the hashes of the partitions
--- ARGV[2…] for each of them a step, and two arguments for it:
---
---          start    a new identity: gives it to a partition without an identity or a mark
---          age      none: raises the age, once in a second
---          mark     the identity that was read, and the mark: leaves it, unless the identity has changed
---          hold     none: marks the partition for an adoption, and ends the tokens of its workspaces
---          release  a new identity, and up to when the archive has records, or empty without one: ends the adoption
---          setback  the record `expectation`, and `0` or else empty without an archive: records a setback, and begins a
---                   jump if appends are missing
---          jumped   `jumped_to`: ends that jump
--- Returns nothing.
---
 --@flags allow-oom
 --@include time identity token_generation jump journal_gap
 --@records stamp expectation
@@ -23,56 +10,38 @@ local REPLACED_MAX = 16
 -- Records that waited in the lost journal have not reached the archive. Their number is unknown.
 local function note_setback(key, stored, archived_ms)
   redis.call('HSET', key, 'set_back_ms', now_text)
-  if archived_ms == '' then return end
-  local since_ms, records = math.max(tonumber(archived_ms), tonumber(stored.aged_ms or 0)), 0
+  if not archived_ms then return end
+  local since_ms, records = math.max(archived_ms, tonumber(stored.aged_ms or 0)), 0
   local waiting = redis.call('HGET', key, 'journal_gap')
   if waiting and read_gap(waiting).since_ms == 0 then
     -- An earlier adoption of an empty partition lacked the archive, which alone knows when the gap begins.
-    since_ms, records = tonumber(archived_ms), read_gap(waiting).records
+    since_ms, records = archived_ms, read_gap(waiting).records
     redis.call('HDEL', key, 'journal_gap')
   end
   add_gap(key, math.min(now, since_ms), now, records, '')
 end
 
-local steps = {}
+local function stored_of(key)
+  local fields = redis.call('HMGET', key, 'identity', 'age_s', 'appends', 'aged_ms', 'replaces', 'lost')
+  local identity, age_s, appends, aged_ms, replaces, mark = unpack(fields, 1, 6)
+  return {identity = identity, age_s = age_s or 0, appends = appends or 0, aged_ms = aged_ms, replaces = replaces, mark = mark}
+end
 
-function steps.setback(key, stored, expectation, archived_ms)
-  local expected, appends = read_expectation(expectation), tonumber(stored.appends)
+local function set_back(key, expected, archived_ms)
+  local stored = stored_of(key)
   if stored.identity ~= expected.identity or stored.mark then return end
   note_setback(key, stored, archived_ms)
   local fields = redis.call('HMGET', key, expected.own_field, 'jumped_to')
-  local own = own_appends(unpack(fields, 1, 2))
-  if appends < expected.appends or own < expected.own_appends then
+  local appends, own = tonumber(stored.appends), own_appends(unpack(fields, 1, 2))
+  if appends < expected.appends_min or own < expected.own_appends_min then
     -- This is beyond what any process has seen, so no other one finds the same setback.
-    local jumped_to = decimal(jumped(math.max(appends, expected.appends)))
+    local jumped_to = decimal(jumped(math.max(appends, expected.appends_min)))
     redis.call('HSET', key, 'appends', jumped_to, 'jumped_to', jumped_to, 'is_jumping', '1')
   end
 end
 
-function steps.jumped(key, _, jumped_to)
-  if redis.call('HGET', key, 'jumped_to') == jumped_to then redis.call('HDEL', key, 'is_jumping') end
-end
-
-function steps.start(key, stored, identity)
-  if not stored.identity and not stored.mark then redis.call('HSET', key, 'identity', identity) end
-end
-
-function steps.age(key, stored)
-  if stored.identity and not stored.mark and is_age_due(stored.aged_ms) then
-    redis.call('HSET', key, 'age_s', decimal(stored.age_s + 1), 'aged_ms', now_text)
-  end
-end
-
-function steps.mark(key, stored, read_identity, mark)
-  if (stored.identity or UNKNOWN_IDENTITY) == read_identity then redis.call('HSET', key, 'lost', mark) end
-end
-
-function steps.hold(key, stored)
-  redis.call('HSETNX', key, 'lost', make_stamp(stored.identity or UNKNOWN_IDENTITY, stored.age_s, stored.appends))
-  raise_token_generation(key, key)
-end
-
-function steps.release(key, stored, identity, archived_ms)
+local function release(key, identity, archived_ms)
+  local stored = stored_of(key)
   if not stored.mark then return end
   note_setback(key, stored, archived_ms)
   local replaced, count = '', 0
@@ -84,11 +53,28 @@ function steps.release(key, stored, identity, archived_ms)
   redis.call('HDEL', key, 'lost', 'is_jumping')
 end
 
-for i = 1, #KEYS do
-  local fields = redis.call('HMGET', KEYS[i], 'identity', 'age_s', 'appends', 'aged_ms', 'replaces', 'lost')
-  local stored = {
-    identity = fields[1], age_s = fields[2] or 0, appends = fields[3] or 0, aged_ms = fields[4], replaces = fields[5],
-    mark = fields[6],
-  }
-  steps[ARGV[3 * i - 1]](KEYS[i], stored, ARGV[3 * i], ARGV[3 * i + 1])
+for _, start in ipairs(args.starts) do
+  local stored = stored_of(start.key)
+  if not stored.identity and not stored.mark then redis.call('HSET', start.key, 'identity', start.identity) end
+end
+for _, loss in ipairs(args.losses) do
+  local identity = stored_of(loss.key).identity or UNKNOWN_IDENTITY
+  if identity == loss.found_identity then redis.call('HSET', loss.key, 'lost', loss.mark) end
+end
+for _, key in ipairs(args.holds) do
+  local stored = stored_of(key)
+  redis.call('HSETNX', key, 'lost', make_stamp(stored.identity or UNKNOWN_IDENTITY, stored.age_s, stored.appends))
+  raise_token_generation(key, key)
+end
+for _, adopted in ipairs(args.releases) do release(adopted.key, adopted.identity, adopted.archived_ms) end
+for _, setback in ipairs(args.setbacks) do set_back(setback.key, read_expectation(setback.expectation), setback.archived_ms) end
+for _, jump in ipairs(args.ended_jumps) do
+  if redis.call('HGET', jump.key, 'jumped_to') == jump.jumped_to then redis.call('HDEL', jump.key, 'is_jumping') end
+end
+-- This is last, because the gap of a setback begins when the age last rose.
+for _, key in ipairs(args.ages) do
+  local stored = stored_of(key)
+  if stored.identity and not stored.mark and is_age_due(stored.aged_ms) then
+    redis.call('HSET', key, 'age_s', decimal(stored.age_s + 1), 'aged_ms', now_text)
+  end
 end

@@ -1,7 +1,6 @@
 //! What `recadero doctor` says about the running installation: whether its data is lost, who performs each role, and
 //! which event types it ignores.
 
-use bytes::Bytes;
 use recadero_core::clock::rfc3339;
 use recadero_core::observe::finding::{Finding, Severity};
 use recadero_core::roles::{Census, Performers, Role};
@@ -9,12 +8,15 @@ use recadero_core::store::Result;
 use recadero_core::store::ignored_types::{self, IgnoredType};
 
 use crate::connection::{Connection, ScriptCall, store_error};
+use crate::ephemeral::scripts::Get;
 use crate::keys::Keys;
+use crate::membership::census;
 use crate::membership::format::PROCESS_TIMEOUT_MS;
-use crate::reply::{array, optional_string, string};
+use crate::reply::{array, string};
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::ProcessText;
-use crate::{Options, Survey, ephemeral, membership::census, scripts};
+use crate::scripts::arguments::Key;
+use crate::{Options, Survey, ephemeral};
 
 const SUBJECT: &str = "roles";
 
@@ -49,9 +51,8 @@ pub(super) async fn of_ignored_types(
 ) -> Result<Vec<Finding>> {
     let mut texts = Vec::new();
     for key in ignored_types::keys() {
-        let keys = vec![keys.ephemeral(ephemeral::partition_of(&key, partitions), &key)];
-        let call = ScriptCall { script: &scripts::GET, keys, arguments: vec![Bytes::new()] };
-        texts.extend(optional_string(call.run(connection).await?)?);
+        let key = Key(keys.ephemeral(ephemeral::partition_of(&key, partitions), &key));
+        texts.extend(ScriptCall::new(&Get { key }).run(connection).await?);
     }
     let finding = |IgnoredType { exchange, event_type, at_ms }| {
         let exchange = exchange.map_or_else(|| "Recadero's exchange".to_owned(), |name| format!("the exchange {name}"));

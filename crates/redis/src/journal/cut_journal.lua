@@ -1,14 +1,11 @@
 -- Deletes the oldest elements of a journal. One bounded step.
 --
--- ARGV[2]  the size that may stay
--- Returns {`done` or `more` (call again), records that were deleted}.
---
 --@flags allow-oom
 --@include journal_state
 local BYTES_PER_CALL = 1048576
-local partition, bytes_max = load_journal(1), tonumber(ARGV[2])
+local partition, bytes_max = load_journal(args.partition), args.bytes_max
 local until_bytes, records, since_ms, last_ms = partition.removed_bytes + BYTES_PER_CALL, 0, nil, nil
-local result = 'done'
+local has_more = false
 local element = call('LINDEX', partition.journal, 0)
 while element do
   local at_ms = time_of(element)
@@ -16,7 +13,7 @@ while element do
   if at_ms ~= last_ms then
     if partition.bytes - partition.removed_bytes <= bytes_max then break end
     if partition.removed_bytes >= until_bytes then
-      result = 'more'
+      has_more = true
       break
     end
   end
@@ -26,4 +23,4 @@ while element do
 end
 save_removed(partition)
 if records > 0 then add_gap(partition.key, since_ms, last_ms, records, '') end
-return {result, records}
+return cut_reply{has_more = has_more, records = records}

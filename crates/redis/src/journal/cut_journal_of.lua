@@ -3,14 +3,10 @@
 -- This moves the elements in front of them, so readers compare `journal_cuts`, the number of such steps. For the workspaces
 -- that were cut last, `journal_cut_until` has `<workspace> <number>,`: so many elements, including removed ones, are not theirs.
 --
--- ARGV[2]  the size of the journal that may stay
--- ARGV[3]  the workspace
--- Returns {`done` or `more` (call again), records that were deleted}.
---
 --@flags allow-oom
 --@include journal_state
 local BYTES_PER_CALL, ELEMENTS_PER_CALL, ELEMENTS_PER_COMMAND, REMEMBERED_MAX, DELETED = 1048576, 512, 16, 8, '-'
-local partition, bytes_max, workspace = load_journal(1), tonumber(ARGV[2]), ARGV[3]
+local partition, bytes_max, workspace = load_journal(args.partition), args.bytes_max, args.workspace
 
 local first, others = 0, {}
 for name, number in string.gmatch(call('HGET', partition.key, 'journal_cut_until') or '', '([^ ]+) (%d+),') do
@@ -51,10 +47,10 @@ local function cut_millisecond(from)
   return behind
 end
 
-local index, result = first, 'done'
+local index, has_more = first, false
 while partition.bytes - partition.removed_bytes > bytes_max and element_at(index) do
   if index > first and (read_bytes >= BYTES_PER_CALL or index - first >= ELEMENTS_PER_CALL) then
-    result = 'more'
+    has_more = true
     break
   end
   index = cut_millisecond(index)
@@ -68,4 +64,4 @@ if records > 0 then
   call('HINCRBY', partition.key, 'journal_cuts', 1)
   add_gap(partition.key, since_ms, until_ms, records, workspace)
 end
-return {result, records}
+return cut_reply{has_more = has_more, records = records}

@@ -1,9 +1,5 @@
 -- Reads the state of journals.
 --
--- Returns {now in Unix ms, journals}. Each is {bytes, time of the first element or 0, number of workspaces whose erasures
---         wait, last gap or nil, trims, time of the last cleaning, position, time of the last setback, the only workspace
---         of the last gap, the earlier gap}, or the error if it is damaged.
---
 --@flags allow-oom
 --@include journal_state
 --@constants JOURNAL_TTL_MS POSITIONS_PER_MS
@@ -34,14 +30,16 @@ local function status(partition)
     set_back_ms = now_text
     call('HSET', partition.key, 'set_back_ms', now_text)
   end
-  local bytes = math.max(0, (added_bytes or 0) - partition.removed_bytes)
-  local oldest_ms = first and time_of(first) or 0
-  return {bytes, oldest_ms, erasures, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap}
+  return journal_reply{
+    bytes = math.max(0, (added_bytes or 0) - partition.removed_bytes), oldest_ms = first and time_of(first),
+    has_erasures = erasures > 0, last_gap = last_gap, gap_of = gap_of, earlier_gap = earlier_gap, position = position,
+    set_back_ms = set_back_ms, trims = trims, cleaned_ms = cleaned_ms,
+  }
 end
 
 local journals = {}
-for first = 1, #KEYS, 3 do
-  local is_ok, result = pcall(function() return status(load_journal(first)) end)
-  journals[#journals + 1] = is_ok and result or tostring(type(result) == 'table' and result.err or result)
+for i, partition in ipairs(args.partitions) do
+  local is_ok, result = pcall(function() return status(load_journal(partition)) end)
+  journals[i] = is_ok and result or tostring(type(result) == 'table' and result.err or result)
 end
-return {now_text, journals}
+return journals_reply{now_ms = now_text, journals = journals}

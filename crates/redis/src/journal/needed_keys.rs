@@ -6,8 +6,8 @@ use recadero_core::ids::Partition;
 use recadero_core::store::Result;
 use recadero_core::store::journal::Record;
 
-use crate::reply::{array, array_of, bytes, number};
-use crate::{RedisStore, scripts};
+use super::scripts::{ElementsReply, ReadJournal};
+use crate::RedisStore;
 
 impl RedisStore {
     /// The ids of the keys, apart from the first, without which a waiting record could not be read.
@@ -20,12 +20,10 @@ impl RedisStore {
         for partition in (0..self.partitions).map(Partition) {
             let mut examined = 0;
             while needed.len() < lacking.len() {
-                let mut call = self.journal_call(&scripts::READ_JOURNAL, &[partition]);
-                call.arg(examined.to_string());
-                let [_, removed, _, _, elements, has_more, _] = array_of(self.connections.run(&call).await?)?;
-                examined = number(removed)?.max(examined);
-                for element in array(elements)? {
-                    let element = bytes(element)?;
+                let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after: Some(examined) });
+                let ElementsReply { removed, elements, has_more, .. } = self.connections.run(&call).await?;
+                examined = removed.max(examined);
+                for element in elements {
                     for (key, store) in &lacking {
                         if !can_read(store, &element) && can_read(self, &element) {
                             needed.insert((*key).to_owned());
@@ -33,7 +31,7 @@ impl RedisStore {
                     }
                     examined += 1;
                 }
-                if number(has_more)? == 0 {
+                if !has_more {
                     break;
                 }
             }

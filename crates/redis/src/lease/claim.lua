@@ -1,17 +1,61 @@
 -- Leases lanes.
 --
--- ARGV[4]  per lane the record `claim_request`
--- Returns per lane `held`, `unavailable`, `waiting <ms until it is due>`, or {lease, metadata, body, shared body,
---         configuration}. `lease` is the record `lease`. The shared body is empty if the event has its own, the
---         configuration if the caller has it.
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies visits
 --@keys workspace key configs
 --@keys endpoint key
 --@keys lane queue
---@records claim_request commit_result step
---@include lease subscription release retry
+--@records place claim_request endpoint lane attempt lease
+--@constants METADATA_SEQ
+--@include time policy states names shared_bodies
+local claims, entitled = {}, {}
+
+-- Leases a lane in the usual case: it is ready, and nothing restricts it. Otherwise returns nil, and has written nothing.
+local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
+  local key, queue = KEYS[endpoint_at], KEYS[lane_at + LANE_QUEUE]
+  local records = call('HMGET', key, 'record', lane_id)
+  local record = whole_lane(records[2])
+  local state, pool, attempt, due_ms, waiting_events, kept_events = fields_of_lane(record)
+  local is_enabled, enable_epoch, config_version, counted_failures, is_restricted =
+    fields_of_endpoint(whole_endpoint(records[1]))
+  local is_ready = state == READY and pool == HEALTHY and attempt == NO_ATTEMPT and due_ms > 0 and due_ms <= now
+  if not is_ready or is_enabled == 0 or is_restricted == 1 then return nil end
+  if entitled[workspace_at] == nil then entitled[workspace_at] = includes_webhooks(call('HGET', KEYS[workspace_at], 'plan')) end
+  if not entitled[workspace_at] then return nil end
+
+  -- The list must end behind its only event. Reading one element more shows that without a further command.
+  local head = call('LRANGE', queue, decimal(2 * kept_events), decimal(2 * kept_events + 2))
+  local length = waiting_events == 1 and 2 * kept_events + #head or call('LLEN', queue)
+  if #head < 2 or length ~= 2 * (kept_events + waiting_events) then return nil end
+  local token, known_version = fields_of_claim_request(request)
+  local shared_body = head[2] == '' and shared_body_of({bodies = KEYS[partition_at + PARTITION_BODIES]}, head[1])
+  local config = known_version ~= config_version and call('HGET', KEYS[workspace_at + WORKSPACE_CONFIGS], endpoint_id({key = key}))
+
+  attempt = make_attempt(token, tonumber(string.match(head[1], METADATA_SEQ)), 1, 1)
+  call('ZADD', KEYS[partition_at + PARTITION_DUE_HEALTHY], decimal(now + policy.lease_ms), name_of_queue(queue))
+  call('HSET', key, lane_id, with_lane(record, {
+    state = LEASED, attempt = attempt, due_ms = now + policy.lease_ms, enable_epoch = enable_epoch,
+    failures_at_lease = counted_failures,
+  }))
+  return claim_reply{
+    result = CLAIM_LEASED, lease = make_lease(attempt, enable_epoch, HEALTHY, config_version, kept_events, waiting_events),
+    metadata = head[1], body = head[2], shared_body = shared_body, config = config,
+  }
+end
+
+-- The positions of the other lanes in the call, and where their places begin.
+local others, place_of, place_at = {}, {}, 1
+for i, request in ipairs(args.requests) do
+  local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind = fields_of_place(args.places, place_at)
+  claims[i] = args.tries_usual_case and claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
+  if not claims[i] then others[#others + 1], place_of[i] = i, place_at end
+  place_at = behind
+end
+if #others == 0 then return claims end
+
+-- All cases. Redis creates the functions of these files only if it gets here.
+--@records commit_result step
+--@include places lease subscription release retry
 
 -- Returns the time of the retry that the last commit scheduled for the head, or 0. The lane may have become ready before
 -- that, because the event was no longer wanted.
@@ -22,12 +66,6 @@ end
 
 -- Returns metadata and body of a lane's head, or less if it is missing.
 local function read_head(lane)
-  local first = 2 * lane.kept_events
-  if lane.waiting_events == 1 then
-    -- The list must end behind its only event. Reading one element more shows that without a further command.
-    local rest = call('LRANGE', lane.queue, decimal(first), decimal(first + 2))
-    if #rest == 2 then return rest end
-  end
   if not is_complete(lane) then recount(lane) end
   return call('LRANGE', lane.queue, decimal(2 * lane.kept_events), decimal(2 * lane.kept_events + 1))
 end
@@ -37,40 +75,39 @@ local function claim(lane, request)
   if not exists(endpoint) then
     call('ZREM', endpoint.workspace.partition.due_healthy, lane_name(lane))
     call('ZREM', endpoint.workspace.partition.due_suspect, lane_name(lane))
-    return 'unavailable'
+    return claim_reply{result = CLAIM_UNAVAILABLE}
   end
   local is_due = lane.due_ms > 0 and lane.due_ms <= now and lane.state ~= HELD
   local is_repeat = token_of(lane.attempt) == request.token
   local is_free = is_due and (lane.due_ms <= request.takeover_until_ms or token_of(lane.attempt) == NO_TOKEN)
-  if not is_free and not is_repeat then return 'unavailable' end
+  if not is_free and not is_repeat then return claim_reply{result = CLAIM_UNAVAILABLE} end
   local retry_at_ms = scheduled_retry(lane)
   local is_early = retry_at_ms > now and wants_head(config_of(endpoint), lane)
   local step, due_ms = admit(lane, not is_early, is_repeat)
-  if step == STEP_HELD then return 'held' end
+  if step == STEP_HELD then return claim_reply{result = CLAIM_HELD} end
   if step == STEP_NEXT and is_early then
     step, due_ms = STEP_WAITING, retry_at_ms
     set_state(lane, WAITING, retry_at_ms)
   end
   if step == STEP_WAITING then
     end_lease(lane)
-    return 'waiting ' .. due_ms - now
+    return claim_reply{result = CLAIM_WAITING, wait_ms = due_ms - now}
   end
   local event = read_head(lane)
   if #event < 2 then
     repair_missing_head(lane)
-    return 'unavailable'
+    return claim_reply{result = CLAIM_UNAVAILABLE}
   end
   lease_head(lane, request.token, seq_of(event[1]))
-  local shared_body = shared_body_of(endpoint.workspace.partition, event[1])
-  local config = request.config_version ~= endpoint.config_version and config_of(endpoint) or ''
-  return {lease_of(lane), event[1], event[2], shared_body, config}
+  return claim_reply{
+    result = CLAIM_LEASED, lease = lease_of(lane), metadata = event[1], body = event[2],
+    shared_body = shared_body_of(endpoint.workspace.partition, event[1]),
+    config = request.known_version ~= endpoint.config_version and config_of(endpoint),
+  }
 end
 
-local claims, at = {}, 1
-for i = 1, #lanes do
-  local request
-  request, at = read_claim_request(ARGV[4], at)
-  claims[i] = claim(lanes[i], request)
-end
+-- All are loaded first, because a claim can load the other lanes of its endpoint, without their keys.
+for _, i in ipairs(others) do load_lane(place_of[i]) end
+for n, i in ipairs(others) do claims[i] = claim(lanes[n], read_claim_request(args.requests[i])) end
 save_and_release()
 return claims

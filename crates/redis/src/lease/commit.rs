@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use bytes::Bytes;
 use futures_util::future::try_join;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::health::outage::Evidence;
@@ -21,24 +22,29 @@ use recadero_core::store::records::{Config, DURATION_BUCKETS_MS};
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
+use super::followers::batch_of;
+use super::next_events::events_to_read;
+use super::scripts::{Attempted, CommitDeliveries, CommitFailures, CommitSuccesses, CommitsReply, MoveOldRows};
+use super::token_bytes;
+use crate::RedisStore;
 use crate::connection::ScriptCall;
-use crate::lease::next_events::events_to_read;
-use crate::lease::token_bytes;
-use crate::record::Record;
-use crate::reply::{array, array_of, bytes, corrupt, number, small_number};
+use crate::frame::{Frame, Layout};
+use crate::record::{Record, packed};
+use crate::reply::{bytes, corrupt};
 use crate::schema::constants::{DISABLED_EXHAUSTED, KEPT_EXCUSED};
 use crate::schema::{
     AttemptRecord, CommitArguments, CommitReply, DeliveryArguments, EvidenceCode, LeaseReply, OutcomeCode, ScopeCode,
     Step,
 };
-use crate::scripts::Script;
-use crate::{RedisStore, frame, lease::followers, scripts};
+use crate::scripts::Call;
 
 impl RedisStore {
     /// Commits outcomes of different lanes.
     pub(crate) async fn commit_group(&self, commits: &[Commit]) -> Result<Vec<CommitResult>> {
         // What happens to an endpoint depends on the order of its outcomes, so they stay in one call.
-        let is_plain = |commit: &Commit| commit.outcome == Outcome::Delivered && commit.row.batch.is_none();
+        let is_plain = |commit: &Commit| {
+            self.tries_usual_cases && commit.outcome == Outcome::Delivered && commit.row.batch.is_none()
+        };
         let unusual: Vec<&LaneId> = commits.iter().filter(|it| !is_plain(it)).map(|it| &it.lane).collect();
         let (others, plain): (Vec<usize>, Vec<usize>) = (0..commits.len())
             .partition(|position| unusual.iter().any(|lane| lane.endpoint == commits[*position].lane.endpoint));
@@ -52,90 +58,66 @@ impl RedisStore {
 
     /// Commits those at these positions that are usual deliveries, which are most of all outcomes.
     async fn commit_deliveries(&self, commits: &[Commit], positions: &[usize]) -> Result<Committed> {
-        if positions.is_empty() {
-            return Ok(Committed::new());
-        }
-        let deliveries: Vec<&Commit> = positions.iter().map(|position| &commits[*position]).collect();
-        let mut call = self.deliveries_call(&deliveries);
-        self.add_rows(&mut call, &deliveries);
-        self.run_commits(&call, &deliveries, positions).await
-    }
-
-    /// A call of the script `commit_deliveries`, without the rows.
-    fn deliveries_call(&self, commits: &[&Commit]) -> ScriptCall {
-        let lane_key_count = 3 * commits.len();
-        let (mut keys, mut shared_keys, mut records) = (Vec::with_capacity(lane_key_count), Vec::new(), Vec::new());
-        let mut share = |key: String| {
-            shared_keys.push(key);
-            frame::number(lane_key_count + shared_keys.len())
-        };
-        let (mut partitions, mut workspaces) = (BTreeMap::new(), BTreeMap::new());
-        for commit in commits {
-            let LaneId { workspace, generation, index, .. } = &commit.lane;
-            let (partition, lane_id) = (self.partition(workspace), format!("{generation}.{index}"));
-            keys.extend(self.keys.of_delivery(partition, &commit.lane, &lane_id));
-            let partition_at = *partitions.entry(partition).or_insert_with(|| {
-                let position = share(self.keys.partition(partition));
-                let prefix = self.keys.partition_prefix(partition);
-                for name in ["due_healthy", "journal", "bodies", "body_uses", "visits"] {
-                    share([&prefix, name].concat());
-                }
-                position
-            });
-            let workspace_at =
-                *workspaces.entry(workspace).or_insert_with(|| share(self.keys.workspace(partition, workspace)));
+        let delivery = |commit: &&Commit| {
             let CommitArguments {
                 attempt, ended_ago_ms, duration_bucket, body_bytes, wants_next, events_to_read, ..
             } = commit_arguments(commit, &self.policy);
-            let delivery = DeliveryArguments {
-                attempt,
+            DeliveryArguments {
+                delivered: attempt,
                 ended_ago_ms,
                 duration_bucket,
                 body_bytes,
                 wants_next,
                 events_to_read,
-                partition_at,
-                workspace_at,
-                lane_id,
-            };
-            delivery.encode(&mut records);
-        }
-        keys.extend(shared_keys);
-        let arguments = vec![self.now(), self.policy_argument(), records.into()];
-        ScriptCall { script: &scripts::COMMIT_DELIVERIES, keys, arguments }
+            }
+        };
+        let call = |frame: &Frame<'_>, commits: &[&Commit]| {
+            let Layout { keys, lanes: places, .. } = frame.layout(CommitDeliveries::script(), &self.keys);
+            let (deliveries, rows) =
+                (packed(commits.iter().map(delivery)), commits.iter().map(|it| self.row_of(it)).collect());
+            ScriptCall::with(self.context(), keys, &CommitDeliveries { places, deliveries, rows })
+        };
+        self.run_commits(commits, positions, call).await
     }
 
-    /// Runs a script for commits in this order, which have these positions in their group.
-    async fn run_commits(&self, call: &ScriptCall, commits: &[&Commit], positions: &[usize]) -> Result<Committed> {
-        let [results, long_logs, now_ms, events, bodies] = array_of(self.connections.run(call).await?)?;
-        let long_logs = array(long_logs)?.into_iter().map(small_number).collect::<Result<Vec<_>>>()?;
-        if !long_logs.is_empty() {
-            let lanes = long_logs.iter().filter_map(|position| commits.get(*position as usize - 1));
-            self.move_old_rows(lanes.map(|commit| &commit.lane)).await;
+    /// Commits those at these positions with one script. `call` gets them in the order of their frame.
+    async fn run_commits(
+        &self,
+        group: &[Commit],
+        positions: &[usize],
+        call: impl FnOnce(&Frame<'_>, &[&Commit]) -> ScriptCall<CommitsReply>,
+    ) -> Result<Committed> {
+        if positions.is_empty() {
+            return Ok(Committed::new());
         }
-        let now_ms = number(now_ms)?;
-        let next_events = self.read_next_events(commits, events, bodies)?;
+        let (frame, order) = self.lanes_in_order(positions, |position| &group[*position].lane);
+        let positions: Vec<usize> = order.into_iter().map(|index| positions[index]).collect();
+        let commits: Vec<&Commit> = positions.iter().map(|position| &group[*position]).collect();
+        let CommitsReply { results, long_logs, now_ms, next_events, next_bodies } =
+            self.connections.run(&call(&frame, &commits)).await?;
+        if !long_logs.is_empty() {
+            self.move_old_rows(long_logs.iter().filter_map(|position| Some(&commits.get(position - 1)?.lane))).await;
+        }
+        let next_events = self.read_next_events(&commits, next_events, next_bodies)?;
         let mut committed = Committed::new();
-        for ((position, reply), next_events) in positions.iter().zip(array(results)?).zip(next_events) {
-            if let Some(lane) = CommittedLane::decode_if_any(&bytes(reply)?)? {
+        for ((position, reply), next_events) in positions.iter().zip(results).zip(next_events) {
+            if let Some(lane) = CommittedLane::decode_if_any(&reply)? {
                 committed.insert(*position, CommittedLane { now_ms, next_events, ..lane });
             }
         }
         Ok(committed)
     }
 
-    /// Adds the rows for the attempts logs.
-    fn add_rows(&self, call: &mut ScriptCall, commits: &[&Commit]) {
-        for commit in commits {
-            call.arg(self.log_rows(&commit.lane.workspace, &commit.lane.endpoint).encode(&commit.row, commit.seq));
-        }
+    /// The row for the attempts log.
+    fn row_of(&self, commit: &Commit) -> Bytes {
+        self.log_rows(&commit.lane.workspace, &commit.lane.endpoint).encode(&commit.row, commit.seq).into()
     }
 
     /// Moves the old rows of attempts logs. If that fails, the next commit or maintenance does it.
     async fn move_old_rows(&self, lanes: impl Iterator<Item = &LaneId>) {
         let mut frame = self.frame();
         lanes.for_each(|lane| frame.add_endpoint(&lane.workspace, &lane.endpoint));
-        let call = self.call(&scripts::MOVE_OLD_ROWS, &frame.sorted());
+        let call = self.frame_call(&frame.sorted(), &MoveOldRows {});
         if let Err(error) = self.connections.run(&call).await {
             tracing::debug!(%error, "could not move old rows of attempts logs");
         }
@@ -145,31 +127,29 @@ impl RedisStore {
     async fn commit_others(&self, commits: &[Commit], positions: Vec<usize>) -> Result<Committed> {
         let mut committed = Committed::new();
         if !positions.iter().any(|position| matches!(commits[*position].outcome, Outcome::Failed(_))) {
-            committed = self.commit_with(&scripts::COMMIT, commits, &positions).await?;
+            committed = self.commit_with(|outcomes| CommitSuccesses { outcomes }, commits, &positions).await?;
         }
         // That script leaves out deliveries to disabled endpoints, which enable them.
         let left_out = missing(positions, &committed);
-        committed.extend(self.commit_with(&scripts::COMMIT_FAILURES, commits, &left_out).await?);
+        committed.extend(self.commit_with(|outcomes| CommitFailures { outcomes }, commits, &left_out).await?);
         Ok(committed)
     }
 
-    async fn commit_with(&self, script: &'static Script, commits: &[Commit], positions: &[usize]) -> Result<Committed> {
-        if positions.is_empty() {
-            return Ok(Committed::new());
-        }
-        let (frame, order) = self.lanes_in_order(positions, |position| &commits[*position].lane);
-        let positions: Vec<usize> = order.into_iter().map(|index| positions[index]).collect();
-        let mut call = self.call(script, &frame);
-        let in_order: Vec<&Commit> = positions.iter().map(|position| &commits[*position]).collect();
-        // The records come first, but name the positions of the batches.
-        let (records_at, mut records) = (call.arguments.len(), Vec::new());
-        self.add_rows(call.arg(Vec::new()), &in_order);
-        for commit in &in_order {
-            let batch_at = followers::add_batch(&mut call, commit);
-            CommitArguments { batch_at, ..commit_arguments(commit, &self.policy) }.encode(&mut records);
-        }
-        call.arguments[records_at] = records.into();
-        self.run_commits(&call, &in_order, &positions).await
+    async fn commit_with<C: Call<Reply = CommitsReply>>(
+        &self,
+        script: fn(Vec<Attempted>) -> C,
+        commits: &[Commit],
+        positions: &[usize],
+    ) -> Result<Committed> {
+        let attempted = |commit: &&Commit| Attempted {
+            request: commit_arguments(commit, &self.policy).to_bytes(),
+            row: self.row_of(commit),
+            batch: batch_of(commit),
+        };
+        let call = |frame: &Frame<'_>, commits: &[&Commit]| {
+            self.frame_call(frame, &script(commits.iter().map(attempted).collect()))
+        };
+        self.run_commits(commits, positions, call).await
     }
 
     /// Adds the events to the leases that commits have returned.
@@ -350,6 +330,5 @@ fn commit_arguments(commit: &Commit, policy: &Policy) -> CommitArguments {
         wants_next: commit.wants_next.into(),
         events_to_read: events_to_read(commit),
         config_version: commit.config.version,
-        batch_at: 0,
     }
 }

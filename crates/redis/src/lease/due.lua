@@ -1,16 +1,20 @@
--- Finds lanes that are due.
---
--- KEYS     sets of due lanes
--- ARGV[2…] per set the maximum number of lanes
--- Returns {now, lanes of the first set, …}. The lanes of a set are a sequence of name and due time in ms, longest due
---         first.
+-- Finds the members of sorted sets that are due: lanes, or notices.
 --
 -- The script writes nothing, but has the same flag as the commit scripts. Redis therefore refuses it whenever it refuses them.
 --
 --@flags allow-oom
 --@include time
-local reply = {now_text}
-for i = 1, #KEYS do
-  reply[i + 1] = redis.call('ZRANGEBYSCORE', KEYS[i], '-inf', now_text, 'WITHSCORES', 'LIMIT', 0, ARGV[i + 1])
+-- Most sets are empty, and one command tells that for so many.
+local SETS_PER_CHECK = 16
+
+local found = {}
+for first = 1, #args.sets, SETS_PER_CHECK do
+  local last = math.min(first + SETS_PER_CHECK - 1, #args.sets)
+  if first == last or redis.call('EXISTS', unpack(args.sets, first, last)) > 0 then
+    for i = first, last do
+      local members = redis.call('ZRANGEBYSCORE', args.sets[i], '-inf', now_text, 'WITHSCORES', 'LIMIT', '0', args.limits[i])
+      if members[1] then found[#found + 1] = due_set_reply{position = i, members = members} end
+    end
+  end
 end
-return reply
+return due_reply{now_ms = now_text, sets = found}

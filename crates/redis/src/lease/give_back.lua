@@ -1,7 +1,4 @@
--- Gives back a lane whose attempt was not started.
---
--- ARGV[4]  the fencing token of its lease
--- Returns 0.
+-- Gives back lanes whose attempts were not started.
 --
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect visits
@@ -9,10 +6,10 @@
 --@keys endpoint key
 --@keys lane
 --@include lane_state
-local lane = lanes[1]
-if exists(lane.endpoint) and token_of(lane.attempt) == ARGV[4] then
-  end_lease(lane)
-  set_state(lane, READY, now)
-  save()
+for i, lane in ipairs(lanes) do
+  if exists(lane.endpoint) and token_of(lane.attempt) == args.tokens[i] then
+    end_lease(lane)
+    set_state(lane, READY, now)
+  end
 end
-return 0
+save()

@@ -1,19 +1,13 @@
 -- Extends a lease to the events behind its head. `LeaseStore::lease_followers` has the rules.
 --
--- KEYS[1]  the endpoint's hash
--- KEYS[2]  the lane's queue
--- KEYS[3]  the partition's shared bodies
--- ARGV[3]  the record `followers_request`
--- Returns the metadata and the body of each follower.
---
 --@flags allow-oom
 --@include time policy states batch_size
 --@records endpoint lane followers_request
 --@constants METADATA_BYTES_AND_RESENT METADATA_BODY_ID
 -- The sizes of events are known only when they are read. This bounds what is read in vain.
 local EVENTS_PER_READ = 32
-local endpoint_key, queue, bodies = KEYS[1], KEYS[2], KEYS[3]
-local request = read_followers_request(ARGV[3])
+local endpoint_key, queue, bodies = args.endpoint, args.queue, args.bodies
+local request = read_followers_request(args.request)
 local records = call('HMGET', endpoint_key, 'record', request.lane_id, batch_size_field(request.lane_id))
 local endpoint, lane = read_endpoint(records[1]), read_lane(records[2])
 local is_current = lane.attempt == request.attempt and lane.state == LEASED and lane.due_ms > now

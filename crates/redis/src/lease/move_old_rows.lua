@@ -1,4 +1,4 @@
--- Moves the rows of attempts logs beyond their limit to the lists of old rows. Returns 0.
+-- Moves the rows of attempts logs beyond their limit to the lists of old rows.
 --
 --@flags allow-oom
 --@keys partition key
@@ -8,4 +8,3 @@
 for i = 1, #endpoints do
   if exists(endpoints[i]) then move_old_rows(endpoints[i]) end
 end
-return 0

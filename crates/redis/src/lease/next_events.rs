@@ -12,9 +12,11 @@ use recadero_core::store::lease::{Commit, ReadAhead};
 use recadero_core::store::queued_event::QueuedEvent;
 use redis::Value;
 
+use super::scripts::NextEventsReply;
 use crate::RedisStore;
 use crate::event::StoredEvent;
-use crate::reply::{array, array_of, bytes, corrupt, small_number};
+use crate::reply::{bytes, corrupt, small_number};
+use crate::scripts::replies::Pairs;
 
 /// How many events of a lane are read at once, and about how many bytes. The number doubles with each read of a turn.
 /// Turns are short while many lanes wait, and unused events are discarded when a turn ends.
@@ -53,22 +55,18 @@ impl RedisStore {
     pub(crate) fn read_next_events(
         &self,
         commits: &[&Commit],
-        events: Value,
-        bodies: Value,
+        events: Vec<NextEventsReply>,
+        bodies: Vec<Vec<u8>>,
     ) -> Result<Vec<Option<ReadAhead>>> {
-        let stored = |body| Ok(SharedBody::Stored(bytes(body)?.into()));
-        let mut bodies = array(bodies)?.into_iter().map(stored).collect::<Result<Vec<_>>>()?;
+        let mut bodies: Vec<_> = bodies.into_iter().map(|body| SharedBody::Stored(body.into())).collect();
         let mut lanes = vec![None; commits.len()];
-        for lane in array(events)? {
-            let [position, elements] = array_of(lane)?;
+        for NextEventsReply { position, elements: Pairs(elements) } in events {
             let index = index_of(position, commits.len())?;
-            let mut elements = array(elements)?.into_iter();
-            let mut events = Vec::new();
-            while let (Some(metadata), Some(body)) = (elements.next(), elements.next())
-                && let Ok((seq, event)) = self.read_event(&commits[index].lane.workspace, metadata, body, &mut bodies)
-            {
-                events.push((seq, Arc::new(event)));
-            }
+            let workspace = &commits[index].lane.workspace;
+            let events = elements
+                .into_iter()
+                .map_while(|(metadata, body)| self.read_event(workspace, &metadata, body, &mut bodies).ok());
+            let events = events.map(|(seq, event)| (seq, Arc::new(event))).collect();
             lanes[index] = Some(ReadAhead::new(events));
         }
         Ok(lanes)
@@ -77,17 +75,17 @@ impl RedisStore {
     fn read_event(
         &self,
         workspace: &WorkspaceId,
-        metadata: Value,
+        metadata: &[u8],
         body: Value,
         bodies: &mut [SharedBody],
     ) -> Result<(u64, QueuedEvent)> {
         if !matches!(body, Value::Int(_)) {
-            let stored = StoredEvent::decode(&bytes(metadata)?, bytes(body)?)?;
+            let stored = StoredEvent::decode(metadata, bytes(body)?)?;
             return Ok((stored.seq, self.published_event(workspace, stored)?));
         }
-        let mut stored = StoredEvent::decode(&bytes(metadata)?, Vec::new())?;
+        let mut stored = StoredEvent::decode(metadata, Vec::new())?;
         let seq = stored.seq;
-        let shared = &mut bodies[index_of(body, bodies.len())?];
+        let shared = &mut bodies[index_of(small_number(body)? as usize, bodies.len())?];
         match shared {
             SharedBody::Published(body) => Ok((seq, QueuedEvent { body: body.clone(), ..stored.event })),
             SharedBody::Stored(body) => {
@@ -101,8 +99,8 @@ impl RedisStore {
 }
 
 /// Lua counts from 1.
-fn index_of(position: Value, length: usize) -> Result<usize> {
-    let index = (small_number(position)? as usize).checked_sub(1);
+fn index_of(position: usize, length: usize) -> Result<usize> {
+    let index = position.checked_sub(1);
     index.filter(|index| *index < length).ok_or_else(|| corrupt("the next events of a lane"))
 }
 

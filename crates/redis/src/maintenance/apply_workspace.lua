@@ -1,9 +1,6 @@
 -- Applies a change of a workspace to one of its endpoints: makes held lanes ready, after the plan includes webhooks again,
 -- and sets the rate, if the endpoint has none of its own.
 --
--- ARGV[4]  `1` to make held lanes ready
--- Returns the names of lanes that became ready.
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect releasing visits
 --@keys workspace key
@@ -11,7 +8,7 @@
 --@include release rate
 local endpoint = endpoints[1]
 if exists(endpoint) then
-  if ARGV[4] == '1' then release_lanes(endpoint) end
+  if args.releases_lanes then release_lanes(endpoint) end
   if health_of(endpoint).has_own_rate == 0 then set_rate(endpoint, call('HGET', endpoint.workspace.key, 'rate')) end
   save()
 end

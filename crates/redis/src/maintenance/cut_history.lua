@@ -1,19 +1,12 @@
 -- Deletes the older half of an endpoint's history, by the rules of `memory_pressure::history`.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named
--- ARGV[5]  `1` for failures, `0` for deliveries
--- Returns {} (the endpoint does not exist), {`changed`} (read the lane generations and call again), or {deleted rows, deleted
---         payloads, the footprint before, the footprint afterwards}.
---
 --@flags allow-oom
 --@keys partition key bodies body_uses
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries drops dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include footprint old_rows
+--@include footprint old_rows all_lanes
 local endpoint = endpoints[1]
-if not exists(endpoint) then return {} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
 
 -- Returns how many rows were deleted.
 local function cut_deliveries()
@@ -48,8 +41,9 @@ local function cut_payloads(lane)
 end
 
 move_old_rows(endpoint)
-local before, rows, payloads = footprint_of(endpoint), 0, 0
-if ARGV[5] == '1' then
+local before, payloads = footprint_of(endpoint), 0
+local rows
+if args.cuts_failures then
   rows = cut_failures(endpoint.log_failures) + cut_failures(endpoint.drops)
 else
   rows = cut_deliveries()
@@ -57,4 +51,4 @@ else
 end
 if rows + payloads > 0 then call('HSET', endpoint.key, 'history_cut_ms', now_text) end
 save()
-return {rows, payloads, before, footprint_of(endpoint)}
+return history_cut_reply{rows = rows, payloads = payloads, before = before, left = footprint_of(endpoint)}

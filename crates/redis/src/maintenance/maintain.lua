@@ -1,18 +1,6 @@
 -- Maintains endpoints: limits on age and retention, held lanes that may send again, and lane generations that have ended.
 -- One bounded step. It also plans the next visit of each endpoint; see lua/include/visits.lua.
 --
--- ARGV[4]   the maximum number of items to delete
--- ARGV[5]   the latest time that the clock can show without having jumped, in Unix ms; empty if that is unknown
--- ARGV[6], ARGV[7], ARGV[8]  the fields of `WaitLimits`
--- ARGV[9]   the duration of the longest lease, in ms
--- ARGV[10…] per endpoint the version of the lane generations by which its lanes were named, also those that have ended
--- Returns {rest of the maximum, now in Unix ms, names of lanes that became ready, endpoints, 1 if a wait was shortened}.
---         If the rest is 0, call again.
---         Each endpoint is {events dropped, its state}. The state is {when its oldest event was received in Unix ms or 0, 1 if
---         it may send, bytes that can be evicted, 1 if events wait because of its pace, 1 if its owner was warned that its
---         client certificate expires, its footprint, 1 if its workspace's plan includes webhooks}, or the error if the
---         endpoint is damaged. An endpoint whose lane generations have changed is left to the next pass.
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses outbox notices backlogs oldest oldest_enabled paced journal visits
 --@keys workspace key failures
@@ -21,13 +9,12 @@
 --@include dropped backlog release old_rows footprint statistics endpoint_counts delivered batch_size key_types clock_steps
 --@records ended_generation certificate
 --@constants DROP_WARNING_INTERVAL_MS ROW_ENDED_MS DROP_DROPPED_MS
-local rest = tonumber(ARGV[4])
+local rest = args.limit
 -- What follows from steps of the clock.
-local clock = {retry_ms = tonumber(ARGV[6]), enabled_ms = tonumber(ARGV[7]), disabled_ms = tonumber(ARGV[8])}
-clock.lease_ms = tonumber(ARGV[9])
+local clock = args.wait_limits
 clock.suspended_until_ms = tonumber(call('HGET', partitions[1].key, 'expiry_suspended_until_ms')) or 0
 clock.is_suspended = now < clock.suspended_until_ms
-clock.may_expire = not clock.is_suspended and now <= (tonumber(ARGV[5]) or now)
+clock.may_expire = not clock.is_suspended and now <= (args.trusted_until_ms or now)
 
 -- A log that has just lost rows keeps the next ones for this part of its maximum age, so that not each row takes a visit.
 local ROWS_OVERDUE_PART = 0.01
@@ -139,7 +126,7 @@ local function delete_ended_lanes(endpoint)
           remember_delivered(lane)
           delete_oldest(endpoint, lane.queue, lane.kept_events)
           delete_oldest(endpoint, lane.kept, call('LLEN', lane.kept) / 2)
-          if read_hour(lane.hour).hour > 0 then save_hour(lane) end
+          save_hour(endpoint.key, lane.hour)
           call('HDEL', endpoint.key, lane.id, batch_size_field(lane.id))
           lane.kept_events, lane.changed = 0, false
         end
@@ -171,7 +158,7 @@ local function rank(endpoint, events, oldest_ms, paced)
   end
   if events > 0 and may_send(endpoint) then
     call('ZADD', partition.oldest_enabled, oldest_ms, path)
-    call(paced == 1 and 'SADD' or 'SREM', partition.paced, path)
+    call(paced and 'SADD' or 'SREM', partition.paced, path)
   elseif call('ZREM', partition.oldest_enabled, path) == 1 then
     call('SREM', partition.paced, path)
   end
@@ -194,26 +181,27 @@ local function plan_for_events(endpoint)
   end
 end
 
--- Warns once of the expiry of the endpoint's client certificate. Returns 1 if it did.
+-- Warns once of the expiry of the endpoint's client certificate. Returns whether it did.
 local function warn_of_expiry(endpoint)
   local fields = call('HMGET', endpoint.key, 'certificate', 'warned_certificate')
   local certificate = fields[1]
-  if not certificate or certificate == fields[2] then return 0 end
-  if not clock.may_expire then return 0 end
+  if not certificate or certificate == fields[2] then return false end
+  if not clock.may_expire then return false end
   local expiry = read_certificate(certificate)
   if expiry.warn_at_ms > now then
     plan(endpoint, expiry.warn_at_ms)
-    return 0
+    return false
   end
   call('HSET', endpoint.key, 'warned_certificate', certificate)
   local id = 'certificate-' .. endpoint_id(endpoint) .. '-' .. expiry.fingerprint
   record_notice(id, 'endpoint.warning', endpoint, '', 'certificate', '', now_text)
-  return 1
+  return true
 end
 
-local function maintain(endpoint, version)
+local function maintain(endpoint)
   if not exists(endpoint) then forget_visits(endpoint.workspace.partition, endpoint_path(endpoint)) end
-  if not exists(endpoint) or generations_of(endpoint).version ~= version then return {0, 0, 0, 0, 0, {0, 0, 0, 0, 0, 0, 0}, 0} end
+  -- An endpoint whose lanes have changed is left to the next pass.
+  if refusal_of(endpoint) then return nil end
   -- The plan that follows replaces all requests.
   endpoint.is_visit_requested = true
   -- `save_and_release` needs this record, and must not be the first to find it damaged.
@@ -254,15 +242,17 @@ local function maintain(endpoint, version)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
   local evictable = (is_inactive(endpoint) or is_behind(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
-  local paced = is_paced(endpoint, events) and 1 or 0
+  local paced = is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   rank(endpoint, events, oldest_ms, paced)
-  local sends, is_warned = may_send(endpoint) and 1 or 0, warn_of_expiry(endpoint)
-  local entitled = is_entitled(endpoint.workspace) and 1 or 0
+  local is_warned = warn_of_expiry(endpoint)
   plan_for_events(endpoint)
   if not clock.may_expire then plan(endpoint, clock.suspended_until_ms) end
-  if rest == 0 or paced == 1 or endpoint.has_new_oldest then plan(endpoint, now) end
-  return {oldest_ms, sends, evictable, paced, is_warned, footprint_of(endpoint), entitled}
+  if rest == 0 or paced or endpoint.has_new_oldest then plan(endpoint, now) end
+  return visited_reply{
+    oldest_ms = oldest_ms, may_send = may_send(endpoint), evictable_bytes = evictable, is_paced = paced, is_warned = is_warned,
+    footprint = footprint_of(endpoint), is_entitled = is_entitled(endpoint.workspace),
+  }
 end
 
 -- No visit is due in the pass that plans it.
@@ -278,7 +268,7 @@ end
 -- Redis does not undo what a script has written before an error. So what was done for a damaged endpoint is saved too.
 local results, intact = {}, {}
 for i, endpoint in ipairs(endpoints) do
-  local is_intact, state = pcall(maintain, endpoint, ARGV[9 + i])
+  local is_intact, state = pcall(maintain, endpoint)
   if is_intact then
     intact[#intact + 1] = endpoint
   else
@@ -287,8 +277,10 @@ for i, endpoint in ipairs(endpoints) do
     state = wrong_key_type(endpoint) or type(state) == 'table' and state.err or tostring(state)
   end
   save_visit(endpoint)
-  results[i] = {endpoint.expired_events or 0, state}
+  results[i] = visit_reply{dropped = endpoint.expired_events, state = state}
 end
 endpoints = intact
 save_and_release()
-return {rest, now_text, ready_lanes, results, clock.has_shortened_waits and 1 or 0}
+return maintain_reply{
+  has_more = rest == 0, now_ms = now_text, ready = ready_lanes, visits = results, has_shortened_waits = clock.has_shortened_waits,
+}

@@ -8,12 +8,13 @@ use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory
 use recadero_core::memory_pressure::usage_permille;
 use recadero_core::store::append::MemoryUsage;
 use recadero_core::store::{Result, StoreError};
-use redis::{Pipeline, Value};
+use redis::Pipeline;
 
+use super::scripts::FootprintReply;
 use crate::connection::server_checks::{self, ServerInfo};
 use crate::connection::{Connection, store_error};
 use crate::keys::Keys;
-use crate::reply::{array_of, bytes, number};
+use crate::reply::bytes;
 use crate::schema::constants::MEMORY_REPORT_FIELD;
 
 /// An appender reads the memory again after this time, or after appending this part of the limit.
@@ -113,19 +114,11 @@ fn answered<T>(results: Vec<Result<T>>) -> Result<Vec<T>> {
     results.into_iter().collect()
 }
 
-/// Reads what `footprint_of` in `lua/include/footprint.lua` returns.
-pub(crate) fn read_footprint(reply: Value) -> Result<Footprint> {
-    let [waiting, dropped, history, spare_deliveries, spare_failures, evictable, behind] = array_of(reply)?.map(number);
-    Ok(Footprint {
-        waiting: waiting?,
-        dropped: dropped?,
-        history: history?,
-        ids: 0,
-        spare_deliveries: spare_deliveries?,
-        spare_failures: spare_failures?,
-        evictable: evictable?,
-        behind: behind?,
-    })
+impl From<FootprintReply> for Footprint {
+    fn from(reply: FootprintReply) -> Self {
+        let FootprintReply { waiting, dropped, history, spare_deliveries, spare_failures, evictable, behind } = reply;
+        Self { waiting, dropped, history, ids: 0, spare_deliveries, spare_failures, evictable, behind }
+    }
 }
 
 /// Refuses appends at `RECADERO_REDIS_MAX_MEMORY`, as Redis does at `maxmemory`.

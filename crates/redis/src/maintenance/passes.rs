@@ -8,14 +8,14 @@ use recadero_core::leases::clock_steps::{ClockReading, ClockWatch};
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
-use redis::{Pipeline, Value};
+use redis::Pipeline;
 
+use super::scripts::{BeginMaintenance, DueVisits, DueVisitsReply, RoundReply};
 use super::visits::MAINTAIN_STEPS_MAX;
 use super::{EVENTS_PER_STEP, split_path};
-use crate::admin::flag;
-use crate::connection::ScriptCall;
-use crate::reply::{array, array_of, number, string};
-use crate::{RedisStore, scripts};
+use crate::RedisStore;
+use crate::reply::{array, string};
+use crate::scripts::arguments::Key;
 
 /// The number of unfinished operations that one step of maintenance completes.
 const REPAIRS_PER_STEP: usize = 100;
@@ -49,21 +49,18 @@ impl RedisStore {
         }
         if step.next.is_none() {
             let began_ms = from.filter(|_| planning_at.is_none());
-            let reply = array(self.take_due_visits(partition, began_ms, planning_at.is_some()).await?)?;
-            if reply.is_empty() {
-                step.next = Some(PLANNING);
-            } else {
-                let [now_ms, paths, oldest_ms, oldest_enabled_ms, paced] = array_of(Value::Array(reply))?;
-                let now_ms = number(now_ms)?;
-                let paths = array(paths)?;
-                if paths.is_empty() {
-                    let age_ms = |at_ms| if at_ms > 0 { now_ms.saturating_sub(at_ms) } else { 0 };
-                    gauges = [age_ms(number(oldest_ms)?), age_ms(number(oldest_enabled_ms)?), number(paced)?];
-                } else {
-                    step.next = Some(began_ms.unwrap_or(now_ms));
-                    step.visited += paths.len() as u64;
-                    let endpoints = paths.into_iter().map(|path| split_path(&string(path)?));
-                    self.visit(endpoints.collect::<Result<_>>()?, &mut step, &omissions).await?;
+            match self.take_due_visits(partition, began_ms, planning_at.is_some()).await? {
+                None => step.next = Some(PLANNING),
+                Some(due) if due.endpoints.is_empty() => {
+                    let age_ms = |at_ms: Option<u64>| {
+                        at_ms.filter(|at_ms| *at_ms > 0).map_or(0, |at_ms| due.now_ms.saturating_sub(at_ms))
+                    };
+                    gauges = [age_ms(due.oldest_ms), age_ms(due.oldest_enabled_ms), due.paced_endpoints];
+                }
+                Some(due) => {
+                    step.next = Some(began_ms.unwrap_or(due.now_ms));
+                    step.visited += due.endpoints.len() as u64;
+                    self.visit(due.endpoints, &mut step, &omissions).await?;
                 }
             }
         }
@@ -72,15 +69,25 @@ impl RedisStore {
         Ok(step)
     }
 
-    async fn take_due_visits(&self, partition: Partition, began_ms: Option<u64>, is_planned: bool) -> Result<Value> {
-        let names = ["visits", "due_healthy", "oldest", "oldest_enabled", "paced"];
-        let mut keys = vec![self.keys.partition(partition)];
-        keys.extend(names.map(|name| self.keys.of_partition(partition, name)));
-        let arguments = vec![self.now(), self.policy_argument()];
-        let mut call = ScriptCall { script: &scripts::DUE_VISITS, keys, arguments };
-        call.arg(began_ms.map(|ms| ms.to_string()).unwrap_or_default());
-        call.arg(VISITS_PER_STEP.to_string()).arg(flag(is_planned));
-        self.connections.run(&call).await
+    async fn take_due_visits(
+        &self,
+        partition: Partition,
+        began_ms: Option<u64>,
+        is_planned: bool,
+    ) -> Result<Option<DueVisitsReply>> {
+        let key = |name| self.partition_key(partition, name);
+        let due = DueVisits {
+            partition: Key(self.keys.partition(partition)),
+            visits: key("visits"),
+            due_healthy: key("due_healthy"),
+            oldest: key("oldest"),
+            oldest_enabled: key("oldest_enabled"),
+            paced: key("paced"),
+            began_ms,
+            limit: VISITS_PER_STEP,
+            is_planned,
+        };
+        self.connections.run(&self.call(&due)).await
     }
 
     /// Visits the endpoints of the workspaces from a position on. Returns the position at which to continue.
@@ -159,48 +166,51 @@ impl RedisStore {
     /// Maintains the ids that were seen, and completes releases and purges that were interrupted.
     async fn begin_round(&self, partition: Partition, step: &mut MaintenanceStep, omissions: &Omissions) -> Result<()> {
         let asked_at = self.monotonic();
-        let [ids_bytes, releasing, purging, now_ms, late_notices] = array_of(self.run_begin(partition, false).await?)?;
-        let reading = ClockReading { store_ms: number(now_ms)?, asked_at, answered_at: self.monotonic() };
+        let RoundReply { ids_bytes, releasing, purging, now_ms, late_notices } =
+            self.run_begin(partition, false).await?;
+        let reading = ClockReading { store_ms: now_ms, asked_at, answered_at: self.monotonic() };
         step.clock_step_ms = self.clock_watch().step_ms(partition, reading);
         if step.clock_step_ms.is_some_and(i64::is_positive) {
             self.run_begin(partition, true).await?;
         }
         self.clock_watch().record(partition, reading);
-        let mut shortened = number(late_notices)?;
+        let mut shortened = late_notices;
         step.has_shortened_waits = shortened > 0;
         for _ in 1..MAINTAIN_STEPS_MAX {
-            if shortened < EVENTS_PER_STEP as u64 {
+            if shortened < EVENTS_PER_STEP {
                 break;
             }
-            let [_, _, _, _, late_notices] = array_of(self.run_begin(partition, false).await?)?;
-            shortened = number(late_notices)?;
+            shortened = self.run_begin(partition, false).await?.late_notices;
         }
-        step.ids_bytes = number(ids_bytes)?;
-        for path in array(releasing)? {
-            let (workspace, endpoint) = split_path(&string(path)?)?;
+        step.ids_bytes = ids_bytes;
+        for path in releasing {
+            let (workspace, endpoint) = split_path(&path)?;
             let ready = self.apply_workspace(&workspace, &endpoint, true).await;
             let ready = omissions.unless_damaged(ready, || StorePart::Endpoint(workspace, endpoint))?;
             step.ready.extend(ready.unwrap_or_default());
         }
-        for path in array(purging)? {
-            let (workspace, endpoint) = split_path(&string(path)?)?;
+        for path in purging {
+            let (workspace, endpoint) = split_path(&path)?;
             let purged = self.purge(&workspace, &endpoint).await;
             omissions.unless_damaged(purged, || StorePart::Endpoint(workspace, endpoint))?;
         }
         Ok(())
     }
 
-    async fn run_begin(&self, partition: Partition, suspends_expiry: bool) -> Result<Value> {
-        let key = |name| self.keys.of_partition(partition, name);
-        let mut keys = vec![self.keys.partition(partition), key("releasing"), key("purging")];
-        keys.extend(self.keys.seen(partition).chain([key("outbox")]).chain(self.keys.ids(partition)));
-        let mut call = ScriptCall {
-            script: &scripts::BEGIN_MAINTENANCE,
-            keys,
-            arguments: vec![self.now(), self.policy_argument()],
+    async fn run_begin(&self, partition: Partition, suspends_expiry: bool) -> Result<RoundReply> {
+        let key = |name| self.partition_key(partition, name);
+        let begin = BeginMaintenance {
+            partition: Key(self.keys.partition(partition)),
+            releasing: key("releasing"),
+            purging: key("purging"),
+            outbox: key("outbox"),
+            id_sets: self.keys.seen(partition).map(Key).collect(),
+            id_hashes: self.keys.ids(partition).map(Key).collect(),
+            repairs_max: REPAIRS_PER_STEP,
+            suspends_expiry,
+            notices_max: EVENTS_PER_STEP,
         };
-        call.arg(REPAIRS_PER_STEP.to_string()).arg(flag(suspends_expiry)).arg(EVENTS_PER_STEP.to_string());
-        self.connections.run(&call).await
+        self.connections.run(&self.call(&begin)).await
     }
 
     /// The monotonic time with which the time of scripts is compared.

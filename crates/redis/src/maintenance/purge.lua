@@ -1,17 +1,13 @@
 -- Deletes what a deleted endpoint has left behind. One bounded step.
 --
--- ARGV[4]  the maximum number of events to delete
--- ARGV[5]  `1` if events of the endpoint may share their bodies with others
--- Returns `done` or `more` (call again).
---
 --@flags allow-oom
 --@keys partition key due_healthy due_suspect bodies body_uses purging
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries failures dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
 --@include queue dropped_list
-local endpoint, rest = endpoints[1], tonumber(ARGV[4])
-endpoint.shares_bodies = tonumber(ARGV[5])
+local endpoint, rest = endpoints[1], args.limit
+endpoint.shares_bodies = args.shares_bodies and 1 or 0
 
 -- Releases the bodies of a list's events, as many as the maximum allows.
 local function release_bodies(list)
@@ -38,8 +34,8 @@ while endpoint.shares_bodies == 1 and rest > 0 do
   call('ZREM', endpoint.dropped_by_number, id)
   rest = rest - 1
 end
-if rest == 0 then return 'more' end
+if rest == 0 then return purge_reply{has_more = true} end
 call('UNLINK', endpoint.log, endpoint.log_failures, endpoint.log_summaries, endpoint.failures, endpoint.dropped,
   endpoint.dropped_bodies, endpoint.dropped_by_number, endpoint.dropped_by_time, endpoint.drops, endpoint.resent)
 call('HDEL', endpoint.workspace.partition.purging, endpoint_path(endpoint))
-return 'done'
+return purge_reply{}

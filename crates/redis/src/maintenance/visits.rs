@@ -3,23 +3,21 @@
 use std::time::Duration;
 
 use recadero_core::clock::millis;
-use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::leases::clock_steps::WaitLimits;
 use recadero_core::memory_pressure::EvictionCandidate;
-use recadero_core::memory_pressure::report::EndpointMemory;
+use recadero_core::memory_pressure::report::{EndpointMemory, Footprint};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::dropped_events::DroppedEvents;
 use recadero_core::store::lease::LEASE_MARGIN;
 use recadero_core::store::maintenance::MaintenanceStep;
 use recadero_core::store::{Result, StoreError};
-use redis::Value;
 
-use super::EVENTS_PER_STEP;
+use super::scripts::{LongestWaits, Maintain, VisitReply};
+use super::{EVENTS_PER_STEP, EndpointPath as Path};
+use crate::RedisStore;
 use crate::generations::Generations;
-use crate::maintenance::memory::read_footprint;
-use crate::reply::{array, array_of, number, string};
-use crate::{RedisStore, scripts};
+use crate::scripts::replies::Caught;
 
 /// The maximum number of steps in one visit to endpoints. The next pass continues.
 pub(super) const MAINTAIN_STEPS_MAX: usize = 16;
@@ -30,7 +28,6 @@ const PAUSES_ABOVE_ENDPOINTS: usize = 128;
 /// The maximum sum of these pauses in a step. Evictions and replays wait for them.
 const PAUSES_MAX: Duration = Duration::from_millis(300);
 
-type Path = (WorkspaceId, EndpointId);
 type Visit<'a> = (&'a Path, Generations);
 
 fn part_of((workspace, endpoint): &Path) -> StorePart {
@@ -128,63 +125,58 @@ impl RedisStore {
         for ((workspace, endpoint), generations) in endpoints {
             generations.add_all_lanes(&mut frame, workspace, endpoint);
         }
-        let mut call = self.call(&scripts::MAINTAIN, &frame.sorted());
         let trusted_until_ms = self.clock_watch().trusted_until_ms(self.partition(first), self.monotonic());
-        call.arg(EVENTS_PER_STEP.to_string()).arg(trusted_until_ms.map(|ms| ms.to_string()).unwrap_or_default());
         let WaitLimits { retry_ms, enabled_ms, disabled_ms } = WaitLimits::of(&self.policy);
-        call.arg(retry_ms.to_string()).arg(enabled_ms.to_string()).arg(disabled_ms.to_string());
-        call.arg(millis(self.policy.longest_timeout() + LEASE_MARGIN).to_string());
-        for (_, generations) in endpoints {
-            call.arg(generations.version.clone());
-        }
+        let lease_ms = millis(self.policy.longest_timeout() + LEASE_MARGIN);
+        let wait_limits = LongestWaits { retry_ms, enabled_ms, disabled_ms, lease_ms };
+        let call =
+            self.frame_call(&frame.sorted(), &Maintain { limit: EVENTS_PER_STEP, trusted_until_ms, wait_limits });
         let mut last = MaintenanceStep::default();
         for _ in 0..MAINTAIN_STEPS_MAX {
-            let [rest, now_ms, ready, results, is_shortened] = array_of(self.connections.run(&call).await?)?;
-            step.has_shortened_waits |= number(is_shortened)? == 1;
-            step.ready.extend(self.lanes(ready)?);
-            let now_ms = number(now_ms)?;
+            let reply = self.connections.run(&call).await?;
+            step.has_shortened_waits |= reply.has_shortened_waits;
+            step.ready.extend(reply.ready);
             last = MaintenanceStep::default();
-            for (((workspace, endpoint), _), result) in endpoints.iter().zip(array(results)?) {
-                let [dropped, state] = array_of(result)?;
-                let count = number(dropped)?;
+            for ((path, _), VisitReply { dropped: count, state }) in endpoints.iter().zip(reply.visits) {
+                let (workspace, endpoint) = path;
                 if count > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     let dropped = DroppedEvents { reason: DropReason::BacklogAge, workspace, endpoint, count };
                     dropped.add_to(&mut step.dropped);
                 }
-                if !matches!(state, Value::Array(_)) {
-                    let part = StorePart::Endpoint(workspace.clone(), endpoint.clone());
-                    omissions.add(&part, &StoreError::Refused(string(state)?));
-                    continue;
-                }
-                let [oldest_at_ms, may_send, evictable_bytes, is_paced, is_warned, footprint, is_entitled] =
-                    array_of(state)?;
-                let may_send = number(may_send)? == 1;
-                if number(is_entitled)? == 1 {
+                let state = match state {
+                    None => continue,
+                    Some(Caught(Ok(state))) => state,
+                    Some(Caught(Err(error))) => {
+                        omissions.add(&part_of(path), &StoreError::Refused(error));
+                        continue;
+                    }
+                };
+                let may_send = state.may_send;
+                if state.is_entitled {
                     step.served_workspaces.insert(workspace.clone());
                 }
-                let footprint = read_footprint(footprint)?;
+                let footprint = Footprint::from(state.footprint);
                 if footprint.total() > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     last.memory.push(EndpointMemory { workspace, endpoint, footprint, may_send });
                 }
-                if number(is_warned)? == 1 {
+                if state.is_warned {
                     step.expiring_certificates.push((workspace.clone(), endpoint.clone()));
                 }
-                let oldest_at_ms = number(oldest_at_ms)?;
-                let age_ms = if oldest_at_ms > 0 { now_ms.saturating_sub(oldest_at_ms) } else { 0 };
+                let age_ms = if state.oldest_ms > 0 { reply.now_ms.saturating_sub(state.oldest_ms) } else { 0 };
                 last.oldest_ms = last.oldest_ms.max(age_ms);
                 if may_send {
                     last.oldest_enabled_ms = last.oldest_enabled_ms.max(age_ms);
                 }
-                last.paced_endpoints += number(is_paced)?;
-                let bytes = number(evictable_bytes)?;
+                last.paced_endpoints += u64::from(state.is_paced);
+                let bytes = state.evictable_bytes;
                 if bytes > 0 {
                     let (workspace, endpoint) = (workspace.clone(), endpoint.clone());
                     last.eviction_candidates.push(EvictionCandidate { bytes, workspace, endpoint });
                 }
             }
-            if number(rest)? > 0 {
+            if !reply.has_more {
                 break;
             }
         }

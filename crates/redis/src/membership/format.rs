@@ -21,13 +21,16 @@ use recadero_core::store::{Result, StoreError};
 use redis::Value;
 use tokio::sync::watch;
 
-use crate::connection::{Connection, ScriptCall, store_error};
+use super::census;
+use super::scripts::{Register, RegistrationReply};
+use crate::RedisStore;
+use crate::connection::{Connection, store_error};
 use crate::keys::Keys;
-use crate::reply::{array, array_of, number, optional_string, string};
+use crate::reply::{array_of, number, optional_string};
 use crate::schema::SCHEMA_VERSION;
 use crate::schema::constants::PROCESS_PREFIX;
 use crate::schema::texts::{ABSENT, ProcessText};
-use crate::{RedisStore, admin, membership::census, scripts};
+use crate::scripts::arguments::{Digits, Key};
 
 /// The oldest format that this release serves without a migration.
 pub(crate) const FORMAT_OLDEST_SERVED: u64 = 3;
@@ -240,14 +243,17 @@ impl RedisStore {
             name,
             working: working.as_deref(),
         };
-        let arguments = vec![self.now()];
-        let mut call = ScriptCall { script: &scripts::REGISTER, keys: vec![self.keys.meta()], arguments };
-        call.arg(field.to_string()).arg(process.text_from("newest_format")).arg(PROCESS_TIMEOUT_MS.to_string());
-        call.arg(self.registration.format().to_string()).arg(self.partitions.to_string());
-        call.arg(admin::flag(self.policy.archive.is_some() && self.is_archiving()));
-        let [stored, processes] = array_of(call.run(connection).await?)?;
-        let Some(stored) = StoredFormat::decode(stored)? else { return Ok(()) };
-        let processes = array(processes)?.into_iter().map(string).collect::<Result<Vec<_>>>()?;
+        let call = self.call(&Register {
+            meta: Key(self.keys.meta()),
+            field: field.to_string(),
+            process: process.text_from("newest_format"),
+            timeout_ms: PROCESS_TIMEOUT_MS,
+            format: Digits(self.registration.format()),
+            partitions: Digits(self.partitions.into()),
+            has_archive: self.policy.archive.is_some() && self.is_archiving(),
+        });
+        let RegistrationReply { format, processes } = call.run(connection).await?;
+        let Some(stored) = StoredFormat::decode(format)? else { return Ok(()) };
         let counted = census::count(processes.iter().filter_map(|text| ProcessText::parse(text)), stored.format());
         census.send_replace(Some(counted));
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });

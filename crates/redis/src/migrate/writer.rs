@@ -10,9 +10,9 @@ use recadero_core::ids::Partition;
 use recadero_core::store::{Result, StoreError};
 
 use super::Migration;
+use super::scripts::{Fence, FencedCommands, Remove, Write};
 use crate::connection::{Connection, ScriptCall};
-use crate::reply::number;
-use crate::scripts::{self, Script};
+use crate::scripts::arguments::{Digits, Key};
 
 /// The name of a partition's fence.
 pub(super) const FENCE: &str = "migration";
@@ -28,17 +28,15 @@ pub(super) struct Run(u64);
 impl Run {
     /// Takes the next number, which stops all earlier runs. Only a run that copies needs the fences of the partitions.
     pub async fn begin(migration: &Migration, copies: bool) -> Result<Self> {
-        let fence = async |key: String, run: u64| {
-            let arguments = vec![run.to_string().into()];
-            let call = ScriptCall { script: &scripts::MIGRATE_FENCE, keys: vec![key], arguments };
-            number(call.run(&mut migration.connection.clone()).await?)
+        let fence = async |key: String, run: Option<u64>| {
+            ScriptCall::new(&Fence { fence: Key(key), run }).run(&mut migration.connection.clone()).await
         };
-        let run = fence(migration.keys.meta(), 0).await?;
+        let run = fence(migration.keys.meta(), None).await?;
         for partition in migration.all_partitions().filter(|_| copies) {
-            fence(migration.keys.of_partition(partition, FENCE), run).await?;
+            fence(migration.keys.of_partition(partition, FENCE), Some(run)).await?;
         }
         // A later run may have ended, and removed its fences, while this one was paused.
-        if fence(migration.keys.meta(), run).await? == run { Ok(Self(run)) } else { Err(superseded()) }
+        if fence(migration.keys.meta(), Some(run)).await? == run { Ok(Self(run)) } else { Err(superseded()) }
     }
 }
 
@@ -49,7 +47,7 @@ pub(super) fn superseded() -> StoreError {
 /// Collects commands for the keys of one slot.
 pub(super) struct Writer {
     connection: Connection,
-    script: &'static Script,
+    script: fn(FencedCommands) -> ScriptCall<bool>,
     fence: String,
     run: Run,
     keys: BTreeSet<String>,
@@ -80,19 +78,29 @@ impl Command {
 impl Writer {
     /// For data of a partition.
     pub fn of_partition(migration: &Migration, run: Run, partition: Partition) -> Self {
-        Self::new(migration, run, &scripts::MIGRATE_WRITE, migration.keys.of_partition(partition, FENCE))
+        Self::new(
+            migration,
+            run,
+            |batch| ScriptCall::new(&Write { batch }),
+            migration.keys.of_partition(partition, FENCE),
+        )
     }
 
     /// For commands in a partition that need no memory.
     pub fn removing(migration: &Migration, run: Run, partition: Partition) -> Self {
-        Self::new(migration, run, &scripts::MIGRATE_REMOVE, migration.keys.of_partition(partition, FENCE))
+        Self::new(
+            migration,
+            run,
+            |batch| ScriptCall::new(&Remove { batch }),
+            migration.keys.of_partition(partition, FENCE),
+        )
     }
 
     pub fn of_meta(migration: &Migration, run: Run) -> Self {
-        Self::new(migration, run, &scripts::MIGRATE_REMOVE, migration.keys.meta())
+        Self::new(migration, run, |batch| ScriptCall::new(&Remove { batch }), migration.keys.meta())
     }
 
-    fn new(migration: &Migration, run: Run, script: &'static Script, fence: String) -> Self {
+    fn new(migration: &Migration, run: Run, script: fn(FencedCommands) -> ScriptCall<bool>, fence: String) -> Self {
         Self {
             connection: migration.connection.clone(),
             script,
@@ -132,11 +140,13 @@ impl Writer {
         if self.commands.is_empty() {
             return Ok(());
         }
-        let keys = std::iter::once(self.fence.clone()).chain(std::mem::take(&mut self.keys)).collect();
-        let mut call = ScriptCall { script: self.script, keys, arguments: vec![self.run.0.to_string().into()] };
-        for Command { name, arguments } in self.commands.drain(..) {
-            call.arg(name).arg(arguments.len().to_string()).arguments.extend(arguments);
-        }
-        if number(call.run(&mut self.connection).await?)? == 1 { Ok(()) } else { Err(superseded()) }
+        let with_name = |Command { name, arguments }| std::iter::once(name.into()).chain(arguments).collect();
+        let call = (self.script)(FencedCommands {
+            fence: Key(self.fence.clone()),
+            run: Digits(self.run.0),
+            keys: std::mem::take(&mut self.keys).into_iter().map(Key).collect(),
+            commands: self.commands.drain(..).map(with_name).collect(),
+        });
+        if call.run(&mut self.connection).await? { Ok(()) } else { Err(superseded()) }
     }
 }

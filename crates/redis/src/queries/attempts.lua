@@ -1,17 +1,12 @@
 -- Reads a page of an attempts log, newest first.
 --
--- ARGV[4]  only rows with a lower number; empty for all
--- ARGV[5]  the maximum number of rows
--- Returns {number of the last of the recent rows, recent rows, old failures, old summaries, the field `log_types`}.
---         Rows are oldest first. Together, the old ones are at least as many as the page needs. They have their numbers.
---
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
 --@include frame old_rows
-local endpoint, before, limit = endpoints[1], tonumber(ARGV[4]) or math.huge, tonumber(ARGV[5])
-if not exists(endpoint) then return {0, {}, {}, {}, ''} end
+local endpoint, before, limit = endpoints[1], args.before or math.huge, args.limit
+if not exists(endpoint) then return attempts_reply{} end
 move_old_rows(endpoint)
 
 -- Returns the last `count` rows of a list with a number below `before`.
@@ -27,4 +22,6 @@ local oldest = math.max(newest - limit + 1, removed + 1)
 local recent = newest >= oldest and call('LRANGE', endpoint.log, oldest - removed - 1, newest - removed - 1) or {}
 local rest = limit - #recent
 local failures, summaries = rows_before(endpoint.log_failures, rest), rows_before(endpoint.log_summaries, rest)
-return {newest, recent, failures, summaries, log_types(endpoint)}
+return attempts_reply{
+  newest = newest, recent = recent, failures = failures, summaries = summaries, event_types = log_types(endpoint),
+}

@@ -1,12 +1,5 @@
 -- Reads endpoints.
 --
--- ARGV[4…] per endpoint the version of the lane generations by which its lanes were named
--- Returns per endpoint {} (it does not exist), {`changed`} (read the lane generations and call again), or {`exists`,
---         configuration, the records `endpoint` and `health`, waiting events, reason and time of disabling, last attempt,
---         when its oldest event was received or 0, when the prober's next attempt is due or 0, {events in the dropped list,
---         when the first was dropped or 0, how many were discarded, events that are gone}}. Times are in Unix ms. The last
---         attempt is the record `numbered_row`, or empty.
---
 --@flags no-writes
 --@keys partition key
 --@keys workspace key configs
@@ -29,20 +22,21 @@ end
 local function dropped_summary(endpoint)
   local list = dropped_list(endpoint)
   local oldest_ms = list.events > 0 and tonumber(call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]) or 0
-  return {list.events, oldest_ms, list.discarded, gone_events(endpoint)}
+  return dropped_list_reply{
+    events = list.events, oldest_ms = oldest_ms, discarded = list.discarded, gone = gone_events(endpoint),
+  }
 end
 
-local function view(endpoint, version)
-  if not exists(endpoint) then return {} end
-  if generations_of(endpoint).version ~= version then return {'changed'} end
+local function view(endpoint)
   local fields = call('HMGET', endpoint.key, 'disabled_reason', 'disabled_ms', 'last_attempt', 'record', 'health')
-  local waiting = sum_backlog(endpoint.lanes)
-  return {
-    'exists', config_of(endpoint), fields[4], fields[5] or '', waiting, fields[1] or '', fields[2] or 0,
-    newest_attempt(endpoint) or fields[3] or '', oldest_event_ms(endpoint), next_probe_ms(endpoint), dropped_summary(endpoint),
+  local disabled_reason, disabled_ms, last_attempt, record, health = unpack(fields, 1, 5)
+  return endpoint_reply{
+    config = config_of(endpoint), record = record, health = health, waiting_events = sum_backlog(endpoint.lanes),
+    disabled_reason = disabled_reason, disabled_ms = disabled_ms, last_attempt = newest_attempt(endpoint) or last_attempt,
+    oldest_ms = oldest_event_ms(endpoint), next_probe_ms = next_probe_ms(endpoint), dropped = dropped_summary(endpoint),
   }
 end
 
 local views = {}
-for i = 1, #endpoints do views[i] = view(endpoints[i], ARGV[3 + i]) end
+for i, endpoint in ipairs(endpoints) do views[i] = refusal_of(endpoint) or view(endpoint) end
 return views

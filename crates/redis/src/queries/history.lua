@@ -1,22 +1,13 @@
 -- Finds out what became of the events with the next numbers.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named
--- ARGV[5]  only events with a higher number
--- ARGV[6]  how many numbers
--- Returns {} (the endpoint does not exist), {`changed`} (read the lane generations and call again), or {`exists`, number of
---         the last event, metadata of waiting events, recent rows of the attempts log, old ones, drops, the field `log_types`}. If
---         no event with one of these numbers is known, the first known ones behind them are returned.
---
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries drops
 --@keys lane queue
---@include queue old_rows
+--@include queue old_rows all_lanes
 --@constants ROW_SEQ DROP_SEQ
-local endpoint, after, limit = endpoints[1], tonumber(ARGV[5]), tonumber(ARGV[6])
-if not exists(endpoint) then return {} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
+local endpoint, after, limit = endpoints[1], args.after, args.limit
 local wanted = math.min(limit, endpoint.last_seq - after)
 local found = 0
 
@@ -49,11 +40,10 @@ local function search(list, seq_in)
     local elements = call('LRANGE', list, math.max(0, last - 499), last)
     for i = #elements, 1, -1 do
       local seq = seq_in(elements[i])
-      if seq <= after or is_failure(elements[i]) then
-        -- Not the end of a wanted event.
-      elseif seq <= after + limit then
+      local ends_event = seq > after and not is_failure(elements[i])
+      if ends_event and seq <= after + limit then
         selected[#selected + 1], found = elements[i], found + 1
-      elseif seq < first_seq then
+      elseif ends_event and seq < first_seq then
         first_behind, first_seq = elements[i], seq
       end
     end
@@ -68,4 +58,7 @@ local waiting = find_waiting()
 local recent = search(endpoint.log, function(row) return tonumber(string.match(row, ROW_SEQ)) end)
 local summaries = search(endpoint.log_summaries, row_seq)
 local drops = search(endpoint.drops, function(drop) return tonumber(string.match(drop, DROP_SEQ)) end)
-return {'exists', endpoint.last_seq, waiting, recent, summaries, drops, log_types(endpoint)}
+return history_reply{
+  last_seq = endpoint.last_seq, waiting = waiting, recent = recent, summaries = summaries, drops = drops,
+  event_types = log_types(endpoint),
+}

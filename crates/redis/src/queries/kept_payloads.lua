@@ -1,8 +1,5 @@
 -- Reads the kept payloads with the highest numbers.
 --
--- ARGV[4]  the maximum number of payloads
--- Returns per payload {metadata, body, shared body}, the highest number first.
---
 --@flags no-writes
 --@keys partition key bodies
 --@keys workspace key
@@ -11,7 +8,7 @@
 --@include kept
 local next_ages, payloads = {}, {}
 for i = 1, #lanes do next_ages[i] = 0 end
-while #payloads < tonumber(ARGV[4]) do
+while #payloads < args.limit do
   local newest, newest_metadata
   for i = 1, #lanes do
     local metadata = lanes[i].next_kept or kept_metadata(lanes[i], next_ages[i])
@@ -27,7 +24,8 @@ while #payloads < tonumber(ARGV[4]) do
   end
   if not newest then break end
   local _, body = kept_metadata(lanes[newest], next_ages[newest], true)
-  payloads[#payloads + 1] = {newest_metadata, body, shared_body_of(endpoints[1].workspace.partition, newest_metadata)}
+  local shared_body = shared_body_of(endpoints[1].workspace.partition, newest_metadata)
+  payloads[#payloads + 1] = event_reply{metadata = newest_metadata, body = body, shared_body = shared_body}
   next_ages[newest], lanes[newest].next_kept = next_ages[newest] + 1, nil
 end
 return payloads

@@ -1,13 +1,6 @@
 -- Finds the payload of an event, and its place in the queue. The waiting events are searched in several calls, in the order
 -- of their numbers.
 --
--- ARGV[4]  the id of the event
--- ARGV[5]  the number at which the search among waiting events continues; 0 in the first call
--- ARGV[6]  `1` to also find a waiting event that was erased
--- Returns {`found`, metadata, body, shared body, place}, {`more`, the number to continue at} or {`missing`}. The place is {}
---         if the event does not wait, or {name of its lane, events ahead of it, 1 if the lane waits for those of an older
---         generation, the lane's retry as `retry_of` in include/retry.lua describes it}.
---
 --@flags no-writes
 --@keys partition key bodies
 --@keys workspace key
@@ -18,16 +11,18 @@
 -- are many.
 local EVENTS_PER_CALL = math.min(1000, math.max(128, 16 * #lanes))
 local BYTES_PER_CALL = 1024 * EVENTS_PER_CALL
-local endpoint, id, from = endpoints[1], ARGV[4], tonumber(ARGV[5])
-if not exists(endpoint) then return {'missing'} end
+local endpoint, id, from = endpoints[1], args.event, args.from
+if not exists(endpoint) then return located_reply{} end
 
-local function can_be_found(event) return ARGV[6] == '1' or not is_erased(event) end
+local function can_be_found(event) return args.finds_erased or not is_erased(event) end
 
 -- Returns metadata and body of a waiting event, and its place.
 local function found_at(lane, position)
   local first = 2 * (lane.kept_events + position)
   local event = call('LRANGE', lane.queue, first, first + 1)
-  return event[1], event[2], {lane_name(lane), position, is_oldest(lane) and 0 or 1, retry_of(lane)}
+  return event[1], event[2], place_reply{
+    lane = lane_name(lane), events_ahead = position, waits_for_older_lanes = not is_oldest(lane), retry = retry_of(lane),
+  }
 end
 
 -- Searches what can be found without reading the backlog: resent events, kept payloads, the dropped list, and heads.
@@ -91,7 +86,6 @@ if not metadata then
 end
 -- An event may have left its lane since the first call.
 if not metadata and not continue_at and from > 0 then metadata, body, place = find_outside_backlog() end
-if metadata then
-  return {'found', metadata, body, shared_body_of(endpoint.workspace.partition, metadata), place or {}}
-end
-return continue_at and {'more', continue_at} or {'missing'}
+if not metadata then return located_reply{continue_at = continue_at} end
+local shared_body = shared_body_of(endpoint.workspace.partition, metadata)
+return located_reply{event = event_reply{metadata = metadata, body = body, shared_body = shared_body}, place = place}

@@ -1,15 +1,12 @@
 -- Finds out how far back an attempts log reaches.
 --
--- Returns {when the oldest row ended, when a row ended after which none is missing, when history was last cut}. Each is in
---         Unix ms, or 0.
---
 --@flags allow-oom
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries
 --@include frame old_rows
 local endpoint = endpoints[1]
-if not exists(endpoint) then return {0, 0, 0} end
+if not exists(endpoint) then return reach_reply{} end
 move_old_rows(endpoint)
 local fields = call('HMGET', endpoint.key, 'log_removed', 'history_cut_ms')
 local removed, lists, firsts = tonumber(fields[1] or 0), {endpoint.log_failures, endpoint.log_summaries}, {}
@@ -33,4 +30,6 @@ for _, first in ipairs(firsts) do
     break
   end
 end
-return {firsts[1] and row_ended_ms(firsts[1]) or 0, complete_since_ms, fields[2] or 0}
+return reach_reply{
+  oldest_ms = firsts[1] and row_ended_ms(firsts[1]), complete_since_ms = complete_since_ms, cut_ms = fields[2],
+}

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use recadero_core::attempts::health::outage::{LastFailure, Trials};
 use recadero_core::attempts::health::{Health, LaneNumber, Probe};
 use recadero_core::clock::HOUR_MS;
-use recadero_core::ids::{EventId, EventType, LaneId};
+use recadero_core::ids::{EventId, EventType};
 use recadero_core::reporting::notice::{DisableReason, DropReason};
 use recadero_core::settings::pace::{GentleStart, Pace};
 use recadero_core::settings::policy::{OnExhausted, Policy};
@@ -19,13 +19,13 @@ use recadero_core::store::records::{
     Attempt, Disabled, DroppedEvent, DroppedSummary, Endpoint, HourStats, STATS_HOURS,
 };
 use recadero_core::store::retrying_lane::RetryingLane;
-use redis::Value;
 
+use super::scripts::{AttemptsReply, DroppedReply, EndpointReply, HistoryReply, PlaceReply, RetryReply};
 use crate::event::StoredEvent;
 use crate::log_row::LogRows;
 use crate::queries::unknown_rows::Row;
 use crate::record::Record;
-use crate::reply::{array, array_of, bytes, corrupt, number, small_number, string};
+use crate::reply::corrupt;
 use crate::schema::constants::{DROPPED_COUNTER, FAILED_COUNTER};
 use crate::schema::texts::{DropText, DroppedEventText};
 use crate::schema::{EndpointRecord, HealthRecord, HourRecord};
@@ -34,32 +34,29 @@ use crate::{packed_summary, stored_config};
 /// Reads the reply of `endpoint` for an endpoint that exists.
 pub(crate) fn read_endpoint(
     rows: &LogRows<'_>,
-    fields: Vec<Value>,
+    reply: &EndpointReply,
     is_paused: bool,
     policy: &Policy,
     format: u64,
 ) -> Result<Endpoint> {
-    let [_, config, record, health, waiting, reason, disabled_ms, last_attempt, oldest_ms, next_probe_ms, dropped] =
-        array_of(Value::Array(fields))?;
-    let [dropped_events, dropped_ms, discarded, gone] = array_of(dropped)?;
-    let dropped_ms = Some(number(dropped_ms)?).filter(|at_ms| *at_ms > 0);
-    let record = EndpointRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("an endpoint"))?;
+    let known = |at_ms: u64| (at_ms > 0).then_some(at_ms);
+    let EndpointReply { dropped, last_attempt, .. } = reply;
+    let record = EndpointRecord::decode_stored(&reply.record).ok_or_else(|| corrupt("an endpoint"))?;
     let disabled = if record.is_enabled == 1 {
         None
     } else {
         // The endpoint stays in its list. As after `manual`, this release does not enable it by itself.
-        let reason = DisableReason::parse(&string(reason)?).unwrap_or(DisableReason::Manual);
-        Some(Disabled { reason, at_ms: number(disabled_ms)? })
+        let reason = DisableReason::parse(&reply.disabled_reason).unwrap_or(DisableReason::Manual);
+        Some(Disabled { reason, at_ms: reply.disabled_ms })
     };
-    let config = stored_config::decode(rows.encryption, rows.workspace, rows.endpoint, &bytes(config)?)?;
-    let last_attempt = string(last_attempt)?;
-    let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(&last_attempt)?.1 };
+    let config = stored_config::decode(rows.encryption, rows.workspace, rows.endpoint, &reply.config)?;
+    let last_attempt = if last_attempt.is_empty() { None } else { rows.decode_numbered(last_attempt)?.1 };
     Ok(Endpoint {
         id: rows.endpoint.clone(),
         dropped: DroppedSummary {
-            discarded: number(discarded)?,
-            gone: number(gone)?,
-            ..DroppedSummary::new(number(dropped_events)?, dropped_ms, policy.limits.dropped_retention)
+            discarded: dropped.discarded,
+            gone: dropped.gone,
+            ..DroppedSummary::new(dropped.events, known(dropped.oldest_ms), policy.limits.dropped_retention)
         },
         on_exhausted: match format >= FORMAT_HOLDING {
             true => config.on_exhausted.unwrap_or(policy.on_exhausted),
@@ -69,10 +66,10 @@ pub(crate) fn read_endpoint(
         paused: is_paused,
         disabled,
         enable_epoch: record.enable_epoch,
-        health: read_health(&bytes(health)?, record.counted_failures)?,
-        next_probe_ms: Some(number(next_probe_ms)?).filter(|at_ms| *at_ms > 0),
-        backlog_events: number(waiting)?,
-        oldest_ms: Some(number(oldest_ms)?).filter(|at_ms| *at_ms > 0),
+        health: read_health(&reply.health, record.counted_failures)?,
+        next_probe_ms: known(reply.next_probe_ms),
+        backlog_events: reply.waiting_events,
+        oldest_ms: known(reply.oldest_ms),
         last_attempt,
     })
 }
@@ -121,15 +118,14 @@ fn lane_number(id: &str) -> Option<LaneNumber> {
 }
 
 /// Reads a page of the attempts log, newest first.
-pub(crate) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> Result<Vec<Row<Attempt>>> {
-    let [newest, recent, failures, summaries, event_types] = array_of(reply)?;
-    let event_types = packed_summary::event_types(&string(event_types)?);
-    let (newest, recent) = (number(newest)?, array(recent)?);
+pub(crate) fn read_attempts(rows: &LogRows<'_>, reply: AttemptsReply, limit: usize) -> Result<Vec<Row<Attempt>>> {
+    let AttemptsReply { newest, recent, failures, summaries, event_types } = reply;
+    let event_types = packed_summary::event_types(&event_types);
     let mut attempts = Vec::with_capacity(limit);
     for (age, row) in (0..).zip(recent.into_iter().rev()) {
-        attempts.push((newest - age, rows.decode(newest - age, &string(row)?)?));
+        attempts.push((newest - age, rows.decode(newest - age, &row)?));
     }
-    let old = array(failures)?.into_iter().chain(array(summaries)?);
+    let old = failures.iter().chain(&summaries);
     let mut old = old.map(|row| read_old_row(rows, row, &event_types)).collect::<Result<Vec<_>>>()?;
     old.sort_by_key(|(number, _)| Reverse(*number));
     attempts.extend(old);
@@ -138,35 +134,34 @@ pub(crate) fn read_attempts(rows: &LogRows<'_>, reply: Value, limit: usize) -> R
 }
 
 /// Reads an older failure or a summary.
-fn read_old_row(rows: &LogRows<'_>, row: Value, event_types: &[EventType]) -> Result<Row<Attempt>> {
-    let row = bytes(row)?;
-    if !packed_summary::is_packed(&row) {
-        return rows.decode_numbered(std::str::from_utf8(&row).map_err(|_| corrupt("an attempt"))?);
+fn read_old_row(rows: &LogRows<'_>, row: &[u8], event_types: &[EventType]) -> Result<Row<Attempt>> {
+    if !packed_summary::is_packed(row) {
+        return rows.decode_numbered(std::str::from_utf8(row).map_err(|_| corrupt("an attempt"))?);
     }
-    let attempt = packed_summary::decode(&row, event_types).ok_or_else(|| corrupt("an attempt"))?;
+    let attempt = packed_summary::decode(row, event_types).ok_or_else(|| corrupt("an attempt"))?;
     Ok((attempt.number, Some(attempt)))
 }
 
 /// Reads the events in the reply of `history`. Those with an unknown outcome or reason are `None`.
-pub(crate) fn read_past_events(rows: &LogRows<'_>, lists: [Value; 5]) -> Result<Vec<Option<PastEvent>>> {
-    let [waiting, recent, summaries, drops, event_types] = lists;
-    let event_types = packed_summary::event_types(&string(event_types)?);
+pub(crate) fn read_past_events(rows: &LogRows<'_>, reply: &HistoryReply) -> Result<Vec<Option<PastEvent>>> {
+    let HistoryReply { waiting, recent, summaries, drops, event_types, .. } = reply;
+    let event_types = packed_summary::event_types(event_types);
     let mut events = Vec::new();
-    for metadata in array(waiting)? {
-        let StoredEvent { seq, event, .. } = StoredEvent::decode(&bytes(metadata)?, Vec::new())?;
+    for metadata in waiting {
+        let StoredEvent { seq, event, .. } = StoredEvent::decode(metadata, Vec::new())?;
         let QueuedEvent { id, event_type, at_ms, .. } = event;
         events.push(Some(PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms }));
     }
-    let recent = array(recent)?.into_iter().map(|row| rows.decode(0, &string(row)?));
-    let summaries = array(summaries)?.into_iter().map(|row| Ok(read_old_row(rows, row, &event_types)?.1));
+    let recent = recent.iter().map(|row| rows.decode(0, row));
+    let summaries = summaries.iter().map(|row| Ok(read_old_row(rows, row, &event_types)?.1));
     for attempt in recent.chain(summaries) {
         match attempt? {
             Some(attempt) => events.extend(PastEvent::of_attempt(&attempt).map(Some)),
             None => events.push(None),
         }
     }
-    for drop in array(drops)? {
-        events.push(read_drop(DropText::parse(&string(drop)?).ok_or_else(|| corrupt("a dropped event"))?));
+    for drop in drops {
+        events.push(read_drop(DropText::parse(drop).ok_or_else(|| corrupt("a dropped event"))?));
     }
     Ok(events)
 }
@@ -183,11 +178,11 @@ fn read_drop(DropText { seq, dropped_ms, reason, event_type, id }: DropText<'_>)
 }
 
 /// Adds up the records of each of the last 24 hours, oldest hour first.
-pub(crate) fn sum_hours(records: Vec<Value>, now_ms: u64) -> Result<Vec<HourStats>> {
+pub(crate) fn sum_hours(records: &[Vec<u8>], now_ms: u64) -> Result<Vec<HourStats>> {
     let first_hour = (now_ms / HOUR_MS).saturating_sub(STATS_HOURS - 1);
     let mut stats: Vec<HourStats> = Vec::new();
     for record in records {
-        let record = HourRecord::decode_stored(&bytes(record)?).ok_or_else(|| corrupt("statistics"))?;
+        let record = HourRecord::decode_stored(record).ok_or_else(|| corrupt("statistics"))?;
         if u64::from(record.hour) >= first_hour {
             add_hour(&mut stats, &record);
         }
@@ -216,31 +211,16 @@ fn add_hour(stats: &mut Vec<HourStats>, record: &HourRecord) {
     hour.dropped += counters[DROPPED_COUNTER];
 }
 
-pub(crate) fn read_retrying_lane(reply: Value) -> Result<RetryingLane> {
-    let [lane, attempt, due_ms, events, event] = array_of(reply)?;
-    Ok(RetryingLane {
-        lane: LaneId::parse(&string(lane)?).ok_or_else(|| corrupt("the name of a lane"))?,
-        event: EventId::trusted(string(event)?),
-        attempt: small_number(attempt)?,
-        due_ms: Some(number(due_ms)?).filter(|due_ms| *due_ms > 0),
-        events: number(events)?,
-    })
+impl From<RetryReply> for RetryingLane {
+    fn from(RetryReply { lane, event, attempt, due_ms, events }: RetryReply) -> Self {
+        Self { lane, event, attempt, due_ms, events }
+    }
 }
 
-/// Reads the place of an event, which is empty if the event does not wait.
-pub(crate) fn read_queue_place(reply: Value) -> Result<Option<QueuePlace>> {
-    let fields = array(reply)?;
-    if fields.is_empty() {
-        return Ok(None);
+impl From<PlaceReply> for QueuePlace {
+    fn from(PlaceReply { lane, events_ahead, waits_for_older_lanes, retry }: PlaceReply) -> Self {
+        Self { lane, events_ahead, retry: retry.map(Into::into), waits_for_older_lanes }
     }
-    let [lane, events_ahead, waits_for_older_lanes, retry] = array_of(Value::Array(fields))?;
-    let retry = array(retry)?;
-    Ok(Some(QueuePlace {
-        lane: LaneId::parse(&string(lane)?).ok_or_else(|| corrupt("the name of a lane"))?,
-        events_ahead: number(events_ahead)?,
-        retry: if retry.is_empty() { None } else { Some(read_retrying_lane(Value::Array(retry))?) },
-        waits_for_older_lanes: number(waits_for_older_lanes)? == 1,
-    }))
 }
 
 /// Splits an entry of the dropped list into the time, the reason if it is known, and the metadata of the event.
@@ -250,13 +230,11 @@ pub(crate) fn split_dropped(entry: &str) -> Result<(u64, Option<DropReason>, &st
 }
 
 pub(crate) fn read_dropped_event(
-    reply: Value,
+    DroppedReply { entry, body, shared_body }: DroppedReply,
     published: impl Fn(StoredEvent) -> Result<QueuedEvent>,
 ) -> Result<Row<DroppedEvent>> {
-    let [entry, body, shared_body] = array_of(reply)?;
-    let entry = string(entry)?;
     let (dropped_ms, reason, metadata) = split_dropped(&entry)?;
-    let stored = StoredEvent::decode_with_shared_body(metadata.as_bytes(), bytes(body)?, bytes(shared_body)?)?;
+    let stored = StoredEvent::decode_with_shared_body(metadata.as_bytes(), body, shared_body)?;
     let (seq, event) = (stored.seq, published(stored)?);
     Ok((seq, reason.map(|reason| DroppedEvent { seq, dropped_ms, reason, event })))
 }

@@ -1,7 +1,5 @@
 -- Reads the failures in the window of a workspace's error quota.
 --
--- Returns a sequence of the record `failure` and the time at which its attempt ended, in Unix ms. Each window is oldest first.
---
 --@flags no-writes
 --@keys partition key
 --@keys workspace key failures

@@ -1,19 +1,12 @@
 -- Finds the lanes of an endpoint whose head has failed in its current retry cycle, those with the most events first.
 --
--- ARGV[4]  the version of the lane generations by which the lanes were named
--- ARGV[5]  the maximum number of lanes
--- Returns {} (the endpoint does not exist), {`changed`} (read the lane generations and call again), or {`exists`, lanes…},
---         each as `retry_of` in include/retry.lua describes it.
---
 --@flags no-writes
 --@keys partition key
 --@keys workspace key
 --@keys endpoint key
 --@keys lane queue
---@include retry
-local endpoint, limit = endpoints[1], tonumber(ARGV[5])
-if not exists(endpoint) then return {} end
-if generations_of(endpoint).version ~= ARGV[4] then return {'changed'} end
+--@include retry all_lanes
+local endpoint, limit = endpoints[1], args.limit
 
 local found = {}
 for position, lane in ipairs(endpoint.lanes) do
@@ -25,9 +18,6 @@ table.sort(found, function(a, b)
   return a.position < b.position
 end)
 
-local reply = {'exists'}
-for i = 1, math.min(limit, #found) do
-  local retry = retry_of(found[i])
-  if retry[1] then reply[#reply + 1] = retry end
-end
-return reply
+local retries = {}
+for i = 1, math.min(limit, #found) do retries[#retries + 1] = retry_of(found[i]) end
+return retries

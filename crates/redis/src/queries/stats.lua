@@ -1,7 +1,5 @@
 -- Reads an endpoint's statistics.
 --
--- Returns {now in Unix ms, hours}. Each hour is the record `hour`. Several may be of the same hour: add them up.
---
 --@flags no-writes
 --@keys partition key
 --@keys workspace key
@@ -16,4 +14,4 @@ end
 for i = 1, #fields, 2 do
   if string.match(fields[i], '^hour%.') then hours[#hours + 1] = fields[i + 1] end
 end
-return {now_text, hours}
+return stats_reply{now_ms = now_text, hours = hours}

@@ -1,17 +1,31 @@
-//! The records in the arguments and replies of scripts. They are not stored.
+//! The binary records in the arguments and replies of scripts, for what a call has of each event or lane. They are not stored.
 
 use super::AttemptRecord;
 use crate::record::record;
 
 record! {
-    /// The beginning of the arguments of `append`.
-    pub struct AppendArguments as "append" {
-        token: [u8; 8],
-        /// The number of lanes that may be leased to the token.
-        permits: u32,
-        events: u32,
-        /// 1 if ids are also remembered where a release of format 4 finds them.
-        writes_sets: u8,
+    /// Where the first keys of a workspace or lane, and of its owners, are among those of a call. Positions begin at 1.
+    pub struct Place as "place" {
+        partition_at: u32,
+        workspace_at: u32,
+        /// The rest is 0 and empty for a workspace.
+        endpoint_at: u32,
+        lane_at: u32,
+        /// `<generation>.<index>`
+        lane_id: String,
+    }
+}
+
+record! {
+    /// What a process has seen of a partition.
+    pub struct Expectation as "expectation" {
+        /// Too large for a number in Lua.
+        identity: String,
+        age_min_s: u64,
+        /// The fields of `Appends`.
+        appends_min: u64,
+        own_appends_min: u64,
+        own_field: String,
     }
 }
 
@@ -19,13 +33,14 @@ record! {
     /// An event to append.
     pub struct AppendedEvent as "appended_event" {
         /// The number of its workspace in the call, from 1.
-        workspace: u16,
-        routing_version: u64,
+        owner: u16,
+        routing_version: String,
         bytes: u32,
         /// The digest of its content.
         content: [u8; 4],
-        /// The number of its lanes.
-        lanes: u16,
+        lane_count: u16,
+        /// 1 if the call has its metadata and its body.
+        has_texts: u8,
         /// The fields of its `Part`, or empty.
         part_after: String,
         part_until: String,
@@ -37,7 +52,7 @@ record! {
     pub struct PreLeaseReply as "pre_lease" {
         /// The number of the lane in the call, from 1.
         lane: u16,
-        /// The position of the event in the call, from 0.
+        /// The position of the event in the call, from 1.
         event: u32,
         seq: u64,
         enable_epoch: u64,
@@ -49,7 +64,7 @@ record! {
     pub struct ClaimArguments as "claim_request" {
         token: [u8; 8],
         /// The version of the configuration that the caller has, or 0.
-        config_version: u64,
+        known_version: u64,
         /// The lane is taken from another token only if its lease had ended by this time, in Unix ms.
         takeover_until_ms: u64,
     }
@@ -96,8 +111,6 @@ record! {
         /// How many events are read with that lease, from its head on.
         events_to_read: u8,
         config_version: u64,
-        /// The position of the record `batch` among the arguments, from 1; 0 if the request was no batch.
-        batch_at: u32,
     }
 }
 
@@ -134,7 +147,7 @@ record! {
 record! {
     /// A delivery, for the script `commit_deliveries`.
     pub struct DeliveryArguments as "delivery" {
-        attempt: AttemptRecord,
+        delivered: AttemptRecord,
         /// How long before the call the attempt ended.
         ended_ago_ms: u64,
         duration_bucket: u8,
@@ -143,10 +156,5 @@ record! {
         wants_next: u8,
         /// How many events are read with that lease, from its head on.
         events_to_read: u8,
-        /// The positions of the partition's and the workspace's hash among the keys, from 1.
-        partition_at: u16,
-        workspace_at: u16,
-        /// `<generation>.<index>`
-        lane_id: String,
     }
 }

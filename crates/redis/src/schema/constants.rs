@@ -20,7 +20,7 @@ use recadero_core::store::restore::RESTORE_STEP_BYTES;
 
 use super::texts::{
     ABSENT, DropText, EndedGenerationText, FailureText, GenerationListText, GenerationText, MetadataText,
-    NumberedRowText, RowText,
+    NumberedRowText, RetentionText, RowText,
 };
 use super::{AttemptRecord, HourRecord, SEEN_SETS};
 use crate::record::{Field, field_size, size};
@@ -105,6 +105,10 @@ pub const APPEND_DUPLICATE: u8 = b'd';
 pub const APPEND_CONFLICT: u8 = b'c';
 pub const APPEND_UNMATCHED: u8 = b'u';
 pub const APPEND_OUTDATED: u8 = b'o';
+
+/// The replies of a script to a call for all lanes of an endpoint that it cannot work on.
+pub const ENDPOINT_MISSING: &str = "MISSING";
+pub const LANES_CHANGED: &str = "CHANGED";
 
 /// All constants, with their values as Lua literals.
 pub fn lua_constants() -> Vec<(&'static str, String)> {
@@ -240,6 +244,8 @@ fn names() -> Vec<(&'static str, String)> {
         ("URL_CHANNELS", list(&Channel::WITH_URL)),
         ("AMQP_CHANNEL", lua_string(Channel::Amqp.as_str())),
         ("MAIL_CHANNEL", lua_string(Channel::Mail.as_str())),
+        ("ENDPOINT_MISSING", lua_string(ENDPOINT_MISSING)),
+        ("LANES_CHANGED", lua_string(LANES_CHANGED)),
         ("APPEND_STORED", letter(APPEND_STORED)),
         ("APPEND_PARTIAL", letter(APPEND_PARTIAL)),
         ("APPEND_DUPLICATE", letter(APPEND_DUPLICATE)),
@@ -262,6 +268,7 @@ fn patterns() -> Vec<(&'static str, String)> {
         ("METADATA_BODY_ID", format!("^{}", metadata.capture("body_id"))),
         ("METADATA_BYTES_AND_RESENT", format!("^{} (%d+)", metadata.capture("bytes"))),
         ("METADATA_FROM_BYTES", format!("^{}(.*)$", metadata.before("bytes"))),
+        ("RETENTION_DELETES_PAYLOADS", format!("^{}", RetentionText::FORMAT.capture("deletes_payloads"))),
         ("DROP_SEQ", format!("^{}", drop.capture("seq"))),
         ("DROP_DROPPED_MS", format!("^{}", drop.capture("dropped_ms"))),
         ("FAILURE_ENDPOINT", format!("^{}", FailureText::FORMAT.capture("endpoint"))),

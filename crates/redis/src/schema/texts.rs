@@ -230,18 +230,6 @@ text_record! {
 }
 
 text_record! {
-    /// What a process has seen of a partition. It is only an argument of scripts.
-    struct ExpectationText<'a> as "expectation" separated by ' ', extensible {
-        identity: &'a str,
-        age_min_s: u64,
-        /// The fields of `Appends`.
-        appends: u64,
-        own_appends: u64,
-        own_field: &'a str,
-    }
-}
-
-text_record! {
     /// The fields of a `Stamp`.
     struct StampText<'a> as "stamp" separated by ' ', extensible {
         /// Too large for a number in Lua.
@@ -287,7 +275,6 @@ pub(super) const FORMATS: &[TextFormat] = &[
     CertificateText::FORMAT,
     ProcessText::FORMAT,
     StampText::FORMAT,
-    ExpectationText::FORMAT,
     EphemeralText::FORMAT,
     GapText::FORMAT,
 ];

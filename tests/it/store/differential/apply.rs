@@ -27,6 +27,7 @@ use recadero_core::routing::route::Routing;
 
 use super::generate::Generator;
 use super::journal::{JournalOp, Parts};
+use crate::rig::redis::Redis;
 use crate::store::backends::{ALL_PARTITIONS, EmptyStore};
 use crate::store::store_fixture::{due_round, erase_contact, maintenance_round};
 
@@ -115,6 +116,10 @@ impl Subject {
         Self { fixture, appender, parts: Parts::default() }
     }
 
+    pub fn server(&self) -> &Redis {
+        self.fixture.server.as_ref().expect("a Redis store")
+    }
+
     pub fn now_ms(&self) -> u64 {
         self.fixture.clock.now_ms()
     }
@@ -137,7 +142,10 @@ impl Subject {
                 String::new()
             }
             Op::Append(events, permits) => {
-                let result = self.appender.append(events, *permits).await.map(|mut appended| {
+                let unknown =
+                    events.iter().flat_map(|event| &event.lanes).filter(|lane| lane.index == 0).cloned().collect();
+                let result = self.appender.append_with_configs(events, *permits, &unknown).await.map(|mut appended| {
+                    appended.configs.sort_by(|(one, _), (other, _)| one.cmp(other));
                     appended.ready.sort();
                     appended.dropped.sort();
                     observed.routings = appended.routings.clone();
@@ -218,7 +226,9 @@ impl Subject {
             Op::Heartbeat(member) => text(store.heartbeat(Some(member)).await),
             Op::Leave(member) => text(store.leave(member).await),
             Op::Notices(partition) => {
+                let announced = store.with_due_notices(&[*partition]).await.unwrap();
                 let result = store.lease_notices(*partition, NOTICES).await.map(|mut notices| {
+                    assert!(notices.is_empty() || announced == [*partition], "{announced:?}");
                     // Notices about one endpoint being disabled or enabled have an order. It is not defined for
                     // different endpoints, nor for different reasons why a step dropped events.
                     let dropped =

@@ -24,18 +24,21 @@ type Bug = (u64, &'static str, &'static str);
 const BUGS: &[Bug] = &[
     // append
     (61, "if workspace.is_outdated then return APPEND_OUTDATED end", ""),
-    (61, "if seen[digest] == '' or seen[digest] == event.content then return APPEND_DUPLICATE end", ""),
+    (61, "if seen[digest] == '' or seen[digest] == content then return APPEND_DUPLICATE end", ""),
     (61, "if seen[digest] then return APPEND_CONFLICT end", ""),
     (61, "then return APPEND_CONFLICT end", "then return APPEND_DUPLICATE end"),
-    (61, "remembered[i], seen[remembered[i]] end", "remembered[i], '' end"),
+    (61, "= digest, seen[digest]", "= digest, ''"),
     (61, "if outcome ~= APPEND_OUTDATED and outcome ~= APPEND_PARTIAL then", "if outcome == APPEND_STORED then"),
     (61, "and outcome ~= APPEND_PARTIAL then", "then"),
-    (61, "if stored_until ~= event.part_after and not seen[digest] then", "if false then"),
-    (61, "lane.pool == SUSPECT or lane.waiting_events > 1", "lane.waiting_events > 1"),
+    (61, "if stored_until ~= part_after and not seen[digest] then", "if false then"),
+    (61, "local is_usual = pool == HEALTHY and endpoint", "local is_usual = endpoint"),
+    (61, "and endpoint.generations <= 1 and", "and"),
+    (61, "if permits_left == 0 or not may_pre_lease(endpoint) then", "if permits_left == 0 then"),
+    (61, "string.byte(args.wants_configs, target.number) ~= 1 or", ""),
     (61, "endpoint.events_bound > policy.backlog_events", "endpoint.events_bound > policy.backlog_events + 1"),
     (61, "endpoint.bytes_bound > policy.backlog_bytes", "endpoint.bytes_bound > policy.backlog_bytes + 20"),
     // hand_over
-    (2, "if is_leased(lane) then return {'leased', 0} end", ""),
+    (2, "if is_leased(lane) then return handover_reply{result = HANDOVER_LEASED} end", ""),
     (
         2,
         "local function was_delivered(event) return event.seq <= last_seq",
@@ -46,11 +49,11 @@ const BUGS: &[Bug] = &[
     (2, "call('DEL', endpoint.drops)", "later_drops = {}"),
     (2, "DROP_SEQ)) > last_seq then", "DROP_SEQ)) > endpoint.last_seq then"),
     // enable and disable
-    (61, "return {'same', 0, 0, {}}", "return {'done', 0, 0, {}}"),
-    (61, "== 'manual' and 'same' or 'reason'", "and 'same'"),
+    (61, "enable_reply{was_enabled = true}", "enable_reply{}"),
+    (61, "== 'manual' and SWITCH_NOTHING or SWITCH_REASON", "and SWITCH_NOTHING"),
     // restore
     (61, "if is_leased(lane) and not only_counts then", "if false then"),
-    (61, "if entry.reason == 'discarded' or is_overtaken(event) then", "if is_overtaken(event) then"),
+    (61, "= entry.reason == 'discarded' or is_overtaken(event)", "= is_overtaken(event)"),
     (61, "if delivered[lane_of(event.contact, targets)] > event.seq then return true end", ""),
     (61, "if generations[i].first_seq <= event.seq then", "if true then"),
     (61, "waiting_events + restored < policy.backlog_events", "true"),
@@ -60,10 +63,10 @@ const BUGS: &[Bug] = &[
     (61, "call('LREM', endpoint.drops, -1,", "call('LREM', endpoint.dropped_bodies .. '-', -1,"),
     (104, "math.max(event.at_ms, list.restored_ms)", "event.at_ms"),
     (61, "lane.delivered_below = delivered_below(lane)", "lane.delivered_below = read_attempt(lane.attempt).seq + 1"),
-    (61, "lane.delivered_below = delivered.seq + 1", "lane.delivered_below = 1"),
+    (61, "delivered_below = seq + 1,", "delivered_below = 1,"),
     (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
     // endpoints that are behind
-    (61, "or ARGV[7] == '1' and is_behind(endpoint))", "or is_behind(endpoint))"),
+    (61, "args.includes_behind and is_behind(endpoint))", "is_behind(endpoint))"),
     (61, "math.floor(events / per_request) * interval_us", "0"),
     (61, "return 2 * in_failing_lanes > events or", "return"),
     (61, "if list.gone > gone_before and may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),
@@ -78,7 +81,7 @@ const BUGS: &[Bug] = &[
     (61, "if endpoint.is_enabled == 0 or not may_warn(list.warned_ms)", "if not may_warn(list.warned_ms)"),
     (61, "if list.events == 0 then list.unwarned_since_ms = 0 end", ""),
     // seen
-    (61, "call('HMGET', hashes[i], unpack(ARGV", "call('HMGET', hashes[math.max(i, 2)], unpack(ARGV"),
+    (61, "call('HMGET', hashes[i], unpack(", "call('HMGET', hashes[math.max(i, 2)], unpack("),
     (61, "call('UNLINK', hashes[current + 1], ", "call('UNLINK', "),
     (61, "(now - ends_ms) / policy.dedupe_period_ms) + 1", "(now - ends_ms) / policy.dedupe_period_ms)"),
     // claim and lease
@@ -95,16 +98,19 @@ const BUGS: &[Bug] = &[
     (61, "count_attempt(lane, request.duration_bucket, true, is_dropped)", ""),
     (61, "is_repeat and repeat_result(lane, token_of(request.attempt)) or LOST", "LOST"),
     (61, "if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
-    (61, "if saved_hour == hour.hour then", "if false then"),
+    (61, "if saved_hour == hour then", "if false then"),
     // counts of conditions
-    (61, "excluded = (excluded or 0) + tonumber", "excluded = tonumber"),
+    (61, "excluded = (excluded or 0) + args", "excluded = args"),
     // usual deliveries
-    (104, "lane.attempt == request.attempt and lane.pool", "lane.pool"),
-    (61, "elseif request.wants_next == 0 then", "elseif false then"),
-    (9, "and endpoint.generations == 1", ""),
-    (61, "request.attempt and lane.pool == HEALTHY", "request.attempt"),
-    (61, "lane.waiting_bytes - request.body_bytes", "lane.waiting_bytes"),
-    (61, "count_attempt(lane, request.duration_bucket, false, false)", ""),
+    (104, "= attempt == delivered and pool", "= pool"),
+    (61, "elseif wants_next == 0 then", "elseif false then"),
+    (9, "is_restricted == 0 and generations == 1", "is_restricted == 0"),
+    (61, "delivered and pool == HEALTHY", "delivered"),
+    (61, "math.max(0, waiting_bytes - body_bytes)", "waiting_bytes"),
+    (61, "hour = with_attempts(key, hour, duration_bucket, 1)", ""),
+    (61, "if not is_ready or is_enabled == 0 or", "if not is_ready or"),
+    (61, "if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
+    (61, "if not entitled[workspace_at] then return nil end", ""),
     (61, "decimal(-partition.deliveries)", "0"),
     (61, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
@@ -126,8 +132,8 @@ const BUGS: &[Bug] = &[
     ),
     (61, "while #list > 1 and list[1].busy == 0 do", "while #list > 1 do"),
     (61, "or is_waiting and is_newly_enabled", ""),
-    (61, "endpoint.is_enabled = disabled_reason == '' and 1 or 0", "endpoint.is_enabled = 1"),
-    (61, "if is_external_id_taken(endpoint, external_id) then return 'taken' end", ""),
+    (61, "args.disabled_reason and 0 or 1", "1"),
+    (61, "if is_external_id_taken(endpoint, args.external_id) then return PUT_TAKEN end", ""),
     (61, "call('HDEL', endpoint.workspace.key, EXTERNAL_ID_PREFIX .. previous)", ""),
     // client certificates
     (61, "if not certificate or certificate == fields[2] then", "if not certificate then"),
@@ -163,13 +169,13 @@ const BUGS: &[Bug] = &[
     // retrying and skipping
     (104, "if has_failed then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
     (104, "if not waits and not is_in_pause then", "if not waits then"),
-    (104, "if not has_failed then return 0 end", ""),
-    (61, "if ARGV[18] == '1' then end_pause(endpoint) end", ""),
+    (104, "if not has_failed then return false end", ""),
+    (61, "if args.changes_url then end_pause(endpoint) end", ""),
     (23, "if lane.is_tried ~= 0 then lane.is_tried, lane.changed = RETRIED_EARLY, true end", ""),
     (
         104,
-        "lane.waiting_events == 0 or is_leased(lane) then return 0 end",
-        "lane.waiting_events == 0 then return 0 end",
+        "lane.waiting_events == 0 or is_leased(lane) then return false end",
+        "lane.waiting_events == 0 then return false end",
     ),
     (104, "count_drops(lane.endpoint, 'discarded', 1)", ""),
     // notices
@@ -185,7 +191,7 @@ const BUGS: &[Bug] = &[
     (104, "if event.seq > highest then", "if highest == 0 then"),
     (61, "if #waiting_copies(endpoint, id) > 0 then return true end", ""),
     (61, "position, lowest = lane, first + (i - 1) / 2, event.seq", "position, lowest = lane, first, event.seq"),
-    (61, "is_oldest(lane) and 0 or 1, retry_of(lane)", "0, retry_of(lane)"),
+    (61, "waits_for_older_lanes = not is_oldest(lane)", "waits_for_older_lanes = false"),
     // erasure
     (104, "if event.id ~= id or is_erased(event) then return false end", "if event.id ~= id then return false end"),
     (61, "if keep and not is_erased(event) then", "if keep then"),
@@ -200,13 +206,13 @@ const BUGS: &[Bug] = &[
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
     (15, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
-    (61, "if seq <= after or is_failure(elements[i]) then", "if seq <= after then"),
+    (61, "seq > after and not is_failure(elements[i])", "seq > after"),
     (61, "if age >= policy.log_payloads then return nil end", ""),
     (61, "local until_ms = now - policy.dropped_retention_ms", "local until_ms = now"),
     (61, "call('HINCRBY', partition, INACTIVE_BACKLOG_PREFIX .. old_status, -count)", ""),
     // history and memory
     (104, "local kept_recent = math.min(kept, spare_recent)", "local kept_recent = 0"),
-    (61, "push_all(endpoint.log_failures, failures)", ""),
+    (61, "call_with_all('RPUSH', endpoint.log_failures, failures)", ""),
     (61, "lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
     (61, "inactive and unleased + dropped or 0", "unleased + dropped"),
     (104, "return number + count == removed + 1", "return true"),
@@ -259,8 +265,8 @@ const CLOCK_BUGS: &[Bug] = &[
 
 /// Bugs that only timeouts of endpoints show.
 const TIMEOUT_BUGS: &[Bug] = &[
-    (300, "set_state(lane, lane.state, now + tonumber(ARGV[5]))", ""),
-    (300, "or lane.attempt ~= ARGV[4] or", "or"),
+    (300, "set_state(lane, lane.state, now + args.duration_ms)", ""),
+    (300, "or lane.attempt ~= args.attempt or", "or"),
     (300, "lane.due_ms > lease_end_ms and is_leased(lane)", "false"),
 ];
 
@@ -274,15 +280,15 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, "if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end", ""),
     (400, "if records > 0 then add_gap(partition.key, since_ms, last_ms, records, '') end", ""),
     (400, "if workspace_of(elements[index]) == workspace then", "if workspace_of(elements[index]) then"),
-    (400, "if partition.cuts > tonumber(ARGV[7]) then", "if false then"),
+    (400, "if partition.cuts > args.cuts then", "if false then"),
     (400, "if workspace ~= last_of and waiting then", "if false then"),
-    (400, " or (identity or '0') ~= ARGV[3] then", " then"),
-    (400, "if partition.gap == ARGV[6] then", "if true then"),
-    (400, "if time_of(line) > tonumber(ARGV[i + 1]) then", "if false then"),
-    (400, "'erased_ms') or '0') ~= ARGV[5] then", "'erased_ms') or '0') == '' then"),
-    (400, "if not is_next_replay(endpoint, ARGV[6]) or not has_room() then", "if not has_room() then"),
+    (400, " or (identity or '0') ~= args.read.identity then", " then"),
+    (400, "if partition.gap == args.gap then", "if true then"),
+    (400, "if time_of(line) > stored.until_ms then", "if false then"),
+    (400, "'erased_ms') or '0') ~= args.erased_ms then", "'erased_ms') or '0') == '' then"),
+    (400, "if not is_next_replay(endpoint, args.replay) or not has_room() then", "if not has_room() then"),
     (400, " or not has_room() then", " then"),
-    (400, "if is_replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
+    (400, "if args.replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
     (400, "if policy.keeps_original_seq == 1 and", "if false and"),
 ];
 
@@ -298,7 +304,7 @@ const VISIT_BUGS: &[Bug] = &[
     (73, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
     (73, "if first_ms then plan(", "if false then plan("),
     (72, "plan(endpoint, expiry.warn_at_ms)", ""),
-    (71, "if previous_plan ~= plan or retention ~= fields[6] then", "if false then"),
+    (71, "if previous_plan ~= args.plan or args.retention ~= previous_retention then", "if false then"),
 ];
 
 /// The number of times that the scripts contain a text.

@@ -104,7 +104,7 @@ local function log_rows(endpoint, request, next_attempt_ms)
   local is_skipped, batch = request.outcome == OUTCOME_SKIPPED, request.batch
   local has_old_rows = log_attempt(endpoint, request.ended_ms, next_attempt_ms, request.row, is_skipped)
   if request.outcome ~= OUTCOME_DELIVERED or not batch or batch.followers == 0 then return has_old_rows end
-  return log_followers(endpoint, batch, request.batch_at + 1, request.ended_ms)
+  return log_followers(endpoint, batch, request.ended_ms)
 end
 
 -- Records the outcome of the current attempt with the function of its class, and continues the lane.
@@ -155,12 +155,14 @@ end
 
 -- `classes` has the function of each class that the script has the keys for. Other outcomes get an empty result.
 local function commit_all(classes)
-  local results, long_logs, events_to_read, at = {}, {}, {}, 1
-  for i = 1, #lanes do
-    local request
-    request, at = read_commit_request(ARGV[4], at)
-    request.row, request.ended_ms = ARGV[4 + i], now - request.ended_ago_ms
-    request.batch = request.batch_at > 0 and read_batch(ARGV[request.batch_at])
+  local results, long_logs, events_to_read = {}, {}, {}
+  for i, outcome in ipairs(args.outcomes) do
+    local request = read_commit_request(outcome.request)
+    request.row, request.ended_ms = outcome.row, now - request.ended_ago_ms
+    if outcome.batch then
+      request.batch = read_batch(outcome.batch.record)
+      request.batch.rows = outcome.batch.rows
+    end
     if policy.may_hold == 0 then request.holds = 0 end
     local result, has_old_rows = commit(lanes[i], request, classes)
     results[i] = result
@@ -171,8 +173,10 @@ local function commit_all(classes)
     if has_old_rows then long_logs[#long_logs + 1] = i end
   end
   save_and_release()
-  for i = 1, #lanes do
-    if events_to_read[i] > 0 then read_next_events(i, lanes[i], events_to_read[i]) end
+  for i, lane in ipairs(lanes) do
+    if events_to_read[i] > 0 then read_next_events(i, lane.endpoint, lane.queue, lane.kept_events, events_to_read[i]) end
   end
-  return {results, long_logs, now_text, next_events, next_bodies}
+  return commits_reply{
+    results = results, long_logs = long_logs, now_ms = now_text, next_events = next_events, next_bodies = next_bodies,
+  }
 end

@@ -1,27 +1,27 @@
--- The followers of a delivered batch. Their rows follow its record `batch` in ARGV, from `first` on.
+-- The followers of a delivered batch. Their rows are in its field `rows`.
 --@include queue attempts_log
 
 -- Takes account of the followers that were erased during the request.
-local function forget_erased_followers(lane, batch, first)
+local function forget_erased_followers(lane, batch)
   batch.follower_bytes = 0
   for i = 1, batch.followers do
     local event = read_metadata(waiting_metadata(lane, i))
-    if is_erased(event) then ARGV[first + i - 1] = without_contact(ARGV[first + i - 1]) end
+    if is_erased(event) then batch.rows[i] = without_contact(batch.rows[i]) end
     batch.follower_bytes = batch.follower_bytes + event.bytes
   end
 end
 
 -- Adds the rows to the attempts log. Returns whether it has too many.
-local function log_followers(endpoint, batch, first, ended_ms)
+local function log_followers(endpoint, batch, ended_ms)
   local times, rows, has_old_rows = decimal(ended_ms) .. ' 0 ', {}, false
-  for i = 1, batch.followers do rows[i] = times .. ARGV[first + i - 1] end
+  for i = 1, batch.followers do rows[i] = times .. batch.rows[i] end
   if batch.events == batch.followers + 1 and policy.archives == 0 then
     for from, to in chunks(1, #rows) do
       has_old_rows = call('RPUSH', endpoint.log, unpack(rows, from, to)) > policy.log_attempts + LOG_SLACK
     end
   else
     for i = 1, #rows do
-      has_old_rows = log_attempt(endpoint, ended_ms, 0, ARGV[first + i - 1], is_skip_or_test(rows[i]))
+      has_old_rows = log_attempt(endpoint, ended_ms, 0, batch.rows[i], is_skip_or_test(rows[i]))
     end
   end
   return has_old_rows

@@ -49,7 +49,7 @@ local function rows_bytes(list, usual_bytes, floor)
   return bytes, rows > floor and bytes * (rows - floor) / rows or 0
 end
 
--- Returns {waiting, dropped, history, spare deliveries, spare failures, evictable, behind}. All lanes must be loaded.
+-- All lanes must be loaded.
 local function footprint_of(endpoint)
   -- One sample is too few to decide who loses events: other endpoints may have delivered or lost the older ones, whose
   -- bodies then fall to this endpoint alone.
@@ -68,8 +68,9 @@ local function footprint_of(endpoint)
   local recent, spare_recent = rows_bytes(endpoint.log, ROW_BYTES, ROWS_FLOOR)
   local failures, spare_failures = rows_bytes(endpoint.log_failures, ROW_BYTES, ROWS_FLOOR)
   local drops, spare_drops = rows_bytes(endpoint.drops, ENTRY_BYTES, ROWS_FLOOR)
-  return {
-    waiting, dropped, payloads + summaries + recent + failures + drops, payloads + summaries + spare_recent,
-    spare_failures + spare_drops, inactive and unleased + dropped or 0, behind and unleased + dropped or 0,
+  return footprint_reply{
+    waiting = waiting, dropped = dropped, history = payloads + summaries + recent + failures + drops,
+    spare_deliveries = payloads + summaries + spare_recent, spare_failures = spare_failures + spare_drops,
+    evictable = inactive and unleased + dropped or 0, behind = behind and unleased + dropped or 0,
   }
 end

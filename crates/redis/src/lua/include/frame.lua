@@ -1,23 +1,18 @@
 -- Loads what the call is about: partitions, their workspaces, their endpoints, and lanes of these.
 --
--- KEYS     in nested order: the keys of a partition, of its first workspace, of that workspace's first endpoint, and of
---          that endpoint's lanes. Each script lists its keys in `--@keys` lines.
--- ARGV[3]  the frame: the number of partitions; for each its number of workspaces; for each its number of endpoints;
---          for each its number of lanes, and the id of each lane within its endpoint (`<generation>.<index>`)
+-- The keys are in nested order: those of a partition, of its first workspace, of that workspace's first endpoint, and of that
+-- endpoint's lanes. Each script lists its keys in `--@keys` lines.
 --
--- What is not stored reads as zeros. The script's own arguments begin at ARGV[4].
---@include time policy chunks
+-- The frame has the number of partitions; for each its number of workspaces; for each its number of endpoints; for each the
+-- version of the lane generations by which its lanes were named, its number of lanes, and the id of each lane within its
+-- endpoint (`<generation>.<index>`). It is empty for a script that loads its lanes one by one; see `places`.
+--
+-- What is not stored reads as zeros.
+--@include time policy chunks names
 --@records endpoint lane
---@constants PARTITION_KIND WORKSPACE_PREFIX ENDPOINT_PREFIX COUNT_FORMAT WAITING_EVENTS_FIELD
+--@constants COUNT_FORMAT WAITING_EVENTS_FIELD
 local partitions, workspaces, endpoints, lanes = {}, {}, {}, {}
 
--- Every key begins with the same number of characters before its kind and name.
-local PREFIX_BYTES = #KEYS[1] - #PARTITION_KIND
-
-local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #WORKSPACE_PREFIX + 1) end
--- `<workspace>/<endpoint>`
-local function endpoint_path(endpoint) return string.sub(endpoint.key, PREFIX_BYTES + #ENDPOINT_PREFIX + 1) end
-local function endpoint_id(endpoint) return string.match(endpoint.key, '/(.*)', PREFIX_BYTES) end
 -- `<workspace>/<endpoint>.<generation>.<index>`
 local function lane_name(lane) return endpoint_path(lane.endpoint) .. '.' .. lane.id end
 -- Every endpoint has a configuration.
@@ -35,7 +30,7 @@ local function read_records(key, ids)
 end
 
 local function load_frame()
-  local frame, key, at, count = ARGV[3], 1, 1, nil
+  local frame, key, at, count = context.frame, 1, 1, nil
   local function next_count()
     count, at = struct.unpack(COUNT_FORMAT, frame, at)
     return count
@@ -50,10 +45,13 @@ local function load_frame()
       workspaces[#workspaces + 1] = workspace
       for _ = 1, next_count() do
         local ids = {}
+        local version
+        version, at = struct.unpack('>s', frame, at)
         for i = 1, next_count() do ids[i], at = struct.unpack('>s', frame, at) end
         local records = read_records(KEYS[key], ids)
         local endpoint
         endpoint, key = new_endpoint(records[1], key, workspace)
+        if version ~= '' then endpoint.named_version = version end
         endpoints[#endpoints + 1] = endpoint
         for i = 1, #ids do
           local lane
@@ -64,7 +62,7 @@ local function load_frame()
     end
   end
 end
-load_frame()
+if context.frame ~= '' then load_frame() end
 
 -- The change of the number of waiting events, by partition.
 local waiting_change = {}

@@ -7,6 +7,7 @@
 -- generations. The field `ended_generations` has those that are empty, until their lanes are deleted.
 --@include frame visits
 --@constants GENERATION_LIST_PATTERN GENERATION_LIST_FORMAT GENERATION_PATTERN GENERATION_FORMAT ENDED_GENERATION_FORMAT
+--@constants ENDPOINT_MISSING LANES_CHANGED
 
 -- Returns the list of generations, each with `number`, `lanes`, `first_seq` and `busy`.
 local function generations_of(endpoint)
@@ -22,6 +23,16 @@ local function generations_of(endpoint)
     endpoint.generation_list = list
   end
   return endpoint.generation_list
+end
+
+-- Whether the lanes of the call are those that the endpoint has.
+local function has_current_lanes(endpoint) return generations_of(endpoint).version == endpoint.named_version end
+
+-- Returns the reply for an endpoint whose lanes cannot be worked on, or nil. `OnLanes` in `generations.rs` reads it.
+local function refusal_of(endpoint)
+  if not exists(endpoint) then return redis.status_reply(ENDPOINT_MISSING) end
+  if not has_current_lanes(endpoint) then return redis.status_reply(LANES_CHANGED) end
+  return nil
 end
 
 local function save_generations(endpoint)

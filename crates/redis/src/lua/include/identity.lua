@@ -4,7 +4,7 @@
 -- aged_ms                    when the age last rose
 -- replaces                   the identities that adoptions have replaced, the latest first, each followed by a space
 -- lost                       the mark, as the record `stamp`
--- appended:<n>               `appends` at the last append of a process with this random number
+-- appended.<n>               `appends` at the last append of a process with this random number
 -- jumped_to, is_jumping      `appends` after the last setback; whether some numbers still have to jump
 -- set_back_ms                when the data was last set back or adopted
 --@include time

@@ -1,12 +1,9 @@
 -- For the scripts that read and shorten journals. They have no frame.
---
--- KEYS     per partition its hash, its journal, and the hash `erasures`
 --@include journal journal_gap
 local call = redis.call
 
--- Returns a partition with the state of its journal. `first` is the position of its first key.
-local function load_journal(first)
-  local partition = {key = KEYS[first], journal = KEYS[first + 1], erasures = KEYS[first + 2]}
+-- Adds the state of its journal to the table of a partition's `JournalKeys`, and returns that.
+local function load_journal(partition)
   local fields = call('HMGET', partition.key, 'journal_bytes', 'journal_removed', 'journal_removed_bytes', 'journal_gap',
     'journal_cuts')
   partition.bytes, partition.removed = tonumber(fields[1] or 0), tonumber(fields[2] or 0)

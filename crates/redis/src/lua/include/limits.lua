@@ -6,7 +6,7 @@ local function stored_bytes(endpoint)
   return bytes + dropped_list(endpoint).bytes
 end
 
--- Removes up to `limit` events, until the endpoint is within both maximums. Returns the reply of `trim`.
+-- Removes up to `limit` events, until the endpoint is within both maximums.
 local function reduce_backlog(endpoint, limit, events_max, bytes_max)
   local function never() return false end
   local function always() return true end
@@ -27,6 +27,8 @@ local function reduce_backlog(endpoint, limit, events_max, bytes_max)
   local freed_bytes = bytes_before - stored_bytes(endpoint)
   set_bounds(endpoint, endpoint.lanes)
   save_and_release()
-  local result = for_events + deleted + for_bytes >= limit and 'more' or 'done'
-  return {result, for_events, for_bytes, freed_bytes, emptied_lanes, ready_lanes, deleted}
+  return trim_reply{
+    has_more = for_events + deleted + for_bytes >= limit, for_events = for_events, for_bytes = for_bytes,
+    freed_bytes = freed_bytes, emptied = emptied_lanes, ready = ready_lanes, deleted = deleted,
+  }
 end

@@ -5,9 +5,9 @@
 local next_events, next_bodies, body_positions = {}, {}, {}
 
 -- Returns metadata and body of each event. In place of a shared body stands its position in `next_bodies`, from 1.
-local function events_from_head(lane, count)
-  local first, endpoint = 2 * lane.kept_events, lane.endpoint
-  local elements = call('LRANGE', lane.queue, decimal(first), decimal(first + 2 * count - 1))
+local function events_from_head(endpoint, queue, kept_events, count)
+  local first = 2 * kept_events
+  local elements = call('LRANGE', queue, decimal(first), decimal(first + 2 * count - 1))
   for i = 1, endpoint.shares_bodies == 1 and #elements or 0, 2 do
     local bodies, body_id = endpoint.workspace.partition.bodies, string.match(elements[i], METADATA_BODY_ID)
     if body_id ~= NO_SHARED_BODY then
@@ -23,7 +23,7 @@ local function events_from_head(lane, count)
 end
 
 -- The commit has succeeded even if this fails. The caller then claims the lane, which reports the cause.
-local function read_next_events(position, lane, count)
-  local is_read, elements = pcall(events_from_head, lane, count)
-  if is_read then next_events[#next_events + 1] = {position, elements} end
+local function read_next_events(position, endpoint, queue, kept_events, count)
+  local is_read, elements = pcall(events_from_head, endpoint, queue, kept_events, count)
+  if is_read then next_events[#next_events + 1] = next_events_reply{position = position, elements = elements} end
 end

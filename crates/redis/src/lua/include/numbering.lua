@@ -1,33 +1,36 @@
--- For the scripts that give numbers to events. See `numbering.rs`.
---
--- Their last argument has the record `expectation` for each partition, each followed by a comma.
---@include frame identity
+-- For the scripts that give numbers to events. See `identity/numbering.rs`.
+--@include identity policy
 --@records expectation
---@constants UNKNOWN_IDENTITY
+--@constants UNKNOWN_IDENTITY WAITING_EVENTS_FIELD
 
--- Counts this call in each partition, and returns the counts. Returns nil and an error if a partition lacks something that
--- the caller has seen. The same command reads what `seen_keys` needs.
-local function count_appends()
-  local next_expectation, counts = string.gmatch(ARGV[#ARGV], '[^,]+'), {}
-  for i, partition in ipairs(partitions) do
-    local expected = read_expectation(next_expectation())
-    local stored = call('HMGET', partition.key, 'identity', 'age_s', 'lost', 'appends', expected.own_field, 'jumped_to',
-      'is_jumping', 'seen_set', 'seen_set_ends_ms')
-    local identity, age_s, mark, appends, appended, jumped_to, is_jumping, seen_set, seen_set_ends_ms = unpack(stored, 1, 9)
-    partition.seen_set, partition.seen_set_ends_ms = seen_set, seen_set_ends_ms
-    counts[i] = 0
-    if expected.identity ~= UNKNOWN_IDENTITY then
-      -- An empty partition would take every event for one that no endpoint wants.
-      if mark or identity ~= expected.identity or tonumber(age_s or 0) < expected.age_min_s then
-        return nil, redis.error_reply('LOST a partition lacks the data that this process has seen')
-      end
-      appends = tonumber(appends or 0)
-      if is_jumping or appends < expected.appends or own_appends(appended, jumped_to) < expected.own_appends then
-        return nil, redis.error_reply('SETBACK a partition lacks its last appends; its sequence numbers have to jump first')
-      end
-      counts[i] = decimal(appends + 1)
-      call('HSET', partition.key, 'appends', counts[i], expected.own_field, counts[i])
-    end
+-- Returns an error if a partition lacks something of the record `expectation`. Otherwise sets `appends` in its table to the
+-- count with this call, or to 0 if the caller knows no identity. The same command reads the other fields that an append needs.
+local function check_appends(partition, expectation)
+  local identity, age_min_s, appends_min, own_appends_min, own_field = fields_of_expectation(expectation)
+  local stored = call('HMGET', partition.key, 'identity', 'age_s', 'lost', 'appends', own_field, 'jumped_to', 'is_jumping',
+    'seen_set', 'seen_set_ends_ms', 'last_body', WAITING_EVENTS_FIELD)
+  local stored_identity, age_s, mark, appends, appended, jumped_to, is_jumping = unpack(stored, 1, 7)
+  partition.seen_set, partition.seen_set_ends_ms, partition.last_body, partition.waiting_events = unpack(stored, 8, 11)
+  partition.appends = 0
+  if identity == UNKNOWN_IDENTITY then return nil end
+  -- An empty partition would take every event for one that no endpoint wants.
+  if mark or stored_identity ~= identity or tonumber(age_s or 0) < age_min_s then
+    return redis.error_reply('LOST a partition lacks the data that this process has seen')
   end
-  return counts
+  appends = tonumber(appends or 0)
+  if is_jumping or appends < appends_min or own_appends(appended, jumped_to) < own_appends_min then
+    return redis.error_reply('SETBACK a partition lacks its last appends; its sequence numbers have to jump first')
+  end
+  partition.appends, partition.own_field = appends + 1, own_field
+  return nil
+end
+
+-- Stores that count. The same command writes further fields and values.
+local function count_append(partition, ...)
+  if partition.appends > 0 then
+    local count = decimal(partition.appends)
+    call('HSET', partition.key, 'appends', count, partition.own_field, count, ...)
+  elseif ... then
+    call('HSET', partition.key, ...)
+  end
 end

@@ -27,10 +27,6 @@ local function keep_newest(list, count)
   if count == 0 then call('DEL', list) else call('LTRIM', list, -count, -1) end
 end
 
-local function push_all(list, elements)
-  for first, last in chunks(1, #elements) do call('RPUSH', list, unpack(elements, first, last)) end
-end
-
 -- Removes the oldest recent rows, and adds the failed attempts among them to `log_failures`. Returns the other rows, and
 -- their numbers.
 local function take_oldest_rows(endpoint, count)
@@ -45,7 +41,7 @@ local function take_oldest_rows(endpoint, count)
       others[position], numbers[position] = rows[i], removed + i
     end
   end
-  push_all(endpoint.log_failures, failures)
+  call_with_all('RPUSH', endpoint.log_failures, failures)
   call('LTRIM', endpoint.log, count, -1)
   call('HSET', endpoint.key, 'log_removed', removed + count)
   return others, numbers
@@ -57,7 +53,7 @@ local function make_rows_old(endpoint, count)
     rows[i] = policy.packs_summaries == 1 and packed_summary(endpoint, numbers[i], rows[i])
       or make_numbered_row(numbers[i], summary_of(rows[i]))
   end
-  push_all(endpoint.log_summaries, rows)
+  call_with_all('RPUSH', endpoint.log_summaries, rows)
 end
 
 -- Moves the rows beyond the limit, so that the log has exactly the rows that it should have.

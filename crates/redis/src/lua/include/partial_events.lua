@@ -2,7 +2,7 @@
 --
 -- The workspace's hash has the field `partial:<digest of the id>` for each: `<endpoint> <shared body>`. The endpoint is the
 -- one at which the last part ends. The field `partial_events` counts them, so other appends need not look for theirs.
---@include queue
+--@include shared_bodies
 
 -- Returns the endpoint and the id of the shared body. Both are empty if no part of the event is stored.
 local function read_partial_event(workspace, digest)

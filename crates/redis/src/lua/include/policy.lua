@@ -1,9 +1,6 @@
 -- The operator's rules, and a short name for calling Redis commands.
---
--- ARGV[2]  the record `policy`
---@records policy
 local call = redis.call
-local policy = read_policy(ARGV[2])
+local policy = used_fields_of_policy(context.policy)
 
 -- A lane has a few kept payloads more than the limit, so that not every delivery deletes one.
 local KEPT_MAX = policy.log_payloads + math.min(16, policy.log_payloads)

@@ -9,12 +9,14 @@ local function retry_number(lane)
   return has_failed and lane.enable_epoch == lane.endpoint.enable_epoch and number or nil
 end
 
--- Returns {name, next attempt, when it is due or 0, waiting events, id of the head}, or {} if the head has not failed.
--- The time is 0 while the attempt is in progress or the lane is held.
+-- Returns nil if the head has not failed.
 local function retry_of(lane)
   local number = retry_number(lane)
   local head = number and waiting_metadata(lane, 0)
-  if not head then return {} end
-  local due_ms = (is_leased(lane) or lane.state == HELD) and 0 or lane.due_ms
-  return {lane_name(lane), number, due_ms, lane.waiting_events, read_metadata(head).id}
+  if not head then return nil end
+  local is_due_later = not is_leased(lane) and lane.state ~= HELD and lane.due_ms > 0
+  return retry_reply{
+    lane = lane_name(lane), event = read_metadata(head).id, attempt = number, due_ms = is_due_later and lane.due_ms,
+    events = lane.waiting_events,
+  }
 end

@@ -9,11 +9,9 @@
 --@include time policy
 --@constants SEEN_SETS
 
--- Returns the keys of all hashes and of all sets, the position of the current ones, and the end of their turn in Unix ms.
--- Clears those that are due for reuse. The caller has read the two fields into the partition's table.
-local function seen_keys(partition)
-  local hashes = {partition.ids_0, partition.ids_1, partition.ids_2, partition.ids_3, partition.ids_4}
-  local sets = {partition.seen_0, partition.seen_1, partition.seen_2, partition.seen_3, partition.seen_4}
+-- Returns the position of the current hash and set, and the end of their turn in Unix ms. Clears those that are due for reuse.
+-- The caller has read the two fields into the partition's table.
+local function current_seen(partition, hashes, sets)
   local current, ends_ms = tonumber(partition.seen_set or 0), tonumber(partition.seen_set_ends_ms or 0)
   if now >= ends_ms then
     local next_sets = math.min(math.floor((now - ends_ms) / policy.dedupe_period_ms) + 1, SEEN_SETS)
@@ -25,5 +23,5 @@ local function seen_keys(partition)
     call('HSET', partition.key, 'seen_set', current, 'seen_set_ends_ms', decimal(ends_ms))
     partition.seen_set, partition.seen_set_ends_ms = current, ends_ms
   end
-  return hashes, sets, current + 1, ends_ms
+  return current + 1, ends_ms
 end

@@ -6,7 +6,6 @@
 --@records hour
 --@constants STATS_HOURS HOUR_MS HOUR_FIELD_BYTES HOUR_FIELD_FORMAT COUNTERS FAILED_COUNTER DROPPED_COUNTER
 local current_hour = math.floor(now / HOUR_MS)
-local CURRENT_HOUR = struct.pack(HOUR_FIELD_FORMAT, current_hour)
 
 -- Returns the record with `change` added to a counter.
 local function add(hour, index, change)
@@ -16,29 +15,36 @@ local function add(hour, index, change)
   return string.sub(hour, 1, at) .. counter .. string.sub(hour, at + (HOUR_FIELD_BYTES + 1))
 end
 
--- Adds the attempts of an hour that is over to those of the endpoint's other lanes.
-local function save_hour(lane)
-  local hour = read_hour(lane.hour)
-  local field = 'hour.' .. hour.hour % STATS_HOURS
-  local saved, sum = call('HGET', lane.endpoint.key, field), lane.hour
-  local saved_hour = read_hour(saved).hour
+-- Adds a lane's attempts of an hour that is over to those of the endpoint's other lanes.
+local function save_hour(endpoint_key, counts)
+  local hour = fields_of_hour(counts)
+  if hour == 0 then return end
+  local field = 'hour.' .. hour % STATS_HOURS
+  local saved = call('HGET', endpoint_key, field)
+  local saved_hour = saved and struct.unpack(HOUR_FIELD_FORMAT, saved) or 0
   -- The lane's hour may be a day older than that of another lane.
-  if saved_hour > hour.hour then return end
-  if saved_hour == hour.hour then
+  if saved_hour > hour then return end
+  if saved_hour == hour then
     for index = 0, COUNTERS - 1 do
-      sum = add(sum, index, (struct.unpack(HOUR_FIELD_FORMAT, saved, HOUR_FIELD_BYTES * (index + 1) + 1)))
+      counts = add(counts, index, (struct.unpack(HOUR_FIELD_FORMAT, saved, HOUR_FIELD_BYTES * (index + 1) + 1)))
     end
   end
-  call('HSET', lane.endpoint.key, field, sum)
+  call('HSET', endpoint_key, field, counts)
+end
+
+-- Returns a lane's record `hour` with further attempts in the current hour.
+local function with_attempts(endpoint_key, counts, duration_bucket, attempts)
+  local hour = fields_of_hour(counts)
+  if hour ~= current_hour then
+    save_hour(endpoint_key, counts)
+    counts = make_hour(current_hour, string.rep('\0', HOUR_FIELD_BYTES * COUNTERS))
+  end
+  return add(counts, duration_bucket, attempts)
 end
 
 -- Counts an attempt, or one for each of the `events` of a delivered batch.
 local function count_attempt(lane, duration_bucket, has_failed, is_dropped, events)
-  if string.sub(lane.hour, 1, HOUR_FIELD_BYTES) ~= CURRENT_HOUR then
-    if read_hour(lane.hour).hour > 0 then save_hour(lane) end
-    lane.hour = CURRENT_HOUR .. string.rep('\0', HOUR_FIELD_BYTES * COUNTERS)
-  end
-  lane.hour = add(lane.hour, duration_bucket, events or 1)
+  lane.hour = with_attempts(lane.endpoint.key, lane.hour, duration_bucket, events or 1)
   if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end
   if is_dropped then lane.hour = add(lane.hour, DROPPED_COUNTER, 1) end
 end

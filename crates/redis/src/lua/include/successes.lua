@@ -40,7 +40,7 @@ local function finish_delivered(lane, request)
   local batch = request.batch
   set_pool(lane, HEALTHY)
   if batch then
-    if lane.state ~= LEASED then forget_erased_followers(lane, batch, request.batch_at + 1) end
+    if lane.state ~= LEASED then forget_erased_followers(lane, batch) end
     lane.delivered_below = batch.last_seq + 1
     finish_events(lane, 1 + batch.followers, request.body_bytes + batch.follower_bytes)
   else

@@ -1,5 +1,5 @@
--- The store's time, in Unix milliseconds. It is the server's time, unless a test passes another one in ARGV[1].
-local now = tonumber(ARGV[1])
+-- The store's time, in Unix milliseconds. It is the server's time, unless a test passes another one.
+local now = tonumber(context.now)
 if not now then
   local time = redis.call('TIME')
   now = time[1] * 1000 + math.floor(time[2] / 1000)

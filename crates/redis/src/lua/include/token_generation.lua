@@ -1,5 +1,6 @@
 -- The generation of a workspace's tokens. Tokens of earlier generations are revoked. The hash of the partition can have
 -- one too, which applies to all of its workspaces. The higher one counts.
+--@include time
 
 -- Raises the generation in a hash to the current time, or by one if that is more. Returns it.
 local function raise_token_generation(key, partition_key)

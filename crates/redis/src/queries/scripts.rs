@@ -1,0 +1,180 @@
+//! The scripts that read for the API and the console.
+
+use recadero_core::ids::{EventId, LaneId};
+
+use crate::generations::OnLanes;
+use crate::scripts::arguments::{Digits, arguments};
+use crate::scripts::declare_scripts;
+use crate::scripts::replies::{Pairs, replies};
+
+declare_scripts! {
+    /// Returns one reply for each endpoint of the frame.
+    ReadEndpoints = "endpoint" {} -> Vec<OnLanes<EndpointReply>>;
+
+    /// Returns the record `failure` of each, with the time at which its attempt ended. Each window is oldest first.
+    ReadQuota = "quota" {} -> Pairs<String, u64>;
+
+    ReadAttempts = "attempts" {
+        /// Only rows with a lower number.
+        before: Option<u64>,
+        limit: usize,
+    } -> AttemptsReply;
+
+    ReadLogReach = "log_reach" {} -> ReachReply;
+
+    /// If no event with one of the numbers is known, it returns the first known ones behind them.
+    ReadHistory = "history" {
+        /// The number behind which it begins, and how many numbers it covers.
+        after: u64,
+        limit: usize,
+    } -> OnLanes<HistoryReply>;
+
+    ReadRetrying = "retrying" {
+        limit: usize,
+    } -> OnLanes<Vec<RetryReply>>;
+
+    ReadStats = "stats" {} -> StatsReply;
+
+    /// Returns those next to the position first.
+    ReadDropped = "dropped" {
+        page: Page,
+    } -> Vec<DroppedReply>;
+
+    ReadDroppedSpan = "dropped_span" {
+        since_ms: u64,
+        before_ms: u64,
+        /// Only events with a higher number.
+        after: Option<Digits>,
+        /// The number of events to examine.
+        limit: usize,
+    } -> SpanReply;
+
+    /// Returns the highest number first.
+    ReadKeptPayloads = "kept_payloads" {
+        limit: usize,
+    } -> Vec<EventReply>;
+
+    LocateEvent = "locate_event" {
+        event: String,
+        /// `continue_at` of the previous call, or 0.
+        from: u64,
+        /// Whether it also finds a waiting event that was erased.
+        finds_erased: bool,
+    } -> LocatedReply;
+}
+
+arguments! {
+    /// A page of a list, as `Seek` names it.
+    struct Page {
+        is_backward: bool,
+        position: Option<Digits>,
+        limit: usize,
+    }
+}
+
+replies! {
+    struct EndpointReply {
+        config: Vec<u8>,
+        /// The records `endpoint` and `health`.
+        record: Vec<u8>,
+        health: Vec<u8>,
+        waiting_events: u64,
+        disabled_reason: String,
+        disabled_ms: u64,
+        /// The record `numbered_row`, or empty.
+        last_attempt: String,
+        /// When its oldest event was received, and when the prober's next attempt is due; or 0.
+        oldest_ms: u64,
+        next_probe_ms: u64,
+        dropped: DroppedListReply,
+    }
+
+    struct DroppedListReply {
+        events: u64,
+        /// When the first was dropped, or 0.
+        oldest_ms: u64,
+        discarded: u64,
+        gone: u64,
+    }
+
+    /// Rows are oldest first. The old ones have their numbers, and together are at least as many as the page needs.
+    struct AttemptsReply {
+        /// The number of the last of the recent rows.
+        newest: u64,
+        recent: Vec<String>,
+        failures: Vec<Vec<u8>>,
+        summaries: Vec<Vec<u8>>,
+        /// The field `log_types`.
+        event_types: String,
+    }
+
+    /// The fields of `LogReach`, or 0.
+    struct ReachReply {
+        oldest_ms: u64,
+        complete_since_ms: u64,
+        cut_ms: u64,
+    }
+
+    struct HistoryReply {
+        last_seq: u64,
+        /// The metadata of waiting events.
+        waiting: Vec<Vec<u8>>,
+        /// Recent rows of the attempts log, and old ones.
+        recent: Vec<String>,
+        summaries: Vec<Vec<u8>>,
+        drops: Vec<String>,
+        /// The field `log_types`.
+        event_types: String,
+    }
+
+    /// The fields of `RetryingLane`.
+    struct RetryReply {
+        lane: LaneId,
+        event: EventId,
+        attempt: u32,
+        due_ms: Option<u64>,
+        events: u64,
+    }
+
+    struct StatsReply {
+        now_ms: u64,
+        /// Records `hour`. Several may be of the same hour.
+        hours: Vec<Vec<u8>>,
+    }
+
+    struct DroppedReply {
+        /// The record `dropped_event`.
+        entry: String,
+        body: Vec<u8>,
+        shared_body: Vec<u8>,
+    }
+
+    /// The fields of `DroppedSpan`.
+    struct SpanReply {
+        events: Vec<EventId>,
+        next: Option<u64>,
+    }
+
+    struct EventReply {
+        metadata: Vec<u8>,
+        body: Vec<u8>,
+        /// Empty if the event has its own body.
+        shared_body: Vec<u8>,
+    }
+
+    struct LocatedReply {
+        event: Option<EventReply>,
+        /// `None` if the event does not wait.
+        place: Option<PlaceReply>,
+        /// The number at which the search goes on, if it has not ended.
+        continue_at: Option<u64>,
+    }
+
+    /// The fields of `QueuePlace`.
+    struct PlaceReply {
+        lane: LaneId,
+        events_ahead: u64,
+        waits_for_older_lanes: bool,
+        retry: Option<RetryReply>,
+    }
+}

@@ -1,0 +1,39 @@
+//! The scripts of replays.
+
+use bytes::Bytes;
+
+use crate::generations::OnLanes;
+use crate::scripts::arguments::arguments;
+use crate::scripts::declare_scripts;
+use crate::scripts::replies::replies;
+
+declare_scripts! {
+    /// Returns false if the endpoint does not exist, or this is not the next version.
+    PutReplay = "put_replay" {
+        replay: ReplayUpdate,
+    } -> bool;
+
+    ReadResendable = "resendable" {
+        /// Only events with a higher number.
+        after: u64,
+        limit: usize,
+    } -> OnLanes<ResendableReply>;
+}
+
+arguments! {
+    struct ReplayUpdate {
+        version: u64,
+        /// As JSON.
+        record: Bytes,
+        is_running: bool,
+    }
+}
+
+replies! {
+    struct ResendableReply {
+        /// Entries of the hash `dropped`, in the order of their numbers.
+        dropped: Vec<String>,
+        /// The metadata of kept payloads, in any order.
+        kept: Vec<Vec<u8>>,
+    }
+}

@@ -1,0 +1,407 @@
+//! Puts the text of a script together, from its file and what its directives name.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::{Declarations, inline};
+use crate::record::Record;
+use crate::schema;
+use crate::schema::{ENDPOINT_KEYS, EndpointRecord, LANE_KEYS, LaneRecord, PARTITION_KEYS, WORKSPACE_KEYS};
+
+/// The names of the keys that a script gets of each thing.
+#[derive(Default, Debug)]
+pub struct KeyNames {
+    pub partition: Vec<&'static str>,
+    pub workspace: Vec<&'static str>,
+    pub endpoint: Vec<&'static str>,
+    pub lane: Vec<&'static str>,
+}
+
+macro_rules! includes {
+    ($($name:literal),+ $(,)?) => {
+        /// The files that scripts can include.
+        const INCLUDES: &[(&str, &str)] = &[$(($name, include_str!(concat!("../lua/include/", $name, ".lua")))),+];
+    };
+}
+
+includes!(
+    "all_lanes",
+    "arguments",
+    "attempts_log",
+    "audit",
+    "backlog",
+    "batch_size",
+    "behind",
+    "chunks",
+    "clock_steps",
+    "commit",
+    "condition_counts",
+    "delivered",
+    "drop_warnings",
+    "dropped",
+    "dropped_list",
+    "endpoint_counts",
+    "endpoint_state",
+    "ephemeral",
+    "erasures",
+    "error_quota",
+    "external_ids",
+    "failures",
+    "fenced_commands",
+    "followers",
+    "footprint",
+    "frame",
+    "generations",
+    "health",
+    "identity",
+    "journal",
+    "journal_gap",
+    "journal_state",
+    "jump",
+    "kept",
+    "key_types",
+    "lane_choice",
+    "lane_state",
+    "lease",
+    "limits",
+    "memory_usage",
+    "names",
+    "next_events",
+    "numbering",
+    "old_rows",
+    "outage",
+    "outbox",
+    "packed_summary",
+    "partial_events",
+    "places",
+    "policy",
+    "queue",
+    "rate",
+    "release",
+    "replay",
+    "resending",
+    "retry",
+    "routing",
+    "seen",
+    "shared_bodies",
+    "states",
+    "statistics",
+    "subscription",
+    "successes",
+    "time",
+    "token_generation",
+    "visits",
+    "waiting",
+);
+
+/// A script without the code that reads its inputs.
+pub struct Source {
+    pub keys: KeyNames,
+    flags: String,
+    code: String,
+    included: BTreeSet<(Directive, &'static str)>,
+}
+
+impl Source {
+    /// Resolves the directives. Panics if one is wrong, which a test rules out.
+    pub fn new(file: &'static str) -> Self {
+        let mut keys = KeyNames::default();
+        let mut flags = String::new();
+        for line in file.lines() {
+            if let Some(flag) = line.strip_prefix("--@flags ") {
+                flags = format!(" flags={flag}");
+            } else if let Some(names) = line.strip_prefix("--@keys ") {
+                keys.add(names);
+            }
+        }
+        let mut code = keys.lua();
+        let mut included = BTreeSet::new();
+        expand(file, &mut included, &mut code);
+        Self { keys, flags, code: without_unused(&code), included }
+    }
+
+    /// The fields that the code reads of a table, such as `args`.
+    pub fn fields_read_of(&self, table: &str) -> BTreeSet<&str> {
+        inline::fields_read_of(&self.code, table)
+    }
+
+    /// The text that Redis runs. `inputs` is the code that reads keys and arguments.
+    pub fn text(&self, inputs: &str, declarations: &Declarations) -> String {
+        let mut text = format!("#!lua{}\n", self.flags);
+        expand("--@include arguments", &mut BTreeSet::new(), &mut text);
+        text.extend(declarations.codes.iter().map(String::as_str));
+        let text = changed_for_test(without_unused(&(text + inputs + &self.code)));
+        let text = inline::expand(text, declarations);
+        with_constants(&with_few_locals(text), &self.included, self.keys.offsets())
+    }
+}
+
+/// A script may have 200 locals in scope. With more functions than this, it comes close.
+const FUNCTIONS_IN_SCOPE_MAX: usize = 150;
+
+/// The statements of a script, last first. Each begins at a line without indentation.
+fn statements_from_end(text: &str) -> Vec<String> {
+    let mut lines: Vec<_> = text.lines().collect();
+    let mut statements = Vec::new();
+    while !lines.is_empty() {
+        let begins_statement = |line: &&str| !line.is_empty() && !line.starts_with(' ') && *line != "end";
+        let statement = lines.split_off(lines.iter().rposition(begins_statement).unwrap_or(0));
+        statements.push(statement.join("\n") + "\n");
+    }
+    statements
+}
+
+/// The name of the function that a statement defines.
+fn function_of(statement: &str) -> Option<&str> {
+    statement.strip_prefix("local function ")?.split('(').next()
+}
+
+/// Leaves out the functions that a script includes but does not use. Redis would create them on each call.
+fn without_unused(text: &str) -> String {
+    // A function is defined before its uses, so one pass from the end finds all of them.
+    let statements = statements_from_end(text);
+    let mut kept = Vec::new();
+    let mut used_names = BTreeSet::new();
+    for statement in &statements {
+        if function_of(statement).is_none_or(|name| used_names.contains(name)) {
+            used_names.extend(statement.split(ends_name));
+            kept.push(statement.as_str());
+        }
+    }
+    kept.into_iter().rev().collect()
+}
+
+/// Keeps a long script within Lua's limit on locals. Each run of functions gets a block of its own, and only those that are
+/// used behind it are declared outside.
+fn with_few_locals(text: String) -> String {
+    let statements = statements_from_end(&text);
+    if statements.iter().filter_map(|statement| function_of(statement)).count() <= FUNCTIONS_IN_SCOPE_MAX {
+        return text;
+    }
+    let mut parts = Vec::new();
+    let mut used_later = BTreeSet::new();
+    for run in statements.chunk_by(|one, other| function_of(one).is_some() && function_of(other).is_some()) {
+        let mut declarations = String::new();
+        let mut body = String::new();
+        for statement in run.iter().rev() {
+            if let Some(name) = function_of(statement).filter(|name| used_later.contains(name)) {
+                declarations += &format!("local {name}\n");
+                body += statement.trim_start_matches("local ");
+            } else {
+                body += statement;
+            }
+        }
+        parts.push(if function_of(&run[0]).is_some() { format!("{declarations}do\n{body}end\n") } else { body });
+        used_later.extend(run.iter().flat_map(|statement| statement.split(ends_name)));
+    }
+    parts.into_iter().rev().collect()
+}
+
+/// Replaces the constants that a script has requested, and the offsets of its keys, by their values.
+fn with_constants(text: &str, included: &BTreeSet<(Directive, &str)>, offsets: Vec<(String, String)>) -> String {
+    let known = BTreeMap::from_iter(schema::constants::lua_constants());
+    let requested = included.iter().filter(|(directive, _)| *directive == Directive::Constants);
+    let mut values: BTreeMap<_, _> =
+        requested.map(|(_, name)| (*name, known.get(name).expect("the constant exists").as_str())).collect();
+    values.extend(offsets.iter().map(|(name, offset)| (name.as_str(), offset.as_str())));
+    let parts = text.split_inclusive(ends_name).flat_map(|part| {
+        let name = part.trim_end_matches(ends_name);
+        [values.get(name).copied().unwrap_or(name), &part[name.len()..]]
+    });
+    parts.collect()
+}
+
+/// Whether a character cannot be part of a name in Lua.
+pub fn ends_name(character: char) -> bool {
+    !character.is_alphanumeric() && character != '_'
+}
+
+/// A directive that inserts something once.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Directive {
+    Constants,
+    Include,
+    Records,
+}
+
+/// Appends a source to the text, with what it includes. Comments are left out.
+fn expand(source: &'static str, included: &mut BTreeSet<(Directive, &'static str)>, text: &mut String) {
+    for line in source.lines() {
+        if let Some(names) = line.strip_prefix("--@include ") {
+            for name in names.split(' ') {
+                if !included.insert((Directive::Include, name)) {
+                    continue;
+                }
+                let (_, include) = INCLUDES.iter().find(|(known, _)| *known == name).expect("the included file exists");
+                expand(include, included, text);
+            }
+        } else if let Some(names) = line.strip_prefix("--@records ") {
+            for name in names.split(' ').filter(|name| included.insert((Directive::Records, name))) {
+                *text += &schema::lua_definition(name).expect("the record exists");
+            }
+        } else if let Some(names) = line.strip_prefix("--@constants ") {
+            included.extend(names.split(' ').map(|name| (Directive::Constants, name)));
+        } else if !line.trim_start().starts_with("--") {
+            *text += line;
+            text.push('\n');
+        }
+    }
+}
+
+impl KeyNames {
+    /// Reads the rest of a `--@keys` line.
+    fn add(&mut self, line: &'static str) {
+        let mut words = line.split(' ');
+        let (names, known) = match words.next() {
+            Some("partition") => (&mut self.partition, PARTITION_KEYS),
+            Some("workspace") => (&mut self.workspace, WORKSPACE_KEYS),
+            Some("endpoint") => (&mut self.endpoint, ENDPOINT_KEYS),
+            Some("lane") => (&mut self.lane, LANE_KEYS),
+            kind => panic!("unknown kind of key: {kind:?}"),
+        };
+        names.extend(words);
+        let unknown = names.iter().find(|name| !known.iter().any(|(known, ..)| *known == **name));
+        assert!(unknown.is_none(), "unknown key: {unknown:?}");
+    }
+
+    /// The constants that say how far behind the first key of a thing each of its keys is, such as `LANE_QUEUE`.
+    fn offsets(&self) -> Vec<(String, String)> {
+        let mut offsets = Vec::new();
+        for (kind, names) in [
+            ("partition", &self.partition),
+            ("workspace", &self.workspace),
+            ("endpoint", &self.endpoint),
+            ("lane", &self.lane),
+        ] {
+            for (offset, name) in names.iter().enumerate() {
+                offsets.push((format!("{kind}_{name}").to_uppercase(), offset.to_string()));
+            }
+        }
+        offsets
+    }
+
+    /// The functions that create the tables of things, with their keys by name. `first` is the position of the first key in
+    /// `KEYS`. Each function also returns the position behind the last one.
+    fn lua(&self) -> String {
+        if self.partition.is_empty() {
+            return String::new();
+        }
+        let [partition, workspace, endpoint, lane] =
+            [&self.partition, &self.workspace, &self.endpoint, &self.lane].map(|names| (keys_lua(names), names.len()));
+        let endpoint_fields = format!("workspace = workspace, lanes = {{}}, changed = false, {}", endpoint.0);
+        let lane_fields = format!("endpoint = endpoint, id = id, changed = false, {}", lane.0);
+        [
+            format!("local function new_partition(first) return {{{}}}, first + {} end\n", partition.0, partition.1),
+            format!(
+                "local function new_workspace(first, partition) return {{partition = partition, {}}}, first + {} end\n",
+                workspace.0, workspace.1
+            ),
+            EndpointRecord::lua_constructor("first, workspace", &endpoint_fields, &format!("first + {}", endpoint.1)),
+            LaneRecord::lua_constructor("first, endpoint, id", &lane_fields, &format!("first + {}", lane.1)),
+        ]
+        .concat()
+    }
+}
+
+/// The fields of a Lua table that have the keys.
+fn keys_lua(names: &[&str]) -> String {
+    names.iter().enumerate().map(|(position, name)| format!("{name} = KEYS[first + {position}], ")).collect()
+}
+
+/// Changes a script as the tests ask for. `RECADERO_TEST_SCRIPTS` is added as a comment, so Redis sees the scripts of another
+/// release. `RECADERO_TEST_BUG` is `<text> => <other text>` and replaces one text by another.
+#[cfg(feature = "testing")]
+fn changed_for_test(mut text: String) -> String {
+    if let Ok(bug) = std::env::var("RECADERO_TEST_BUG") {
+        let (correct, wrong) = bug.split_once(" => ").expect("RECADERO_TEST_BUG is `<text> => <other text>`");
+        text = text.replace(correct, wrong);
+    }
+    if let Ok(comment) = std::env::var("RECADERO_TEST_SCRIPTS") {
+        text += &format!("\n-- {comment}\n");
+    }
+    text
+}
+
+#[cfg(not(feature = "testing"))]
+fn changed_for_test(text: String) -> String {
+    text
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::scripts::scripts;
+
+    #[test]
+    fn the_directives_of_all_scripts_are_valid() {
+        for (file, script) in scripts() {
+            assert!(script.text.starts_with("#!lua"), "{file}");
+            assert!(!script.text.contains("--@"), "{file}: a directive is indented or misspelt");
+        }
+    }
+
+    #[test]
+    fn every_script_requests_the_constants_that_it_uses() {
+        let constants = BTreeMap::from_iter(schema::constants::lua_constants());
+        for (file, script) in scripts() {
+            assert_eq!(script.text.split(ends_name).find(|name| constants.contains_key(name)), None, "{file}");
+        }
+    }
+
+    #[test]
+    fn every_script_that_can_request_a_visit_has_the_key_for_it() {
+        for (file, script) in scripts().filter(|(_, script)| script.text.contains("partition.visits")) {
+            assert!(script.text.contains("visits = KEYS["), "{file}");
+        }
+    }
+
+    #[test]
+    fn only_whole_names_of_requested_constants_are_replaced() {
+        let requested = BTreeSet::from([(Directive::Constants, "IDLE")]);
+        assert_eq!(
+            with_constants("f(IDLE, STEP_IDLE, READY, IDLE)", &requested, Vec::new()),
+            "f(0, STEP_IDLE, READY, 0)"
+        );
+    }
+
+    #[test]
+    fn a_function_is_left_out_if_only_unused_functions_call_it() {
+        let used = "local function inner() end\nlocal function outer()\n  inner()\nend\n";
+        let unused = "local function out() end\nlocal function unused()\n  if true then\n\n    out()\n  end\nend\n";
+        assert_eq!(without_unused(&format!("{used}{unused}outer()\n")), format!("{used}outer()\n"));
+    }
+
+    #[test]
+    fn in_a_long_script_only_functions_that_are_used_later_stay_in_scope() {
+        let helpers = "local function helper() end\n".repeat(FUNCTIONS_IN_SCOPE_MAX);
+        let long = format!("{helpers}local function main() helper() end\nmain()\n");
+        assert_eq!(
+            with_few_locals(long),
+            format!("local main\ndo\n{helpers}function main() helper() end\nend\nmain()\n")
+        );
+        assert_eq!(with_few_locals(helpers.clone()), helpers);
+    }
+
+    #[test]
+    fn a_script_gets_its_keys_by_name() {
+        let mut keys = KeyNames::default();
+        for line in ["partition key due_healthy", "workspace key", "endpoint key log", "lane queue"] {
+            keys.add(line);
+        }
+        let lua = keys.lua();
+        for function in [
+            "new_partition(first) return {key = KEYS[first + 0], due_healthy = KEYS[first + 1], }, first + 2 end",
+            "new_workspace(first, partition) return {partition = partition, key = KEYS[first + 0], }, first + 1 end",
+        ] {
+            assert!(lua.contains(function), "{function} is not in {lua}");
+        }
+        assert!(keys.offsets().contains(&("PARTITION_DUE_HEALTHY".to_owned(), "1".to_owned())));
+        for part in [
+            "changed = false, key = KEYS[first + 0], log = KEYS[first + 1], }\n",
+            "return record, first + 2\nend",
+            "changed = false, queue = KEYS[first + 0], }\n",
+            "return record, first + 1\nend",
+        ] {
+            assert!(lua.contains(part), "{part} is not in {lua}");
+        }
+    }
+}
