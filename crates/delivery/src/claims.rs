@@ -115,23 +115,35 @@ pub async fn claim(context: &WorkerContext, requests: &[ClaimRequest], requested
     Vec::new()
 }
 
-/// Gives back leases that the store may have granted, or may still grant, although the caller got no reply. If the
-/// store stays unavailable, they expire.
+/// Gives back leases of one call group that the store may have granted, or may still grant, although the caller got no reply.
+/// If the store stays unavailable, they expire.
 pub async fn give_back_orphans(store: Arc<impl LeaseStore + ?Sized>, leases: Vec<(LaneId, Token)>) {
     let mut failures = 0;
     for pause in ORPHAN_PAUSES {
         tokio::time::sleep(pause).await;
-        for (lane, token) in &leases {
-            while let Err(error) = store.give_back(lane, *token).await {
-                failures += 1;
-                match error {
-                    StoreError::Refused(_) => break,
-                    _ if failures >= ORPHAN_FAILURES_MAX => return,
-                    _ => tokio::time::sleep(ORPHAN_RETRY_PAUSE).await,
-                }
+        while give_back_group(&*store, &leases).await.is_err() {
+            failures += 1;
+            if failures >= ORPHAN_FAILURES_MAX {
+                return;
             }
+            tokio::time::sleep(ORPHAN_RETRY_PAUSE).await;
         }
     }
+}
+
+/// Gives back leases in shared calls. If the store refuses one, each lane gets its own, and those that it refuses are left out.
+async fn give_back_group(store: &(impl LeaseStore + ?Sized), leases: &[(LaneId, Token)]) -> Result<(), StoreError> {
+    match store.give_back_all(leases).await {
+        Err(StoreError::Refused(_)) => {}
+        result => return result,
+    }
+    for (lane, token) in leases {
+        match store.give_back(lane, *token).await {
+            Err(StoreError::Refused(_)) => {}
+            result => result?,
+        }
+    }
+    Ok(())
 }
 
 /// Claims each lane separately after the store refused the group, so one bad lane does not block the others.
@@ -168,10 +180,14 @@ pub fn leases(claims: &[Claim]) -> Vec<(LaneId, Token)> {
 }
 
 /// Gives back leases that will not be used.
-pub async fn give_back(context: Arc<WorkerContext>, leases: Vec<(LaneId, Token)>) {
-    for (lane, token) in leases {
-        // If this call fails, the lane is due again when the lease expires.
-        let _ = context.components.store.give_back(&lane, token).await;
+pub async fn give_back(context: Arc<WorkerContext>, mut leases: Vec<(LaneId, Token)>) {
+    let store = &*context.components.store;
+    let group = |(lane, _): &(LaneId, Token)| store.call_group(Partition::of(&lane.workspace, context.partitions));
+    leases.sort_by_key(group);
+    let groups: Vec<_> = leases.chunk_by(|a, b| group(a) == group(b)).collect();
+    for leases in groups {
+        // If this fails, the lanes are due again when their leases expire.
+        let _ = give_back_group(store, leases).await;
     }
 }
 

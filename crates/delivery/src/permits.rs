@@ -20,9 +20,9 @@ pub const SLOW_AFTER: Duration = Duration::from_millis(500);
 /// The same limit while lanes wait for a permit.
 pub const SLOW_AFTER_CONTENDED: Duration = Duration::from_millis(50);
 
-/// Appends may reserve one in this many permits of a pool. Lanes that wait for a permit are not notified when a
-/// reservation ends, so most permits must remain available to them.
-const RESERVABLE_SHARE: usize = 4;
+/// Appends leave one in this many permits of a pool to claims, besides the kept ones. A lane that becomes due need not wait
+/// for the reply to an append.
+const CLAIMS_SHARE: usize = 8;
 
 /// One in this many healthy permits is kept for workspaces that have few. A lane of theirs need not wait while another
 /// workspace has all the others.
@@ -80,15 +80,16 @@ pub struct PoolPermits {
     free: AtomicUsize,
     /// The number of permits that are kept for workspaces that have few.
     kept: usize,
-    /// How many more may be reserved.
-    reservable: AtomicUsize,
-    reservable_max: usize,
+    /// The number of permits that appends leave free.
+    unreservable: usize,
+    /// The number of permits that appends have or are asking for.
+    reserved: AtomicUsize,
 }
 
 impl PoolPermits {
     fn new(size: usize, kept: usize) -> Self {
-        let reservable_max = size / RESERVABLE_SHARE;
-        Self { free: AtomicUsize::new(size), kept, reservable: AtomicUsize::new(reservable_max), reservable_max }
+        let unreservable = kept + (size / CLAIMS_SHARE).max(1);
+        Self { free: AtomicUsize::new(size), kept, unreservable, reserved: AtomicUsize::new(0) }
     }
 
     /// The number of free permits.
@@ -103,21 +104,21 @@ impl PoolPermits {
 
     /// Reserves up to `max` permits and returns how many it got.
     pub fn reserve(&self, max: usize) -> usize {
-        let allowed = take_up_to(&self.reservable, max, 0);
-        let count = take_up_to(&self.free, allowed, self.kept);
-        self.reservable.fetch_add(allowed - count, Ordering::SeqCst);
+        self.reserved.fetch_add(max, Ordering::SeqCst);
+        let count = take_up_to(&self.free, max, self.unreservable);
+        self.reserved.fetch_sub(max - count, Ordering::SeqCst);
         count
     }
 
     /// Ends a reservation of `count` permits. `used` of them remain acquired, the others become free.
     pub fn end_reservation(&self, count: usize, used: usize) {
         self.release(count - used);
-        self.reservable.fetch_add(count, Ordering::SeqCst);
+        self.reserved.fetch_sub(count, Ordering::SeqCst);
     }
 
     /// Whether any permit is reserved.
     pub fn has_reservations(&self) -> bool {
-        self.reservable.load(Ordering::SeqCst) < self.reservable_max
+        self.reserved.load(Ordering::SeqCst) > 0
     }
 
     fn release(&self, count: usize) {

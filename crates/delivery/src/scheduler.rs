@@ -158,7 +158,9 @@ impl Scheduler {
         let permits = Permits::new(options.inflight_max, options.slow_max);
         let mut random = StdRng::from_seed(options.seed);
         let events = mpsc::unbounded_channel();
+        let known_configs = KnownConfigs::default();
         let waker = Waker {
+            known_configs: known_configs.clone(),
             ready_notifications: sender,
             events: events.0.clone(),
             context: context.clone(),
@@ -172,7 +174,7 @@ impl Scheduler {
             grace: options.grace,
             lanes: Lanes::default(),
             ready: PerPool::from_fn(ReadyQueue::new),
-            known_configs: KnownConfigs::default(),
+            known_configs,
             cold_starts: ColdStarts::default(),
             delayed: Timers::default(),
             delayed_counts: vec![0; options.partitions.into()],
@@ -283,9 +285,7 @@ impl Scheduler {
                 for (at, request) in requests.iter().enumerate() {
                     match claims.get(at) {
                         Some(Claim::Leased(lease)) => {
-                            if let Some(version) = routings.get(&lease.lane.workspace) {
-                                self.known_configs.insert(&lease.lane.endpoint, version, &lease.config);
-                            }
+                            self.known_configs.insert(&lease.lane, &routings, &lease.config);
                             if self.lanes.defer_lease(&lease.lane, lease.token) {
                                 // A worker has started since the claim was sent.
                                 self.permits.release(pool, &lease.lane.workspace);
@@ -594,7 +594,7 @@ impl Scheduler {
                 self.permits.release(Pool::Healthy, &lane.workspace);
                 continue;
             }
-            match routings.get(&lane.workspace).and_then(|version| self.known_configs.get(&lane.endpoint, version)) {
+            match self.known_configs.get(lane, routings) {
                 Some(config) if config.version == *config_version => {
                     // A batch takes the events that were appended with its head.
                     let lease = Lease { has_more: has_more && config.batch.is_some(), ..lease.lease(config) };

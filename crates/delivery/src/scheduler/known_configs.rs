@@ -6,18 +6,21 @@
 //! store sent it. A claim does not know that version, so it always reads the configuration.
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use recadero_core::flow::sized_cache::SizedCache;
-use recadero_core::ids::{EndpointId, WorkspaceId};
+use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::store::append::Append;
 use recadero_core::store::records::Config;
 
 /// The maximum memory of the configurations. It has room for some 100,000 usual ones.
 const BYTES_MAX: usize = 128 << 20;
 
-/// The configuration of each endpoint, with the routing version for which it holds.
-pub struct KnownConfigs(SizedCache<EndpointId, (u64, Arc<Config>)>);
+/// The configuration of each endpoint, with the routing version for which it holds. Clones share them.
+#[derive(Clone)]
+pub struct KnownConfigs(Arc<Mutex<Cache>>);
+
+type Cache = SizedCache<(WorkspaceId, EndpointId), (u64, Arc<Config>)>;
 
 /// The routing versions with which the events of an append were routed. Cheap to clone.
 #[derive(Clone, Default)]
@@ -25,19 +28,32 @@ pub struct RoutingVersions(Arc<BTreeMap<WorkspaceId, Option<u64>>>);
 
 impl Default for KnownConfigs {
     fn default() -> Self {
-        Self(SizedCache::new(BYTES_MAX))
+        Self(Arc::new(Mutex::new(SizedCache::new(BYTES_MAX))))
     }
 }
 
 impl KnownConfigs {
-    /// The configuration of an endpoint, if it was sent under this routing version.
-    pub fn get(&mut self, endpoint: &EndpointId, routing_version: u64) -> Option<Arc<Config>> {
-        self.0.get(endpoint).filter(|(version, _)| *version == routing_version).map(|(_, config)| config.clone())
+    /// The configuration of a lane's endpoint, if it was sent under the routing version of this append.
+    pub fn get(&self, lane: &LaneId, routings: &RoutingVersions) -> Option<Arc<Config>> {
+        let current = routings.get(&lane.workspace)?;
+        let mut cache = self.lock();
+        let (version, config) = cache.get(&(lane.workspace.clone(), lane.endpoint.clone()))?;
+        (*version == current).then(|| config.clone())
     }
 
-    /// Records a configuration that the store has sent. `routing_version` was current before the request for it.
-    pub fn insert(&mut self, endpoint: &EndpointId, routing_version: u64, config: &Arc<Config>) {
-        self.0.put(endpoint.clone(), (routing_version, config.clone()), config.memory_bytes());
+    /// Records a configuration that the store has sent, with the reply to this append or later.
+    pub fn insert(&self, lane: &LaneId, routings: &RoutingVersions, config: &Arc<Config>) {
+        if let Some(version) = routings.get(&lane.workspace) {
+            self.lock().put(
+                (lane.workspace.clone(), lane.endpoint.clone()),
+                (version, config.clone()),
+                config.memory_bytes(),
+            );
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Cache> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -53,7 +69,7 @@ impl RoutingVersions {
     }
 
     /// The version that was current if the append has leased a lane of the workspace. `None` if its events had several.
-    pub fn get(&self, workspace: &WorkspaceId) -> Option<u64> {
+    fn get(&self, workspace: &WorkspaceId) -> Option<u64> {
         *self.0.get(workspace)?
     }
 }
@@ -64,8 +80,9 @@ mod tests {
 
     #[test]
     fn a_configuration_is_known_for_one_routing_version() {
-        let (mut known, id) = (KnownConfigs::default(), EndpointId::trusted("ep_a"));
-        known.insert(&id, 7, &Arc::new(Config::for_tests()));
-        assert_eq!([6, 7, 8].map(|version| known.get(&id, version).is_some()), [false, true, false]);
+        let (known, lane) = (KnownConfigs::default(), LaneId::parse("acme/ep_a.1.0").unwrap());
+        let routings = |version| RoutingVersions(Arc::new([(lane.workspace.clone(), Some(version))].into()));
+        known.insert(&lane, &routings(7), &Arc::new(Config::for_tests()));
+        assert_eq!([6, 7, 8].map(|version| known.get(&lane, &routings(version)).is_some()), [false, true, false]);
     }
 }

@@ -199,19 +199,50 @@ async fn a_reserved_permit_is_free_again_if_the_append_leases_nothing() {
 }
 
 #[tokio::test]
-async fn all_appends_together_reserve_at_most_a_quarter_of_the_permits() {
-    let fixture = SchedulerFixture::new(16).await;
-    let nth = |index| LaneId { index, ..lane() };
-    let reserve = |lanes| fixture.reserve_for(lanes);
-    let first = reserve(vec![lane(); 9]).expect("permits are free");
+async fn appends_leave_an_eighth_of_the_permits_to_claims_besides_the_kept_ones() {
+    let fixture = SchedulerFixture::new(64).await;
+    let reserve = |count| fixture.reserve_for((0..count).map(|index| LaneId { index, ..lane() }).collect());
+    let first = fixture.reserve_for(vec![lane(); 9]).expect("permits are free");
     assert_eq!(first.permits().count, 1, "there is only one lane");
-    let second = reserve((0..9).map(nth).collect()).expect("permits are free");
-    assert_eq!((second.permits().count, fixture.free()), (2, 9));
-    assert!(reserve(vec![lane()]).is_none());
+    let second = reserve(100).expect("permits are free");
+    assert_eq!((second.permits().count, fixture.free()), (35, 12));
+    assert!(reserve(1).is_none());
     drop(second);
-    assert!(reserve(vec![lane()]).is_some());
-    assert!(reserve((0..257).map(nth).collect()).is_none(), "the append has too many lanes");
-    assert!(SchedulerFixture::new(4).await.reserve().is_none(), "one of three permits is more than a quarter");
+    assert!(reserve(256).is_some());
+    assert!(reserve(257).is_none(), "the starts of so many lanes of one workspace are spread out");
+    assert!(SchedulerFixture::new(2).await.reserve().is_none(), "the only permit is for claims");
+}
+
+#[tokio::test]
+async fn a_full_append_to_many_workspaces_gets_a_permit_for_each_lane() {
+    let fixture = SchedulerFixture::new(1024).await;
+    let lanes = (0..512).map(|number| LaneId { workspace: WorkspaceId::trusted(format!("w{number}")), ..lane() });
+    assert_eq!(fixture.reserve_for(lanes.collect()).expect("permits are free").permits().count, 512);
+}
+
+#[tokio::test]
+async fn the_scheduler_is_woken_when_reserved_permits_become_free() {
+    let mut fixture = SchedulerFixture::new(16).await;
+    fixture.reserve().expect("permits are free").use_pre_leases(vec![]);
+    assert!(fixture.scheduler.ready_notifications.try_recv().is_ok());
+}
+
+#[tokio::test]
+async fn a_configuration_that_comes_with_the_append_saves_the_claim() {
+    let mut fixture = SchedulerFixture::new(16).await;
+    let routing_version = fixture.store.routing(&lane().workspace).await.unwrap().version;
+    let events = [Append { routing_version, ..event("1", vec![lane()]) }];
+    let reservation = fixture.waker.reserve(&events).expect("permits are free");
+    let unknown = reservation.unknown_configs();
+    assert_eq!(unknown, [lane()].into());
+    let appended = fixture.store.append_with_configs(&events, reservation.permits(), &unknown).await.unwrap();
+    reservation.use_configs(appended.configs);
+    assert!(reservation.unknown_configs().is_empty());
+    reservation.use_pre_leases(appended.pre_leases);
+    let leased = fixture.scheduler.events.1.try_recv().expect("the lane was leased");
+    fixture.scheduler.handle_event(leased);
+    assert_eq!(fixture.scheduler.claiming.healthy, 0);
+    until_delivered(fixture, "1/1").await;
 }
 
 #[tokio::test]

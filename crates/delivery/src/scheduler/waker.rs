@@ -4,7 +4,7 @@
 //! An append with reserved permits can lease idle lanes at once, which saves a claim
 //! (`docs/design.md#pre-leases`).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
@@ -15,11 +15,12 @@ use recadero_core::ids::{LaneId, Partition};
 use recadero_core::store::Store;
 use recadero_core::store::append::{Append, PermitReservation, PreLease, ReservedPermits};
 use recadero_core::store::lease::Token;
+use recadero_core::store::records::Config;
 use tokio::sync::mpsc;
 use tokio_util::sync::CancellationToken;
 
 use super::SchedulerEvent;
-use super::known_configs::RoutingVersions;
+use super::known_configs::{KnownConfigs, RoutingVersions};
 use crate::claims;
 use crate::permits::PoolPermits;
 use crate::worker::WorkerContext;
@@ -27,9 +28,9 @@ use crate::worker::WorkerContext;
 /// The pause before subscribing to ready notifications again after the connection was lost.
 const RESUBSCRIBE_PAUSE: Duration = Duration::from_millis(500);
 
-/// Appends to more lanes than this get no reservation. Most of their lanes would have to wait for a permit anyway, and
-/// if the reply is lost, it takes a separate call to give back each lane.
-const RESERVED_LANES_MAX: usize = 256;
+/// An append with more lanes of one workspace gets no reservation. Pre-leased lanes start at once, and such a burst has to
+/// be [spread out](crate::cold_starts).
+const WORKSPACE_LANES_MAX: usize = 256;
 
 /// Notifies the deliverer of this process and reserves its permits. Cheap to clone; never waits.
 #[derive(Clone)]
@@ -39,6 +40,7 @@ pub struct Waker {
     pub(super) context: Arc<WorkerContext>,
     /// The permits for healthy lanes.
     pub(super) permits: Arc<PoolPermits>,
+    pub(super) known_configs: KnownConfigs,
     pub(super) random: Arc<Mutex<StdRng>>,
 }
 
@@ -87,7 +89,10 @@ impl Waker {
         for lane in items.iter().flat_map(|item| &item.lanes) {
             *lanes.entry(lane.clone()).or_default() += 1;
         }
-        let count = if lanes.len() > RESERVED_LANES_MAX { 0 } else { self.permits.reserve(lanes.len()) };
+        // The lanes of a workspace follow each other.
+        let workspaces = || lanes.keys().map(|lane| &lane.workspace);
+        let has_burst = workspaces().zip(workspaces().skip(WORKSPACE_LANES_MAX)).any(|(first, last)| first == last);
+        let count = if has_burst { 0 } else { self.permits.reserve(lanes.len()) };
         if count == 0 {
             return None;
         }
@@ -125,9 +130,19 @@ impl PermitReservation for Reservation {
         self.permits
     }
 
+    fn unknown_configs(&self) -> BTreeSet<LaneId> {
+        self.lanes.keys().filter(|lane| self.waker.known_configs.get(lane, &self.routings).is_none()).cloned().collect()
+    }
+
+    fn use_configs(&self, configs: Vec<(LaneId, Arc<Config>)>) {
+        for (lane, config) in &configs {
+            self.waker.known_configs.insert(lane, &self.routings, config);
+        }
+    }
+
     fn use_pre_leases(mut self: Box<Self>, pre_leases: Vec<PreLease>) {
         self.is_answered = true;
-        let (reserved, used) = (self.permits.count, pre_leases.len());
+        let used = pre_leases.len();
         if used > 0 {
             let lanes: Vec<_> = pre_leases.iter().map(|lease| lease.lane.clone()).collect();
             let quiet = lanes.iter().filter(|lane| self.lanes.get(*lane) == Some(&1));
@@ -142,17 +157,24 @@ impl PermitReservation for Reservation {
         }
         // This must follow the event: at shutdown, the scheduler waits for reservations to end and then reads its last
         // events.
-        self.waker.permits.end_reservation(reserved, used);
+        self.end(used);
     }
 }
 
 impl Reservation {
+    /// Frees the permits that are not used, and wakes the scheduler, whose lanes may wait for them.
+    fn end(&self, used: usize) {
+        self.waker.permits.end_reservation(self.permits.count, used);
+        if used < self.permits.count {
+            self.waker.notify_ready(Vec::new());
+        }
+    }
+
     fn give_back(&self, lanes: Vec<LaneId>) {
         // Without a runtime the process is ending, and the leases expire.
         if let Ok(runtime) = tokio::runtime::Handle::try_current() {
-            let (store, token) = (self.waker.context.components.store.clone(), self.permits.token);
-            let leases = lanes.into_iter().map(|lane| (lane, token)).collect();
-            runtime.spawn(claims::give_back_orphans(store, leases));
+            let leases = lanes.into_iter().map(|lane| (lane, self.permits.token)).collect();
+            runtime.spawn(claims::give_back_orphans(self.waker.context.components.store.clone(), leases));
         }
     }
 }
@@ -163,7 +185,7 @@ impl Drop for Reservation {
         if !self.is_answered {
             let lanes = std::mem::take(&mut self.lanes).into_keys().collect();
             self.give_back(lanes);
-            self.waker.permits.end_reservation(self.permits.count, 0);
+            self.end(0);
         }
     }
 }

@@ -1,5 +1,6 @@
 //! Appends the events of a batch in calls of limited size.
 
+use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
 use recadero_core::batching::fitting_prefix;
@@ -30,6 +31,7 @@ impl AppendContext<'_> {
         events: &[&PreparedEvent],
         one_by_one: bool,
     ) -> Result<()> {
+        self.read_unknown_routings(appender, events).await?;
         let mut remaining = events.to_vec();
         let (mut stale_count, started_at) = (0, Instant::now());
         while !remaining.is_empty() {
@@ -58,6 +60,18 @@ impl AppendContext<'_> {
         Ok(())
     }
 
+    /// Reading a routing costs the store much less than an append that only returns it.
+    async fn read_unknown_routings(&self, appender: &dyn Appender, events: &[&PreparedEvent]) -> Result<()> {
+        let workspaces = events.iter().map(|prepared| &prepared.event.workspace);
+        let unknown: BTreeSet<_> = workspaces.filter(|it| self.routing_cache.get(it).version() == 0).cloned().collect();
+        if !unknown.is_empty() {
+            for (workspace, routing) in appender.routings(&Vec::from_iter(unknown)).await? {
+                self.routing_cache.put(workspace, routing);
+            }
+        }
+        Ok(())
+    }
+
     /// Appends events in one call, and records what became of each.
     async fn call(&self, appender: &dyn Appender, events: &[&PreparedEvent], appends: &[Append]) -> Result<Appended> {
         let repeats: Vec<bool> = events.iter().map(|event| event.maybe_stored.swap(true, Ordering::Relaxed)).collect();
@@ -66,7 +80,9 @@ impl AppendContext<'_> {
         } else if self.ready_notifier.may_reserve(events[0].partition)
             && let Some(reservation) = self.ready_notifier.reserve(appends)
         {
-            let mut appended = appender.append(appends, reservation.permits()).await?;
+            let unknown = reservation.unknown_configs();
+            let mut appended = appender.append_with_configs(appends, reservation.permits(), &unknown).await?;
+            reservation.use_configs(std::mem::take(&mut appended.configs));
             reservation.use_pre_leases(std::mem::take(&mut appended.pre_leases));
             appended
         } else {
