@@ -43,7 +43,7 @@ const DUE_PAUSE: Duration = Duration::from_secs(8);
 const DUE_VISITS_PER_ROUND: u64 = 1_024;
 const DUE_TIME_MAX: Duration = Duration::from_secs(1);
 
-/// The number of endpoints that the sweep visits in a round.
+/// The number of endpoints that the sweeps of all processes visit in a round. Each has the share of its partitions.
 const SWEPT_PER_ROUND: u64 = 64;
 
 /// Above this memory usage, in thousandths of the limit, only time limits the sweep. Cuts of history need its estimates soon.
@@ -203,15 +203,16 @@ impl Maintenance {
 
     async fn sweep(&mut self, mine: &[Partition], urgency: Urgency, stop: &CancellationToken) -> Result<()> {
         let is_hurried = self.is_filling || urgency >= Urgency::Searching;
+        let share = (SWEPT_PER_ROUND * mine.len() as u64).div_ceil(self.partitions.into());
         let mut budget = if is_hurried {
             let time = if self.is_short(urgency) { ROUND_TIME_MAX_UNDER_PRESSURE } else { ROUND_TIME_MAX };
             Budget::new(u64::MAX, time, time)
         } else {
-            Budget::new(SWEPT_PER_ROUND.saturating_sub(self.swept_in_advance), DUE_TIME_MAX, ROUND_TIME_MAX)
+            Budget::new(share.saturating_sub(self.swept_in_advance), DUE_TIME_MAX, ROUND_TIME_MAX)
         };
         let failures = self.walk(Work::Sweep, mine, &mut budget, stop).await;
         let swept = self.swept_in_advance + budget.visited();
-        self.swept_in_advance = if is_hurried { 0 } else { swept.saturating_sub(SWEPT_PER_ROUND) };
+        self.swept_in_advance = if is_hurried { 0 } else { swept.saturating_sub(share) };
         self.report_failures(failures).await
     }
 

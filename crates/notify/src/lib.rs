@@ -16,11 +16,13 @@ mod owner_pace;
 pub mod smtp;
 pub mod urls;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use channel_backoff::ChannelBackoff;
+use futures_util::future::join_all;
 use owner_pace::OwnerPace;
 use recadero_core::attempts::attempt::Shortage;
 use recadero_core::backoff::Backoff;
@@ -29,8 +31,8 @@ use recadero_core::observe::telemetry::{NoticeOutcome, Telemetry, TelemetryEvent
 use recadero_core::reporting::notice::{Channel, Notice};
 use recadero_core::store::notice_status::NoticeStatus;
 use recadero_core::store::outbox::{LeasedNotice, NOTICE_LEASE, NOTICE_PAUSE_MAX, NoticeResult};
-use recadero_core::store::{Store, notice_status};
-use tokio::sync::Semaphore;
+use recadero_core::store::{Store, StoreError, notice_status};
+use tokio::sync::{Notify, Semaphore};
 use tokio_util::sync::CancellationToken;
 
 /// The pause between two polls of all partitions.
@@ -163,17 +165,25 @@ pub async fn run(
     };
     // Each partition has a loop of its own, so one with a slow URL does not delay the others.
     let permits = Semaphore::new(PARTITIONS_IN_PARALLEL);
-    let poll_until_stopped = async |partition| {
-        loop {
-            let permit = permits.acquire().await;
-            notifier.poll(partition).await;
-            drop(permit);
-            if stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await.is_none() {
-                return;
-            }
+    let due: Vec<Notify> = (0..partitions).map(|_| Notify::new()).collect();
+    let send_until_stopped = async |(partition, due): (u16, &Notify)| {
+        while stop.run_until_cancelled(due.notified()).await.is_some() {
+            let _permit = permits.acquire().await;
+            notifier.poll(Partition(partition)).await;
         }
     };
-    futures_util::future::join_all((0..partitions).map(Partition).map(poll_until_stopped)).await;
+    let watch_until_stopped = async |group: Vec<Partition>| {
+        while let Some(found) = stop.run_until_cancelled(notifier.worth_a_poll(&group)).await {
+            found.into_iter().for_each(|partition| due[usize::from(partition.0)].notify_one());
+            stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL)).await;
+        }
+    };
+    let mut groups: BTreeMap<u16, Vec<Partition>> = BTreeMap::new();
+    for partition in (0..partitions).map(Partition) {
+        groups.entry(notifier.store.call_group(partition)).or_default().push(partition);
+    }
+    let watches = join_all(groups.into_values().map(watch_until_stopped));
+    futures_util::future::join(watches, join_all((0..partitions).zip(&due).map(send_until_stopped))).await;
 }
 
 struct Notifier {
@@ -186,6 +196,19 @@ struct Notifier {
 }
 
 impl Notifier {
+    /// The partitions of a call group in which notices may be due.
+    async fn worth_a_poll(&self, group: &[Partition]) -> Vec<Partition> {
+        // The question would cost as much as the poll.
+        if group.len() == 1 {
+            return group.to_vec();
+        }
+        match self.store.with_due_notices(group).await {
+            // A damaged partition must not silence the others.
+            Err(StoreError::Refused(_)) => group.to_vec(),
+            found => found.unwrap_or_default(),
+        }
+    }
+
     /// Sends the notices of a partition that are due.
     async fn poll(&self, partition: Partition) {
         for _ in 0..BATCHES_PER_POLL_MAX {
@@ -211,7 +234,7 @@ impl Notifier {
         let to_urls = to_urls.into_iter().map(|leased| (vec![leased], START_MAX));
         let series = [(outcomes, START_MAX), (mails, MAIL_START_MAX)].into_iter().chain(to_urls);
         let sending = series.map(|(notices, start_max)| self.send_in_turn(partition, notices, start_max));
-        futures_util::future::join_all(sending).await;
+        join_all(sending).await;
     }
 
     /// Sends and settles notices one after the other. Those of an unavailable channel are postponed without an attempt.
