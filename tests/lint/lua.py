@@ -37,7 +37,8 @@ def constants_of_enum(name, variants):
 
 def generated_names():
     """The names that any file can use. `recadero scripts` fails if a script uses one that its declaration lacks."""
-    replies = [re.sub(r"(?<=.)([A-Z])", r"_\1", name).lower() for name in re.findall(r"struct (\w+Reply)", DECLARATIONS)]
+    structs = re.findall(r"struct (\w+Reply)", DECLARATIONS)
+    replies = [re.sub(r"(?<=.)([A-Z])", r"_\1", name).lower() for name in structs]
     enums = re.findall(r'enum \w+ as "(\w+)" {(.*?)}', DECLARATIONS, re.DOTALL)
     codes = [name for enum in enums for name in constants_of_enum(*enum)]
     return ["context", "used_fields_of_policy", *KEY_FUNCTIONS, *replies, *codes]

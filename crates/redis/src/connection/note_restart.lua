@@ -1,3 +1,4 @@
+-- Notices that the server has loaded its data since a restart.
 --
 -- Notes which process of the server has the data.
 --

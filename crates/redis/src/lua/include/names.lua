@@ -2,7 +2,8 @@
 --@constants PARTITION_KIND WORKSPACE_PREFIX ENDPOINT_PREFIX QUEUE_PREFIX
 
 -- Every key begins with the same number of characters before its kind and name.
-local PREFIX_BYTES = #KEYS[1] - #PARTITION_KIND
+local FIRST_PARTITION_AT = 1
+local PREFIX_BYTES = #KEYS[FIRST_PARTITION_AT] - #PARTITION_KIND
 
 local function workspace_id(workspace) return string.sub(workspace.key, PREFIX_BYTES + #WORKSPACE_PREFIX + 1) end
 -- `<workspace>/<endpoint>`
