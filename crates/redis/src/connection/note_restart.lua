@@ -1,5 +1,3 @@
--- Notices that the server has loaded its data since a restart.
---
 -- Notes which process of the server has the data.
 --
 -- The two writes are a transaction in the append-only file. This ends a transaction that a crash has left open there.
