@@ -3,6 +3,7 @@
 //!
 //! [`replay`]: crate::replay
 
+use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -29,7 +30,7 @@ use crate::trace::Trace;
 /// as many.
 #[derive(Clone, Debug)]
 pub enum Op {
-    Append(Vec<Append>, ReservedPermits),
+    Append(Vec<Append>, ReservedPermits, BTreeSet<LaneId>),
     Due(Vec<DueQuery>),
     Claim(Vec<ClaimRequest>),
     Renew(Box<Lease>, Duration),
@@ -114,7 +115,9 @@ impl OpLog {
 /// Applies an operation and returns the reply as text.
 pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> String {
     match op {
-        Op::Append(events, permits) => format_appended(&appender.append(events, *permits).await),
+        Op::Append(events, permits, unknown) => {
+            format_appended(&appender.append_with_configs(events, *permits, unknown).await)
+        }
         Op::Due(queries) => format_due(&store.due(queries).await),
         Op::Claim(requests) => format_reply(&store.claim(requests).await),
         Op::Renew(lease, timeout) => format_reply(&store.renew(lease, *timeout).await),

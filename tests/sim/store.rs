@@ -206,7 +206,7 @@ impl SimStore {
                     self.trace.record(TraceEvent::EventRouted { endpoint, event, lane: *index });
                 }
             }
-            self.op_log.record(|| (Op::Append(events, permits), op_log::format_appended(&reply)));
+            self.op_log.record(|| (Op::Append(events, permits, unknown.clone()), op_log::format_appended(&reply)));
         }
         reply
     }
