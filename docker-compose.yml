@@ -74,6 +74,7 @@ services:
       RECADERO_TRUSTED_PROXIES: 10.0.0.0/8,172.16.0.0/12,192.168.0.0/16
       RECADERO_SHUTDOWN_GRACE: 20s
       RECADERO_ARCHIVE_URL: file:///var/lib/recadero/archive
+      RECADERO_ARCHIVE_EVENTS: all
     volumes: ["archive:/var/lib/recadero/archive"]
     depends_on:
       rabbitmq: {condition: service_healthy}

@@ -296,4 +296,5 @@ fn router(queue: usize, options: &Options, components: &Components, announcer: A
         router_options,
     )
     .with_id_conflicts(options.policy.id_conflicts)
+    .with_unrouted_events(options.policy.keeps_unrouted_events())
 }

@@ -28,7 +28,7 @@ use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry};
 use recadero_core::publisher::DEFAULT_EXCHANGE;
 use recadero_core::sensitive::Sensitive;
-use recadero_core::settings::policy::{ArchivePolicy, Policy};
+use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
 use recadero_core::store::Store;
 use recadero_core::store::records::{Config, PutResult, Workspace};
 use recadero_core::webhook::Sender;
@@ -99,6 +99,7 @@ impl Timing {
         // The files are in memory, where more of them cost nothing.
         let mut archive = ArchivePolicy::default();
         archive.interval = Duration::from_secs(2);
+        archive.events = ArchivedEvents::All;
         let mut policy = Policy { archive: Some(archive), ..Policy::default() };
         if !fast {
             return Self { policy, slow_delay: Duration::from_secs(2), event_interval: Duration::from_secs(3) };
@@ -186,7 +187,7 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         clock: clock.clone(),
         telemetry: telemetry.clone(),
     });
-    let archive = Arc::new(Archive::new(Parts {
+    let archive = Archive::new(Parts {
         storage: Storage::in_memory(),
         store: store.clone(),
         partitions: PARTITIONS,
@@ -196,7 +197,8 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         clock: clock.clone(),
         telemetry: telemetry.clone(),
         seed: rand::random(),
-    }));
+    });
+    let archive = Arc::new(archive.with_routing(&api.event_types, &api.policy.plans));
     let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()))
         .layer(axum::middleware::from_fn(origin_guard::guard));
     let components = Components {

@@ -290,6 +290,9 @@ config:
   # How long the archive keeps events and attempts.
   # @schema {$ref: "#/definitions/duration"}
   archive-retention: 30d
+  # Which events the archive keeps: those that were routed to an endpoint, or all that a subscription to * would have got.
+  # @schema {enum: ["", routed, all]}
+  archive-events: routed
   # How long records wait in Redis to share a file of the archive.
   # @schema {$ref: "#/definitions/duration"}
   archive-interval: 60s

@@ -21,7 +21,7 @@ use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::store::MembershipStore;
 use recadero_core::store::StoreError;
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_HOLDING};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_HOLDING};
 use recadero_core::webhook::Sender;
 use recadero_delivery::egress::judged;
 use recadero_intake::router::WHOLE_LANES_MAX;
@@ -200,7 +200,8 @@ async fn serve_components(
     let mut archive = None;
     if let Some(location) = &settings.archive {
         let (store, telemetry) = (components.store.clone(), components.telemetry.clone());
-        archive = Some(Arc::new(open_archive(location, store, &settings.store, &settings.policy, telemetry)?));
+        let opened = open_archive(location, store, &settings.store, &settings.policy, telemetry)?;
+        archive = Some(Arc::new(opened.with_routing(&settings.event_types, &settings.policy.plans)));
     }
     tracing::info!("recadero started");
     let api = Arc::new(Api {
@@ -297,12 +298,16 @@ async fn open_store(
 ) -> Result<RedisStore, StoreError> {
     let holds = options.policy.on_exhausted == OnExhausted::Hold;
     let archives = options.policy.archive.is_some();
+    let keeps_unrouted = options.policy.keeps_unrouted_events();
     let store = RedisStore::open_renewing(options, renewal, telemetry).await?;
     if holds && store.format() < FORMAT_HOLDING {
         tracing::warn!("RECADERO_ON_EXHAUSTED has no effect until `recadero migrate` has finished the upgrade");
     }
     if archives && store.format() < FORMAT_ARCHIVE {
         tracing::warn!("RECADERO_ARCHIVE_URL has no effect until `recadero migrate` has finished the upgrade");
+    }
+    if keeps_unrouted && store.format() < FORMAT_EVENT_LOG {
+        tracing::warn!("RECADERO_ARCHIVE_EVENTS has no effect until `recadero migrate` has finished the upgrade");
     }
     match store.try_durability().await {
         Err(StoreError::NotDurable(detail)) => tracing::warn!(detail, "Redis lacks a replica; events stay in RabbitMQ"),

@@ -7,11 +7,11 @@ use clap::Args;
 use recadero_archive::{Archive, Location, Parts};
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::Telemetry;
-use recadero_core::settings::policy::{ArchivePolicy, Policy};
+use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
 use recadero_core::store::Store;
 
 use super::options::{self, DAY, YEAR};
-use super::parse::{duration, size};
+use super::parse::{choice, duration, size};
 use super::{ConfigError, RawOptions, StoreSettings};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -27,6 +27,10 @@ pub struct ArchiveOptions {
     #[arg(long, env = "RECADERO_ARCHIVE_RETENTION", value_name = "DURATION")]
     #[arg(default_value = "30d", value_parser = duration(SECOND..=10 * YEAR + 3 * DAY))]
     pub archive_retention: Duration,
+    /// Which events the archive keeps: those that an endpoint got, or also those that a subscription to * would have got
+    #[arg(long, env = "RECADERO_ARCHIVE_EVENTS", value_name = "WHICH", default_value = "routed")]
+    #[arg(value_parser = choice(&[("routed", ArchivedEvents::Routed), ("all", ArchivedEvents::All)]))]
+    pub archive_events: ArchivedEvents,
     /// How long records wait in Redis to share a file; a shorter time makes more requests to the storage
     #[arg(long, env = "RECADERO_ARCHIVE_INTERVAL", value_name = "DURATION")]
     #[arg(default_value = "60s", value_parser = duration(SECOND..=90 * SECOND))]
@@ -43,6 +47,7 @@ impl ArchiveOptions {
         self.archive_url.as_ref()?;
         let mut policy = ArchivePolicy::default();
         policy.retention = self.archive_retention;
+        policy.events = self.archive_events;
         policy.interval = self.archive_interval;
         policy.buffer_bytes = self.archive_buffer_bytes;
         Some(policy)

@@ -1,6 +1,8 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
+mod event_log;
 mod fixture;
+mod following;
 mod privacy;
 mod replays;
 
@@ -16,6 +18,7 @@ promises! {
     an_old_event_is_found_with_its_payload_and_attempts_and_can_be_resent,
     pages_have_each_attempt_once_and_whole_wherever_it_is_kept,
     the_sequence_has_every_number_with_its_state,
+    what_waits_for_the_archive_is_read_as_if_it_were_there,
     merged_files_have_what_their_parts_had_until_the_retention_ends,
     reach_says_from_when_up_to_when_and_what_is_missing,
     without_its_storage_the_log_says_that_it_is_incomplete,
@@ -97,6 +100,23 @@ async fn the_sequence_has_every_number_with_its_state(kind: StoreKind) {
         );
     }
     assert_eq!(it.get(&format!("{endpoint}/sequence?after=24")).await.body, json!({"data": [], "next_cursor": null}));
+}
+
+async fn what_waits_for_the_archive_is_read_as_if_it_were_there(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("e", 0..120)).await;
+    it.append(&endpoint, "waiting").await;
+    assert!(it.files().await.is_empty() && it.stored_attempts(&endpoint).await < 10);
+
+    assert_eq!(it.get(&format!("{endpoint}/events/e-3")).await.body["payload"]["text"], "body of e-3");
+    assert_eq!(it.all(&format!("{endpoint}/attempts")).await.len(), 120);
+    assert_eq!(it.all(&format!("{endpoint}/sequence")).await.len(), 121);
+    assert_eq!(ids(&it.all(&format!("{endpoint}/attempts?contact_id=of-e-35")).await), ["e-35"]);
+    let dry_run = r#"{"archive": true, "dry_run": true, "filter": {"since": "2026-01-01"}}"#;
+    assert_eq!(it.post(&format!("{endpoint}/replay"), dry_run).await.body["matched"], 120);
+    assert_eq!(it.post(&format!("{endpoint}/events/e-3/resend"), "").await.status, 200);
+    assert_eq!(it.deliver_all(&endpoint).await[1], ("e-3".to_owned(), Some(4)));
 }
 
 async fn merged_files_have_what_their_parts_had_until_the_retention_ends(kind: StoreKind) {
@@ -181,16 +201,32 @@ async fn the_console_finds_an_event_by_its_id_and_by_its_day(kind: StoreKind) {
 }
 
 #[tokio::test]
-async fn a_filtered_page_examines_a_bounded_number_of_attempts_and_has_a_cursor() {
+async fn a_search_goes_straight_to_failures_and_contacts_and_otherwise_says_that_it_has_stopped() {
     let it = Archived::start(StoreKind::Memory).await;
     let endpoint = it.endpoint().await;
     it.drop_event(&endpoint, "refused").await;
     it.deliver_new(&endpoint, names("e", 0..20_010)).await;
     it.after(8 * DAY).await;
-    let first = it.get(&format!("{endpoint}/attempts?outcome=failed")).await.body;
-    assert_eq!(first["data"], json!([]));
-    let rest = format!("{endpoint}/attempts?outcome=failed&cursor={}", first["next_cursor"].as_str().unwrap());
-    assert_eq!(ids(it.get(&rest).await.body["data"].as_array().unwrap()), ["refused"]);
+    let (attempts, events) = (format!("{endpoint}/attempts"), "/v1/workspaces/acme/events");
+    for (path, expected) in [
+        (format!("{attempts}?outcome=failed"), "refused"),
+        (format!("{attempts}?status=500"), "refused"),
+        (format!("{attempts}?contact_id=of-e-3"), "e-3"),
+        (format!("{events}?contact_id=of-e-3"), "e-3"),
+    ] {
+        let page = it.get(&path).await.body;
+        assert_eq!(
+            (ids(page["data"].as_array().unwrap()), &page["next_cursor"]),
+            (vec![expected], &Value::Null),
+            "{path}"
+        );
+    }
+    for list in [attempts.as_str(), events] {
+        let path = format!("{list}?event_type=order.placed");
+        let first = it.get(&path).await.body;
+        assert_eq!([&first["data"], &first["stopped_early"]], [&json!([]), &json!(true)], "{list}");
+        assert!(first["next_cursor"].is_string() && it.all(&path).await.is_empty(), "{list}");
+    }
 }
 
 #[tokio::test]
@@ -202,4 +238,8 @@ async fn without_an_archive_nothing_mentions_one_and_a_replay_of_it_is_refused()
     let refused =
         service.post(&format!("{endpoint}/replay"), r#"{"archive": true, "filter": {"since": "2026-01-01"}}"#).await;
     assert!(refused.problem().starts_with("409 conflict archive: this installation has no archive"), "{refused:?}");
+    for path in ["/v1/workspaces/acme/events", "/v1/workspaces/acme/events/e"] {
+        let problem = service.get(path).await.problem();
+        assert!(problem.starts_with("409 conflict ") && problem.contains("RECADERO_ARCHIVE_URL"), "{problem}");
+    }
 }

@@ -155,6 +155,10 @@ async fn every_audited_operation_leaves_an_entry(kind: StoreKind) {
     let (mut admin, mut user) = (browser_of(&service, TOKEN).await, browser_of(&service, &token).await);
     for operation in OPERATIONS {
         let Some(action) = operation.action else { continue };
+        if operation.path.starts_with("/v1/workspaces/{workspace}/events") {
+            // These need an archive, and have their test there.
+            continue;
+        }
         let prepared = prepare(&service, operation).await;
         service.put("/v1/workspaces/other", r#"{"plan":"advanced"}"#).await;
         let revokes = [AuditAction::WorkspaceDeleted, AuditAction::TokensRevoked].contains(&action);
@@ -197,6 +201,7 @@ fn required_scopes(method: &str, path: &str) -> Option<Vec<&'static str>> {
     }
     Some(match method {
         _ if path == "/v1/event-types" => vec![],
+        "GET" if path.starts_with("/v1/workspaces/acme/events") => vec!["endpoints:read"],
         _ if path == "/v1/workspaces/acme/events" => vec!["events:publish"],
         _ if path.ends_with("/match") || path.ends_with("/verify") => vec!["endpoints:write", "payloads:read"],
         "GET" if path.contains("/events/") => vec!["payloads:read"],

@@ -13,6 +13,7 @@ use crate::service::{EVENT_BYTES_MAX, EXCHANGE, Service, StoreKind};
 promises! {
     published_events_reach_the_broker_unchanged,
     requests_with_the_same_idempotency_key_get_the_same_event_id,
+    a_contact_in_the_query_travels_beside_the_body,
     invalid_events_are_refused,
     lone_surrogates_are_published_unchanged,
     publishing_returns_503_while_the_broker_is_unavailable,
@@ -67,6 +68,21 @@ async fn requests_with_the_same_idempotency_key_get_the_same_event_id(kind: Stor
     assert_ne!(publish(EVENTS, key).await, publish(EVENTS, "Idempotency-Key: k2\r\n").await);
     let ids: Vec<_> = consume_all(&service).await.into_iter().map(|message| message.properties.message_id).collect();
     assert!(ids.len() == 8 && ids.iter().all(Option::is_some), "{ids:?}");
+}
+
+async fn a_contact_in_the_query_travels_beside_the_body(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let body = r#"{"event_type":"message.sent","event_id":"e"}"#;
+    assert_eq!(service.post(&format!("{EVENTS}?contact_id=order%2F1234&other=1"), body).await.status, 202);
+    assert_eq!(service.post(&format!("{EVENTS}?other=1&other=2"), body).await.status, 202);
+    for query in ["contact_id=a&contact_id=b".to_owned(), format!("contact_id={}", "x".repeat(1_025))] {
+        let refused = service.post(&format!("{EVENTS}?{query}"), body).await;
+        assert!(refused.problem().starts_with("422 invalid_query contact_id: "), "{refused:?}");
+    }
+    let messages = consume_all(&service).await;
+    let [with, without] = &messages[..] else { panic!("{messages:?}") };
+    assert_eq!(with.properties.headers["contact_id"].as_text(), Some("order/1234"));
+    assert_eq!((&with.body[..], without.properties.headers.contains_key("contact_id")), (body.as_bytes(), false));
 }
 
 async fn invalid_events_are_refused(kind: StoreKind) {

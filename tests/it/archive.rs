@@ -3,6 +3,7 @@
 mod commands;
 mod costs;
 mod damage;
+mod event_log;
 mod identity;
 mod ledger;
 mod on_virtual_time;

@@ -66,6 +66,7 @@ const INVALID_VALUES: &[(&str, &[&str])] = &[
     ("encrypt-payloads", &["yes", "true"]),
     ("archive-url", &["/var/lib/recadero", "gs://bucket"]),
     ("archive-retention", &["0s", "30"]),
+    ("archive-events", &["none"]),
     ("archive-interval", &["2m"]),
     ("archive-buffer-bytes", &["1", "much"]),
     ("token-keys", &["sw0rdfish"]),

@@ -12,11 +12,11 @@ use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::journal::{
-    ArchiveLink, ArchivedResend, Erased, Erasure, JournalPart, JournalStatus, JournalStore,
+    ArchiveLink, ArchivedResend, Erased, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
 use recadero::store::{Result, Store};
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
-use recadero_core::settings::policy::ArchivePolicy;
+use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
 
 use crate::process::Process;
 use crate::simulation::Simulation;
@@ -28,12 +28,15 @@ pub const ARCHIVE_SEEDS: Range<u64> = 600_000_000..600_016_000;
 /// One in this many requests to the storage is lost, and as many replies.
 const LOSS_ODDS: u64 = 12;
 
-/// The rules of a seed's archive. A quarter of the seeds have room for few records.
+/// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
 pub fn policy(seed: u64) -> Option<ArchivePolicy> {
     let mut policy = ArchivePolicy::default();
     policy.interval = Duration::from_secs(1 + seed % 7);
     if seed % 4 == 3 {
         policy.buffer_bytes = 4 << 10;
+    }
+    if seed % 4 == 2 {
+        policy.events = ArchivedEvents::All;
     }
     ARCHIVE_SEEDS.contains(&seed).then_some(policy)
 }
@@ -129,6 +132,10 @@ impl JournalStore for Connection {
 
     async fn read_journal(&self, partition: Partition) -> Result<JournalPart> {
         self.process.call(self.memory().read_journal(partition)).await
+    }
+
+    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
+        self.process.call(self.memory().read_journal_from(partition, first)).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::store::append::{Append, Appended, Appender, MemoryUsage, ReservedPermits};
+use recadero::store::append::{Append, Appended, Appender, KeptTypes, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
 use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
 use recadero::store::damage::Readable;
@@ -181,9 +181,15 @@ impl SimStore {
         }
     }
 
-    async fn append(&self, process: &str, events: Vec<Append>, permits: ReservedPermits) -> Result<Appended> {
+    async fn append(
+        &self,
+        process: &str,
+        events: Vec<Append>,
+        permits: ReservedPermits,
+        kept: KeptTypes,
+    ) -> Result<Appended> {
         let dropped_before = self.dropped().await;
-        let reply = self.memory.append(&events, permits).await;
+        let reply = self.memory.append_and_keep(&events, permits, &kept).await;
         for pre_lease in reply.iter().flat_map(|appended| &appended.pre_leases) {
             let endpoint = self.memory.endpoint(&pre_lease.lane.workspace, &pre_lease.lane.endpoint).await.unwrap();
             let config = endpoint.expect("a leased lane has an endpoint").config;
@@ -398,9 +404,14 @@ impl Connection {
 #[async_trait]
 impl Appender for Connection {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_and_keep(events, permits, &KeptTypes::default()).await
+    }
+
+    async fn append_and_keep(&self, events: &[Append], permits: ReservedPermits, kept: &KeptTypes) -> Result<Appended> {
         self.assert_one_group(events.iter().map(|event| &event.workspace));
         let (store, name, events) = (self.store.clone(), self.process.name.clone(), events.to_vec());
-        let effect = async move { store.append(&name, events, permits).await };
+        let kept = kept.clone();
+        let effect = async move { store.append(&name, events, permits, kept).await };
         self.process.call_with_faults("append", effect).await
     }
 

@@ -6,6 +6,7 @@ pub mod archived;
 pub mod attempts;
 #[doc(hidden)]
 pub mod dropped;
+pub(crate) mod event_log;
 #[doc(hidden)]
 pub mod events;
 pub(crate) mod queue;

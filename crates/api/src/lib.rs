@@ -20,7 +20,7 @@ use utoipa_axum::routes;
 
 use crate::access::{auth, sessions, staff};
 use crate::document::openapi;
-use crate::history::{attempts, dropped, events, replays, sequence, stats};
+use crate::history::{attempts, dropped, event_log, events, replays, sequence, stats};
 use crate::intake::{event_types, publish, rejected};
 use crate::setup::{sample, verify};
 use crate::workspace::{audit_log, erasure, notices, workspaces};
@@ -85,6 +85,8 @@ fn documented_routes(event_bytes_max: usize) -> OpenApiRouter<Arc<Service>> {
         .routes(routes!(staff::routes::revoke))
         // An event may be larger than any other request body.
         .merge(publish.layer(DefaultBodyLimit::max(event_bytes_max)))
+        .routes(routes!(event_log::list))
+        .routes(routes!(event_log::get))
         .routes(routes!(endpoints::across::list))
         .routes(routes!(endpoints::check::check))
         .routes(routes!(endpoints::create::create, endpoints::list))

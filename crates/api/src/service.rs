@@ -25,6 +25,7 @@ use crate::console::demo::Demo;
 use crate::endpoints::SWITCHES;
 use crate::endpoints::egress_outage::EgressOutage;
 use crate::endpoints::restored_ids::StoredIds;
+use crate::history::event_log::EventLogLimits;
 use crate::intake::publish::PublishLimiter;
 use crate::library::Api;
 use crate::serve::admit::Admission;
@@ -69,6 +70,7 @@ pub(crate) struct Limiters {
     pub admission: Arc<Admission>,
     pub invalid_tokens: AuthRateLimiter,
     pub published: PublishLimiter,
+    pub event_log: EventLogLimits,
     /// How often endpoints were enabled and disabled.
     pub switches: RateLimiter<WorkspaceId>,
     /// Test events, test notices and challenges that are in progress.
@@ -103,6 +105,7 @@ impl Service {
                 admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),
                 published: PublishLimiter::default(),
+                event_log: EventLogLimits::default(),
                 switches: RateLimiter::new(SWITCHES),
                 tests: KeyedPermits::new(TEST_EVENTS_MAX, TEST_EVENTS_PER_WORKSPACE_MAX),
             },

@@ -3,21 +3,28 @@
 //! | key | value |
 //! |---|---|
 //! | `·g` start of the gap | a gap |
+//! | `<workspace>·c` the contact | an event of that contact, without its payload |
 //! | `<workspace>·e` | an event, then a line feed and its payload |
 //! | `<workspace>·i<event id>·` and the rest of another key | nothing: the id of that event, attempt or queued event |
+//! | `<workspace>·l<event id>·` and the rest of another key | nothing: that event was queued late, by a replay of missed ones |
 //! | `<workspace>·m` time | an erasure |
 //! | `<workspace>·p<endpoint>·a` the number of the row, inverted | an attempt |
+//! | `<workspace>·p<endpoint>·c` the contact, and the same number | nothing: that attempt has this contact |
+//! | `<workspace>·p<endpoint>·f` the same number | nothing: that attempt is no delivery with a status of 2xx |
 //! | `<workspace>·p<endpoint>·q` the number of the event | an event was queued for the endpoint |
 //! | `<workspace>·p<endpoint>·s` the number of the event | it was delivered, skipped or dropped |
 //!
 //! `·` is a zero byte. Numbers have eight bytes, and every key ends with the position of its record. Values are JSON.
+//! The keys with `c` and `f` are the *indexes*, which files of format 5 lack.
 
 mod stored;
 
 use std::ops::Range;
 
 use bytes::Bytes;
-use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::attempts::attempt::Outcome;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, WorkspaceId};
+use recadero_core::store::archive::AttemptIndex;
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::journal::{Erasure, Gap, Record};
 use recadero_core::store::queued_event::QueuedEvent;
@@ -47,6 +54,19 @@ impl Key {
         Self::workspace(workspace).bytes(b"e")
     }
 
+    pub fn events_of(workspace: &WorkspaceId, contact: ContactHash) -> Self {
+        Self::workspace(workspace).bytes(b"c").number(contact.0)
+    }
+
+    /// The events that were queued late.
+    pub fn late(workspace: &WorkspaceId) -> Self {
+        Self::workspace(workspace).bytes(b"l")
+    }
+
+    pub fn late_of(workspace: &WorkspaceId, event: &EventId) -> Self {
+        Self::late(workspace).text(event.as_str())
+    }
+
     pub fn erasures(workspace: &WorkspaceId) -> Self {
         Self::workspace(workspace).bytes(b"m")
     }
@@ -65,6 +85,14 @@ impl Key {
         Self::endpoint(workspace, endpoint).bytes(b"a")
     }
 
+    /// The entries that point to some of them, in the same order.
+    pub fn attempt_index(workspace: &WorkspaceId, endpoint: &EndpointId, index: AttemptIndex) -> Self {
+        match index {
+            AttemptIndex::Contact(contact) => Self::endpoint(workspace, endpoint).bytes(b"c").number(contact.0),
+            AttemptIndex::Unusual => Self::endpoint(workspace, endpoint).bytes(b"f"),
+        }
+    }
+
     pub fn queued(workspace: &WorkspaceId, endpoint: &EndpointId) -> Self {
         Self::endpoint(workspace, endpoint).bytes(b"q")
     }
@@ -81,11 +109,17 @@ impl Key {
         self.0.into()
     }
 
-    /// The keys with this beginning, which must not end with a number.
+    /// The keys with this beginning.
     pub fn range(self) -> Range<Bytes> {
         let mut end = self.0.clone();
-        *end.last_mut().expect("no key is empty") += 1;
+        while end.pop_if(|last| *last == u8::MAX).is_some() {}
+        *end.last_mut().expect("a key begins with ASCII") += 1;
         self.finish()..end.into()
+    }
+
+    /// Those of them whose number is in a range.
+    pub fn between(self, numbers: Range<u64>) -> Range<Bytes> {
+        self.clone().number(numbers.start).finish()..self.number(numbers.end).finish()
     }
 
     /// Those of them whose number is above this one.
@@ -93,7 +127,8 @@ impl Key {
         self.clone().number(number.saturating_add(1)).finish()..self.range().end
     }
 
-    fn ids(workspace: &WorkspaceId, event: &EventId) -> Self {
+    /// All entries of an event's id.
+    pub fn ids(workspace: &WorkspaceId, event: &EventId) -> Self {
         Self::workspace(workspace).bytes(b"i").text(event.as_str())
     }
 
@@ -116,9 +151,12 @@ impl Key {
 pub enum Kind {
     Gap,
     Event,
+    EventOfContact,
+    /// It only points to another entry.
     Id,
     Erasure,
     Attempt,
+    AttemptOfContact,
     Queued,
     End,
     /// Something of a later release.
@@ -130,10 +168,13 @@ impl Kind {
         match split_text(key).1 {
             [b'g', ..] => Self::Gap,
             [b'e', ..] => Self::Event,
-            [b'i', ..] => Self::Id,
+            [b'c', ..] => Self::EventOfContact,
+            [b'i' | b'l', ..] => Self::Id,
             [b'm', ..] => Self::Erasure,
             [b'p', rest @ ..] => match split_text(rest).1 {
                 [b'a', ..] => Self::Attempt,
+                [b'c', ..] => Self::AttemptOfContact,
+                [b'f', ..] => Self::Id,
                 [b'q', ..] => Self::Queued,
                 [b's', ..] => Self::End,
                 _ => Self::Unknown,
@@ -167,6 +208,16 @@ impl Entry {
     /// The number in front of the position.
     pub fn number(&self) -> u64 {
         position_of(&self.key[..self.key.len().saturating_sub(NUMBER_BYTES)])
+    }
+
+    /// The contact in the index of an attempt.
+    pub fn indexed_contact(&self) -> ContactHash {
+        ContactHash(position_of(&self.key[..self.key.len().saturating_sub(2 * NUMBER_BYTES)]))
+    }
+
+    /// Whether an event was queued by a replay of missed ones.
+    pub fn is_late(&self) -> Result<bool> {
+        Ok(from_json::<StoredEvent>(&self.value)?.late)
     }
 
     /// An event, whose body is empty if it is not kept.
@@ -225,8 +276,12 @@ impl Entry {
 
     /// This entry, and the one by which its id finds it.
     fn with_id(self, workspace: &WorkspaceId, event: &EventId) -> [Self; 2] {
-        let key = Key::ids(workspace, event).bytes(split_text(&self.key).1).finish();
-        [Self { key, at_ms: self.at_ms, value: Bytes::new() }, self]
+        [self.pointer(Key::ids(workspace, event)), self]
+    }
+
+    /// An entry whose [target](Self::target) is this one.
+    fn pointer(&self, start: Key) -> Self {
+        Self { key: start.bytes(split_text(&self.key).1).finish(), at_ms: self.at_ms, value: Bytes::new() }
     }
 }
 
@@ -246,6 +301,9 @@ pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
             for (endpoint, seq) in recipients {
                 let entry =
                     Entry::new(Key::queued(&workspace, &endpoint).number(seq), position, event.at_ms, queued.clone());
+                if event.resend {
+                    entries.push(entry.pointer(Key::late_of(&workspace, &event.id)));
+                }
                 entries.extend(entry.with_id(&workspace, &event.id));
             }
             if is_first_part {
@@ -265,6 +323,31 @@ pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
         }
         Record::Dropped { workspace, endpoint, event } => entries.push(end(&workspace, &endpoint, event)),
         Record::Unreadable | Record::Nothing => {}
+    }
+}
+
+/// Adds the entries that a record has in the indexes.
+pub fn add_indexes(entries: &mut Vec<Entry>, record: &Record, position: u64) {
+    match record {
+        Record::Routed { workspace, event, is_first_part: true, .. } => {
+            if let Some(contact) = event.contact {
+                let value = to_json(&StoredEvent { traceparent: None, ..StoredEvent::from(event) });
+                entries.push(Entry::new(Key::events_of(workspace, contact), position, event.at_ms, value));
+            }
+        }
+        Record::Attempted { workspace, endpoint, attempt } => {
+            let mut add = |index| {
+                let key = Key::attempt_index(workspace, endpoint, index).number(!attempt.number);
+                entries.push(Entry::new(key, position, attempt.at_ms, Vec::new()));
+            };
+            if let Some(contact) = attempt.row.contact {
+                add(AttemptIndex::Contact(contact));
+            }
+            if attempt.row.outcome != Outcome::Delivered || !matches!(attempt.row.status, Some(200..300)) {
+                add(AttemptIndex::Unusual);
+            }
+        }
+        _ => {}
     }
 }
 

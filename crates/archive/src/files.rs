@@ -1,7 +1,8 @@
 //! The names of files, and which of them are merged.
 //!
 //! A name is `<first position>-<last position>-<oldest ms>-<newest ms>-<flags>-<id>-<key id>.rca`. The flags are `m` for a
-//! merged file or `s` for a segment, and then `n` if it has notes: erasures or gaps. The copy of its notes ends in `.rcn`.
+//! merged file or `s` for a segment, then `n` if it has notes (erasures or gaps), and `x` if all its records are in the indexes.
+//! The copy of its notes ends in `.rcn`.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -30,6 +31,8 @@ pub struct Label {
     pub newest_ms: u64,
     pub is_merged: bool,
     pub has_notes: bool,
+    /// Whether the indexes of contacts and of unusual attempts have all its records.
+    pub is_indexed: bool,
     pub id: u64,
     /// The id of the key that encrypts it.
     pub key: Option<String>,
@@ -59,8 +62,9 @@ impl Label {
         let (first, last) = (positions.start(), positions.end());
         let kind = if self.is_merged { "m" } else { "s" };
         let notes = if self.has_notes { "n" } else { "" };
+        let indexes = if self.is_indexed { "x" } else { "" };
         let key = self.key.as_deref().unwrap_or_default();
-        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}-{id:016x}-{key}")
+        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}{indexes}-{id:016x}-{key}")
     }
 
     /// The label of the file into which these are merged. `None` without any.
@@ -73,6 +77,7 @@ impl Label {
             newest_ms: labels().map(|label| label.newest_ms).max()?,
             is_merged: true,
             has_notes: labels().any(|label| label.has_notes),
+            is_indexed: labels().all(|label| label.is_indexed),
             id,
             key,
         })
@@ -97,6 +102,7 @@ impl File {
             newest_ms: newest_ms.parse().ok()?,
             is_merged: flags.contains('m'),
             has_notes: flags.contains('n'),
+            is_indexed: flags.contains('x'),
             id: hexadecimal(id)?,
             key: (!key.is_empty()).then(|| key.to_owned()),
         };
@@ -187,8 +193,16 @@ mod tests {
     /// A segment of these minutes, which are also its positions.
     fn file(minutes: RangeInclusive<u64>, size: u64) -> File {
         let (oldest_ms, newest_ms) = (minutes.start() * MINUTE_MS, minutes.end() * MINUTE_MS);
-        let label =
-            Label { positions: minutes, oldest_ms, newest_ms, is_merged: false, has_notes: false, id: 7, key: None };
+        let label = Label {
+            positions: minutes,
+            oldest_ms,
+            newest_ms,
+            is_merged: false,
+            has_notes: false,
+            is_indexed: true,
+            id: 7,
+            key: None,
+        };
         File { path: label.name().into(), size, label, copy: None }
     }
 
@@ -200,7 +214,7 @@ mod tests {
     fn a_name_says_all_about_its_file() {
         let label =
             Label { is_merged: true, has_notes: true, key: Some("2027-a.b".to_owned()), ..file(3..=9, 1).label };
-        assert_eq!(label.name(), "0000000000000003-0000000000000009-180000-540000-mn-0000000000000007-2027-a.b.rca");
+        assert_eq!(label.name(), "0000000000000003-0000000000000009-180000-540000-mnx-0000000000000007-2027-a.b.rca");
         assert_eq!(File::parse(label.name().into(), 1).unwrap().label, label);
         assert_eq!(File::parse("notes.txt".into(), 1), None);
     }

@@ -10,6 +10,7 @@
 //!   folder is the whole catalogue (`files`).
 //! - Each entry has the *position* of its record in its key. Two files can have the same entry, and every reader merges
 //!   files by key. Writers therefore need no lock: a crash or a second writer leaves at worst a duplicate.
+//! - Requests also read the `tail`: the records that still wait in the journal, as the entries that they will become.
 //! - A file is deleted only by whoever has merged it into another one, or after its retention.
 //! - Every reader applies the `privacy` of a workspace, whether or not the files have been cleaned yet.
 //! - Nothing is read, written or deleted unless the archive has the `identity` that the store remembers.
@@ -23,6 +24,7 @@ mod damage;
 mod due;
 mod entries;
 mod error;
+mod event_log;
 mod export;
 mod files;
 mod housekeeping;
@@ -33,6 +35,7 @@ mod queries;
 mod replays;
 mod storage;
 mod table;
+mod tail;
 mod view;
 mod writer;
 
@@ -41,10 +44,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
+use recadero_core::events::event_types::{EventTypes, PlansByType};
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::{ArchiveWork, Telemetry, TelemetryEvent};
-use recadero_core::settings::policy::{ArchivePolicy, Limits};
+use recadero_core::settings::policy::{ArchivePolicy, Limits, Plans, Policy};
 use recadero_core::store::Store;
 use recadero_core::store::archive::BlockCipher;
 use recadero_core::store::journal::{JournalStatus, JournalStore};
@@ -59,11 +63,16 @@ use self::identity::LastCheck;
 use self::notes::KnownErasures;
 pub use self::storage::{Location, Storage};
 use self::table::Cache;
+use self::tail::Tails;
 use self::view::Listings;
 
 /// The number of requests that read the archive at the same time, and a workspace's share of them.
 const READS_MAX: usize = 8;
 const READS_PER_WORKSPACE_MAX: usize = 2;
+
+/// The same for the followers of event logs, which leave those permits to people.
+const FOLLOWS_MAX: usize = 16;
+const FOLLOWS_PER_WORKSPACE_MAX: usize = 2;
 
 /// The pause between two reports of the archive's state, and the time limit of the checks for one.
 const WATCH_EVERY: Duration = Duration::from_secs(3);
@@ -102,7 +111,11 @@ pub struct Archive {
     last_check: LastCheck,
     damaged: DamagedFiles,
     known_erasures: KnownErasures,
+    tails: Tails,
     reads: KeyedPermits<WorkspaceId>,
+    follows: KeyedPermits<WorkspaceId>,
+    event_types: EventTypes,
+    plans: PlansByType,
     /// The number of files that this process has begun.
     files: AtomicU64,
 }
@@ -110,6 +123,7 @@ pub struct Archive {
 impl Archive {
     /// Creates the handle of an archive. This connects to nothing.
     pub fn new(parts: Parts) -> Self {
+        let event_types = EventTypes::new([]);
         Self {
             parts,
             cache: Cache::default(),
@@ -118,8 +132,18 @@ impl Archive {
             damaged: DamagedFiles::default(),
             known_erasures: KnownErasures::default(),
             reads: KeyedPermits::new(READS_MAX, READS_PER_WORKSPACE_MAX),
+            follows: KeyedPermits::new(FOLLOWS_MAX, FOLLOWS_PER_WORKSPACE_MAX),
+            tails: Tails::default(),
+            plans: PlansByType::new(&event_types, Policy::default().plans),
+            event_types,
             files: AtomicU64::new(0),
         }
+    }
+
+    /// Sets the types and plans of the routers, if they are not the defaults. Replays of missed events decide by them.
+    #[must_use]
+    pub fn with_routing(self, event_types: &EventTypes, plans: &Plans) -> Self {
+        Self { event_types: event_types.clone(), plans: PlansByType::new(event_types, plans.clone()), ..self }
     }
 
     /// Keeps the journals within their limit until `stop`. With an owner, it also writes and maintains files and advances

@@ -114,9 +114,12 @@ impl Privacy {
         Ok(match Kind::of(&entry.key) {
             Kind::Gap | Kind::Erasure => Some(entry),
             _ if entry.at_ms <= self.all_until_ms => None,
-            Kind::Event | Kind::Queued if self.is_of_erased_contact(&entry)? => None,
+            Kind::Event | Kind::EventOfContact | Kind::Queued if self.is_of_erased_contact(&entry)? => None,
             Kind::Event if !self.keeps_payload(entry.at_ms) => Some(entry.without_payload()),
             Kind::Attempt if entry.at_ms <= self.attempts_until_ms => Some(self.erase_attempt(entry)?),
+            Kind::AttemptOfContact if entry.at_ms <= self.attempts_erased_ms(&entry, Some(entry.indexed_contact())) => {
+                None
+            }
             _ => Some(entry),
         })
     }
@@ -130,13 +133,17 @@ impl Privacy {
         Ok(erased_ms.any(|erased_ms| entry.at_ms <= *erased_ms))
     }
 
+    /// The time up to which a contact is erased from the attempts of an entry's endpoint.
+    fn attempts_erased_ms(&self, entry: &Entry, contact: Option<ContactHash>) -> u64 {
+        self.logs.get(entry.endpoint()).map_or(self.attempts_until_ms, |log| {
+            let listed_ms = contact.and_then(|contact| log.contacts.get(&contact).copied());
+            log.unlisted_until_ms.max(listed_ms.unwrap_or(0))
+        })
+    }
+
     fn erase_attempt(&self, entry: Entry) -> Result<Entry> {
         let mut attempt = entry.attempt()?;
-        let erased_ms = self.logs.get(entry.endpoint()).map_or(self.attempts_until_ms, |log| {
-            let listed_ms = attempt.row.contact.and_then(|contact| log.contacts.get(&contact).copied());
-            log.unlisted_until_ms.max(listed_ms.unwrap_or(0))
-        });
-        if entry.at_ms <= erased_ms {
+        if entry.at_ms <= self.attempts_erased_ms(&entry, attempt.row.contact) {
             attempt.row = attempt.row.without_contact();
         } else if attempt.row.shares_request() {
             // The response can quote any event of the batch.

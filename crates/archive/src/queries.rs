@@ -1,27 +1,28 @@
 //! Answers the requests of the API and the console.
 
+mod attempts;
+
 use std::ops::Range;
 use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::ArchiveWork;
 use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery};
+use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
 use recadero_core::store::history::PastEvent;
 use recadero_core::store::journal::Gap;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{self, StoreError};
 
-use crate::Archive;
 use crate::entries::{Key, Kind};
 use crate::error::{Error, Result};
-use crate::view::View;
+use crate::view::{Extent, View};
+use crate::{Archive, event_log};
 
 /// The time limit of a read, including the wait for its turn.
 pub const READ_TIME_MAX: Duration = Duration::from_secs(6);
-
-/// The number of attempts that a page examines.
-const EXAMINED_ATTEMPTS_MAX: usize = 20_000;
 
 /// The number of entries that are read for one event at an endpoint.
 const EVENT_ENTRIES_MAX: usize = 10_000;
@@ -33,6 +34,34 @@ const EVENT_ATTEMPTS_MAX: usize = 1_000;
 impl archive::Archive for Archive {
     fn partition_count(&self) -> u16 {
         self.parts.partitions
+    }
+
+    async fn logged_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> store::Result<EventPage> {
+        if query.is_ascending {
+            return self.within_limits(&self.follows, workspace, self.follow(workspace, query)).await;
+        }
+        match self.answer(workspace, |view| event_log::descending(view, query)).await {
+            Ok(page) => Ok(page),
+            Err(error) => {
+                self.within_limits(&self.reads, workspace, self.newest_events(workspace, query)).await?.ok_or(error)
+            }
+        }
+    }
+
+    async fn logged_event(&self, workspace: &WorkspaceId, id: &EventId) -> store::Result<Option<LoggedEvent>> {
+        // An event that the journal has is the latest with its id, and all that became of it is there too.
+        let recent = async {
+            match self.view_of_tail(workspace).await? {
+                Some(view) if !view.tail.is_cut_short() && view.tail.damage.is_none() => {
+                    event_log::event(view, id).await
+                }
+                _ => Ok(None),
+            }
+        };
+        match self.within_limits(&self.reads, workspace, recent).await? {
+            Some(event) => Ok(Some(event)),
+            None => self.answer(workspace, |view| event_log::event(view, id)).await,
+        }
     }
 
     async fn event(
@@ -50,7 +79,7 @@ impl archive::Archive for Archive {
         endpoint: &EndpointId,
         query: &AttemptQuery<'_>,
     ) -> store::Result<ArchivedAttempts> {
-        self.answer(workspace, |view| attempts(view, endpoint, query)).await
+        self.answer(workspace, |view| attempts::list(view, endpoint, query)).await
     }
 
     async fn history(
@@ -74,16 +103,26 @@ impl archive::Archive for Archive {
 }
 
 impl Archive {
-    /// Reads for a request, within the workspace's share and the time limit.
+    /// Reads the files and the tail for a request.
     async fn answer<'a, T, F: Future<Output = Result<T>>>(
         &'a self,
         workspace: &'a WorkspaceId,
         read: impl Fn(View<'a>) -> F,
     ) -> store::Result<T> {
+        self.within_limits(&self.reads, workspace, self.read(workspace, Extent::FilesAndTail, read)).await
+    }
+
+    /// Runs a read within the workspace's share of some permits, and the time limit.
+    async fn within_limits<T>(
+        &self,
+        permits: &KeyedPermits<WorkspaceId>,
+        workspace: &WorkspaceId,
+        read: impl Future<Output = Result<T>>,
+    ) -> store::Result<T> {
         let deadline = tokio::time::Instant::now() + READ_TIME_MAX;
-        let turn = tokio::time::timeout_at(deadline, self.reads.acquire(workspace.clone())).await;
+        let turn = tokio::time::timeout_at(deadline, permits.acquire(workspace.clone())).await;
         let _permit = turn.map_err(|_| StoreError::Unavailable("too many requests read the archive".to_owned()))?;
-        let answer = tokio::time::timeout_at(deadline, self.read(workspace, read)).await;
+        let answer = tokio::time::timeout_at(deadline, read).await;
         answer.unwrap_or(Err(Error::TimedOut)).map_err(|error| {
             self.report(ArchiveWork::Read, &error);
             match error {
@@ -113,47 +152,9 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
         }
     }
     if found.event.is_none() && view.passed_over.has_any() {
-        return Err(StoreError::Unavailable("a damaged file of the archive may have the event".to_owned()).into());
+        return Err(StoreError::Unavailable("an unreadable part of the archive may have the event".to_owned()).into());
     }
     Ok(found)
-}
-
-async fn attempts(view: View<'_>, endpoint: &EndpointId, query: &AttemptQuery<'_>) -> Result<ArchivedAttempts> {
-    let keys = Key::attempts(view.workspace, endpoint).above(!query.before.unwrap_or(u64::MAX));
-    // The attempts of one event are found by its id, however far apart they are.
-    let (mut entries, mut wanted) = match &query.event {
-        None => (view.scan(keys, query.period.clone()).await?, None),
-        Some(id) => {
-            let mut wanted = view.find(id, Some(endpoint), query.period.clone(), EVENT_ENTRIES_MAX).await?;
-            wanted.retain(|key| keys.contains(key));
-            (view.scan_for(&wanted).await?, Some(wanted.into_iter()))
-        }
-    };
-    let mut found = ArchivedAttempts::default();
-    for examined in 0.. {
-        let entry = match &mut wanted {
-            None => entries.next().await?,
-            Some(wanted) => match wanted.next() {
-                Some(key) => entries.get(&key).await?,
-                None => None,
-            },
-        };
-        let Some(entry) = entry else {
-            found.examined_until = None;
-            break;
-        };
-        let is_full = examined >= EXAMINED_ATTEMPTS_MAX || found.rows.len() >= query.limit;
-        if is_full && found.examined_until != Some(!entry.number()) {
-            break;
-        }
-        found.examined_until = Some(!entry.number());
-        let Some(entry) = view.privacy.apply(entry)? else { continue };
-        let attempt = entry.attempt()?;
-        if (query.matches)(&attempt) {
-            found.rows.push(attempt);
-        }
-    }
-    Ok(ArchivedAttempts { is_incomplete: view.passed_over.has_any(), ..found })
 }
 
 async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize) -> Result<(Vec<PastEvent>, bool)> {

@@ -1,5 +1,7 @@
 //! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
 
+mod missed;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::time::Duration;
@@ -18,15 +20,15 @@ use tokio::time::Instant;
 use crate::entries::Key;
 use crate::error::{Error, Result};
 use crate::table::Entry;
-use crate::view::View;
+use crate::view::{EXAMINED_EVENTS_MAX, Extent, View};
 use crate::{Archive, Owner};
 
 /// The events and the bytes that a step appends. It takes at most half of the endpoint's room.
 const STEP_EVENTS_MAX: u64 = 250;
 const STEP_BYTES_MAX: u64 = 1 << 20;
 
-/// The number of events that a step or a count examines.
-const EXAMINED_EVENTS_MAX: usize = 20_000;
+/// A step reads no further payload after this time. Those that are not where their events were queued take a search each.
+const PAYLOADS_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// The time limit of a step, so that one that hangs does not hold up the other replays.
 const STEP_TIME_MAX: Duration = Duration::from_secs(30);
@@ -68,6 +70,14 @@ struct Selected {
     entries: Vec<Entry>,
     /// The number of the last event that was examined.
     examined_until: Option<u64>,
+    has_more: bool,
+}
+
+/// The events that a step appends.
+struct Batch {
+    events: Vec<QueuedEvent>,
+    /// The next [`Replay::after`].
+    after: u64,
     has_more: bool,
 }
 
@@ -158,7 +168,8 @@ impl Archive {
             return Ok(Step::Advanced);
         }
         let (replay, endpoint) = (&replay, &endpoint);
-        let request = self.read(workspace, |view| self.next_request(view, endpoint, replay, size)).await?;
+        let request =
+            self.read(workspace, Extent::Files, |view| self.next_request(view, endpoint, replay, size)).await?;
         let Some(ready) = self.journal()?.resend_archived(workspace, id, &request).await? else {
             let backlog_events = endpoint.backlog_events.saturating_sub(request.events.len() as u64);
             return Ok(Step::Refused { backlog_events, until: Instant::now() + REFUSAL_PAUSE_MAX });
@@ -177,29 +188,13 @@ impl Archive {
         view: View<'_>,
         endpoint: &Endpoint,
         replay: &Replay,
-        (events_max, bytes_max): (u64, u64),
+        size: (u64, u64),
     ) -> Result<ArchivedResend> {
-        let selected = select(&view, &endpoint.id, &replay.filter, replay.after, events_max).await?;
-        let waiting = self.still_waiting(view.workspace, endpoint, &selected.entries).await?;
-        let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
-        let mut payloads = view.scan_for(&keys).await?;
-        let mut after = selected.examined_until.unwrap_or(replay.after);
-        let mut has_more = selected.has_more;
-        let mut events: Vec<QueuedEvent> = Vec::new();
-        let mut bytes = 0;
-        for queued in &selected.entries {
-            if waiting.contains(&queued.number()) {
-                continue;
-            }
-            let Some(event) = view.payload(queued, &mut payloads).await? else { continue };
-            bytes += event.body.len() as u64;
-            if bytes > bytes_max && !events.is_empty() {
-                after = queued.number() - 1;
-                has_more = true;
-                break;
-            }
-            events.push(event);
-        }
+        let Batch { events, after, has_more } = if replay.filter.missed {
+            missed::select(&view, &endpoint.id, &replay.filter, (replay.after, replay.created_ms), size).await?.0
+        } else {
+            self.next_routed(&view, endpoint, replay, size).await?
+        };
         let resent = replay.resent + events.len() as u64;
         let period = replay.filter.period();
         let mut gaps = [replay.gaps.clone(), view.passed_over.gaps()].concat();
@@ -216,6 +211,34 @@ impl Archive {
             ..replay.clone()
         };
         Ok(ArchivedResend { events, erased_ms: view.erased_ms, replay: Some(replay) })
+    }
+
+    /// Reads the next events that the endpoint had.
+    async fn next_routed(
+        &self,
+        view: &View<'_>,
+        endpoint: &Endpoint,
+        replay: &Replay,
+        (events_max, bytes_max): (u64, u64),
+    ) -> Result<Batch> {
+        let selected = select(view, &endpoint.id, &replay.filter, replay.after, events_max).await?;
+        let waiting = self.still_waiting(view.workspace, endpoint, &selected.entries).await?;
+        let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
+        let mut payloads = view.scan_for(&keys).await?;
+        let mut events: Vec<QueuedEvent> = Vec::new();
+        let mut bytes = 0;
+        for queued in &selected.entries {
+            if waiting.contains(&queued.number()) {
+                continue;
+            }
+            let Some(event) = view.payload(queued, &mut payloads).await? else { continue };
+            bytes += event.body.len() as u64;
+            if (bytes > bytes_max || view.began_at.elapsed() >= PAYLOADS_TIME_MAX) && !events.is_empty() {
+                return Ok(Batch { events, after: queued.number() - 1, has_more: true });
+            }
+            events.push(event);
+        }
+        Ok(Batch { events, after: selected.examined_until.unwrap_or(replay.after), has_more: selected.has_more })
     }
 
     /// The numbers of those queued events that have not left their lanes. They will be sent anyway.
@@ -243,8 +266,14 @@ impl Archive {
 
 /// Counts the events of a replay. If there are too many to examine, it assumes that as many of the others match.
 pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
+    if filter.missed {
+        return missed::count(&view, endpoint, filter).await;
+    }
+    let Some(state) = view.archive.parts.store.endpoint(view.workspace, endpoint).await? else { return Ok(0) };
     let selected = select(&view, endpoint, filter, 0, u64::MAX).await?;
-    let count = selected.entries.iter().filter(|queued| view.privacy.keeps_payload(queued.at_ms)).count() as u64;
+    let waiting = view.archive.still_waiting(view.workspace, &state, &selected.entries).await?;
+    let is_resent = |queued: &&Entry| view.privacy.keeps_payload(queued.at_ms) && !waiting.contains(&queued.number());
+    let count = selected.entries.iter().filter(is_resent).count() as u64;
     let Some(after) = selected.examined_until.filter(|_| selected.has_more) else { return Ok(count) };
     let others = view.estimate(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
     Ok(count + others * count / EXAMINED_EVENTS_MAX as u64)

@@ -21,7 +21,7 @@ use bytes::{Buf, BufMut, Bytes};
 
 pub use self::cache::Cache;
 pub use self::read::{estimate, try_block};
-pub use self::scan::{Bounds, OPENED_AT_ONCE, Scan};
+pub use self::scan::{Bounds, Direction, OPENED_AT_ONCE, Run, Scan};
 pub use self::write::Writer;
 
 /// The version of the files. It is in the name of their folder too, so no release finds files that it cannot read.

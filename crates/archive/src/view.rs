@@ -1,4 +1,7 @@
-//! The archive as a workspace may see it: the files of its partition, and its privacy.
+//! The archive as a workspace may see it: the files of its partition, its tail, and its privacy.
+
+mod lookups;
+mod walk;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,17 +14,24 @@ use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::queued_event::QueuedEvent;
+use tokio::time::Instant;
 
+pub use self::lookups::{Lookup, in_batches};
+pub use self::walk::{EXAMINED_EVENTS_MAX, Walk, Wanted};
 use crate::damage::PassedOver;
 use crate::entries::{Key, position_of, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{File, Label, overlapping};
 use crate::privacy::Privacy;
-use crate::table::{self, Bounds, Entry, OPENED_AT_ONCE, Scan};
+use crate::table::{self, Bounds, Direction, Entry, OPENED_AT_ONCE, Scan};
+use crate::tail::Tail;
 use crate::{Archive, lock};
 
 /// How long a listing is used if the journal was not trimmed since.
 const LISTING_KEPT: Duration = Duration::from_secs(60);
+
+/// A search stops after this time, and says where to continue.
+pub const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 
 /// The last listing of each partition.
 #[derive(Default)]
@@ -49,7 +59,7 @@ impl Listings {
 
 /// What a workspace has in the archive at one moment.
 pub struct View<'a> {
-    archive: &'a Archive,
+    pub archive: &'a Archive,
     pub workspace: &'a WorkspaceId,
     pub status: JournalStatus,
     pub privacy: Privacy,
@@ -58,7 +68,19 @@ pub struct View<'a> {
     /// Erasures up to this time may be in a damaged file, so entries up to then are not shown. 0 if there is none.
     pub hidden_until_ms: u64,
     pub passed_over: PassedOver,
-    files: Arc<[File]>,
+    pub files: Arc<[File]>,
+    /// Empty unless the view is for a request.
+    pub tail: Arc<Tail>,
+    pub began_at: Instant,
+}
+
+/// What a view is made of.
+#[derive(Clone, Copy)]
+pub enum Extent {
+    Files,
+    FilesAndTail,
+    /// The files, with a privacy that holds only for the entries from this time on.
+    FilesSince(u64),
 }
 
 impl Archive {
@@ -66,31 +88,38 @@ impl Archive {
     pub(crate) async fn read<'a, T, F: Future<Output = Result<T>>>(
         &'a self,
         workspace: &'a WorkspaceId,
+        extent: Extent,
         read: impl Fn(View<'a>) -> F,
     ) -> Result<T> {
         self.check_identity().await?;
-        self.read_since(workspace, 0, read).await
+        self.read_unchecked(workspace, extent, read).await
     }
 
-    /// The same with a privacy that holds only for the entries from `since_ms` on.
-    async fn read_since<'a, T, F: Future<Output = Result<T>>>(
+    /// The same for work that has checked the identity.
+    async fn read_unchecked<'a, T, F: Future<Output = Result<T>>>(
         &'a self,
         workspace: &'a WorkspaceId,
-        since_ms: u64,
+        extent: Extent,
         read: impl Fn(View<'a>) -> F,
     ) -> Result<T> {
         let partition = Partition::of(workspace, self.parts.partitions);
-        match async { read(self.view(partition, workspace, since_ms).await?).await }.await {
+        match async { read(self.view(partition, workspace, extent).await?).await }.await {
             Err(error) if error.is_outdated_listing() => lock(&self.listings.0).remove(&partition),
             result => return result,
         };
-        read(self.view(partition, workspace, since_ms).await?).await
+        read(self.view(partition, workspace, extent).await?).await
     }
 
-    async fn view<'a>(&'a self, partition: Partition, workspace: &'a WorkspaceId, since_ms: u64) -> Result<View<'a>> {
-        // An erasure moves from the store to a file, so the store is read first.
+    async fn view<'a>(&'a self, partition: Partition, workspace: &'a WorkspaceId, extent: Extent) -> Result<View<'a>> {
+        let began_at = Instant::now();
+        // Erasures and records move from the store to a file, so the store is read first.
         let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
         let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
+        let (tail, since_ms) = match extent {
+            Extent::Files => (Arc::default(), 0),
+            Extent::FilesAndTail => (self.tail(partition).await?, 0),
+            Extent::FilesSince(since_ms) => (Arc::default(), since_ms),
+        };
         let status = self.status(partition).await?;
         let files = self.current_files(&status).await?;
         let (privacy, unreadable) = self.erasures(workspace, waiting, (&status, &files), since_ms).await?;
@@ -101,7 +130,43 @@ impl Archive {
             unreadable.iter().filter(may_have_erasures).map(|label| label.newest_ms).max().unwrap_or(0);
         let privacy = privacy.under(retention, self.now_ms(&status));
         let passed_over = PassedOver::default();
-        Ok(View { archive: self, workspace, status, privacy, erased_ms, hidden_until_ms, passed_over, files })
+        Ok(View {
+            archive: self,
+            workspace,
+            status,
+            privacy,
+            erased_ms,
+            hidden_until_ms,
+            passed_over,
+            files,
+            tail,
+            began_at,
+        })
+    }
+
+    /// A view without files, which needs no storage. `None` if an erasure that only a file has may cover a record of the tail.
+    pub(crate) async fn view_of_tail<'a>(&'a self, workspace: &'a WorkspaceId) -> Result<Option<View<'a>>> {
+        let began_at = Instant::now();
+        let partition = Partition::of(workspace, self.parts.partitions);
+        let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
+        let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
+        let tail = self.tail(partition).await?;
+        if tail.oldest_ms.is_some_and(|oldest_ms| oldest_ms <= erased_ms) {
+            return Ok(None);
+        }
+        let status = self.status(partition).await?;
+        Ok(Some(View {
+            archive: self,
+            workspace,
+            privacy: Privacy::default().with(waiting).under(retention, self.now_ms(&status)),
+            status,
+            erased_ms,
+            hidden_until_ms: 0,
+            passed_over: PassedOver::default(),
+            files: Arc::default(),
+            tail,
+            began_at,
+        }))
     }
 
     /// The files of a partition, with all that its journal has lost by trimming.
@@ -145,12 +210,37 @@ impl<'a> View<'a> {
         self.scan_files(files, start..end, 0..u64::MAX).await
     }
 
-    async fn scan_files(&self, files: Vec<File>, keys: Range<Bytes>, period: Range<u64>) -> Result<Scan<'a>> {
-        Scan::open(self.archive, files, self.visible(keys, period), Some(&self.passed_over)).await
+    /// Reads some of the files, and the tail.
+    pub async fn scan_files(&self, files: Vec<File>, keys: Range<Bytes>, period: Range<u64>) -> Result<Scan<'a>> {
+        Ok(self.open(Direction::Forward, files, keys, period).await?.with_runs(&self.tail.runs))
+    }
+
+    /// Reads some of the files, without the tail.
+    pub async fn open(
+        &self,
+        direction: Direction,
+        files: Vec<File>,
+        keys: Range<Bytes>,
+        period: Range<u64>,
+    ) -> Result<Scan<'a>> {
+        Scan::open_towards(direction, self.archive, files, self.visible(keys, period), Some(&self.passed_over)).await
+    }
+
+    /// The time of the oldest entry that has not expired.
+    pub fn kept_since_ms(&self) -> u64 {
+        self.privacy.since_ms().max(self.archive.retained_since_ms(&self.status))
     }
 
     fn visible(&self, keys: Range<Bytes>, period: Range<u64>) -> Bounds {
-        let since_ms = period.start.max(self.privacy.since_ms()).max(self.archive.retained_since_ms(&self.status));
+        let since_ms = period.start.max(self.kept_since_ms());
+        let mut unread = Vec::from_iter(self.tail.damage);
+        if self.tail.is_cut_short() {
+            let since_ms = self.tail.until_ms + 1;
+            unread.push(Gap { since_ms, until_ms: self.status.now_ms.max(since_ms), records: 0 });
+        }
+        for gap in unread.iter().filter(|gap| gap.touches(&period)) {
+            self.passed_over.add(gap.since_ms, gap.until_ms);
+        }
         if since_ms <= self.hidden_until_ms {
             self.passed_over.add(since_ms, self.hidden_until_ms);
         }
@@ -211,7 +301,7 @@ impl<'a> View<'a> {
         let key = self.payload_key(queued);
         let mut entry = payloads.get(&key).await?;
         if entry.is_none() {
-            // An event for many endpoints is appended in parts, and only the first has the payload.
+            // An event for many endpoints is appended in parts, and only the first has the payload. So is one that was missed.
             let mut keys = self.find(&queued.event()?.id, None, 0..queued.at_ms + 1, usize::MAX).await?;
             keys.retain(|earlier| *earlier <= key);
             if let Some(latest) = keys.pop() {
@@ -220,7 +310,8 @@ impl<'a> View<'a> {
         }
         let Some(entry) = entry else { return Ok(None) };
         let Some(entry) = self.privacy.apply(entry)? else { return Ok(None) };
-        let event = QueuedEvent { original_seq: Some(queued.number()), ..entry.event()? };
+        let original_seq = if queued.is_late()? { 0 } else { queued.number() };
+        let event = QueuedEvent { original_seq: Some(original_seq), ..entry.event()? };
         Ok((!event.is_erased()).then_some(event))
     }
 }
@@ -247,7 +338,7 @@ impl Privacies {
                 _ => {
                     let workspace = WorkspaceId::trusted(name);
                     archive
-                        .read_since(&workspace, self.since_ms, |view| async move {
+                        .read_unchecked(&workspace, Extent::FilesSince(self.since_ms), |view| async move {
                             Ok((view.privacy, view.hidden_until_ms))
                         })
                         .await?

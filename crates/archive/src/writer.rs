@@ -6,10 +6,11 @@ use std::time::Duration;
 use futures_util::{StreamExt, stream};
 use recadero_core::ids::Partition;
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
+use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
 
 use crate::due::WriteRule;
-use crate::entries::{add_record, workspace_of};
+use crate::entries::{add_indexes, add_record, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::Label;
 use crate::notes::FileWriter;
@@ -31,6 +32,9 @@ const WRITE_TIME_MAX: Duration = Duration::from_secs(30);
 
 /// How long a process that stops goes on writing. Its successor writes the rest.
 const EXIT_TIME_MAX: Duration = Duration::from_millis(1500);
+
+/// The number of records that become entries before other tasks get the thread.
+pub const RECORDS_PER_TURN: usize = 256;
 
 impl Archive {
     /// Reports what waits, and cuts the largest journals when that is too much, for ever.
@@ -138,7 +142,8 @@ impl Archive {
     async fn write_segment(&self, partition: Partition) -> Result<bool> {
         let store = self.journal()?;
         let mut part = store.read_journal(partition).await?;
-        let Some(segment) = Segment::of(&mut part).await? else { return Ok(part.has_more) };
+        let is_indexed = self.parts.store.format() >= FORMAT_EVENT_LOG;
+        let Some(segment) = Segment::of(&mut part, is_indexed).await? else { return Ok(part.has_more) };
         let label = Label { id: self.next_file_id(), key: self.key_for(false), ..segment.label };
         let position = *label.positions.end();
         let mut writer = FileWriter::new(self, partition, label)?;
@@ -166,8 +171,7 @@ struct Segment {
 
 impl Segment {
     /// Takes the records out of a part. Whoever writes the same records gives them the same positions. `None` without any.
-    async fn of(part: &mut JournalPart) -> Result<Option<Self>> {
-        const RECORDS_PER_TURN: usize = 256;
+    async fn of(part: &mut JournalPart, is_indexed: bool) -> Result<Option<Self>> {
         let records = std::mem::take(&mut part.records);
         let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
         let mut position = part.position;
@@ -182,6 +186,9 @@ impl Segment {
                 gap.records += 1;
             } else if record != Record::Nothing {
                 count += 1;
+            }
+            if is_indexed {
+                add_indexes(&mut entries, &record, position);
             }
             add_record(&mut entries, record, position);
             if number % RECORDS_PER_TURN == 0 {
@@ -199,6 +206,7 @@ impl Segment {
             newest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::max),
             is_merged: false,
             has_notes: entries.len() > records_end,
+            is_indexed,
             id: 0,
             key: None,
         };

@@ -84,6 +84,8 @@ pub mod damage;
 pub mod dropped_events;
 pub mod ephemeral;
 pub mod erasure;
+#[doc(hidden)]
+pub mod event_log;
 pub mod format;
 pub mod hand_over;
 pub mod history;

@@ -45,6 +45,8 @@ pub(super) struct AppendContext<'a> {
     pub(super) pause: &'a Pause,
     pub(super) condition_tally: &'a ConditionTally,
     pub(super) whole_lanes_max: usize,
+    /// Whether the archive is to keep events without a lane.
+    pub(super) keeps_unrouted: bool,
     /// How long the previous batch took to become durable. A batch appends further parts for as long, or else each part
     /// could have to wait for the disk.
     pub(super) persist_time: Duration,

@@ -103,6 +103,7 @@ pub struct Router {
     broker_backoff: Backoff,
     intake_health: Arc<IntakeHealth>,
     id_conflicts: IdConflicts,
+    keeps_unrouted: bool,
 }
 
 /// Why a session ended.
@@ -146,6 +147,7 @@ impl Router {
             broker_backoff,
             intake_health,
             id_conflicts: IdConflicts::Discard,
+            keeps_unrouted: false,
         }
     }
 
@@ -153,6 +155,14 @@ impl Router {
     #[must_use]
     pub fn with_id_conflicts(mut self, id_conflicts: IdConflicts) -> Self {
         self.id_conflicts = id_conflicts;
+        self
+    }
+
+    /// Sets whether the archive gets the events that no endpoint wants.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_unrouted_events(mut self, are_kept: bool) -> Self {
+        self.keeps_unrouted = are_kept;
         self
     }
 
@@ -368,6 +378,7 @@ impl Router {
             pause: &self.pause,
             condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
+            keeps_unrouted: self.keeps_unrouted,
             persist_time: self.persist_time,
         };
         loop {
@@ -422,6 +433,7 @@ impl Router {
             pause: &self.pause,
             condition_tally: &self.condition_tally,
             whole_lanes_max: self.options.whole_lanes_max,
+            keeps_unrouted: self.keeps_unrouted,
             persist_time: self.persist_time,
         }
     }

@@ -29,7 +29,8 @@
 {{- $data := dict -}}
 {{- /* Reused values of the second release lack these options. With their defaults left out, the result is the same. */ -}}
 {{- $laterDefaults := dict "on-exhausted" "drop" "unknown-event-types" "reject" "endpoint-success" "true" "id-conflicts" "discard"
-  "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" "egress-controls" "true" -}}
+  "archive-retention" "30d" "archive-interval" "60s" "archive-buffer-bytes" "256MiB" "egress-controls" "true"
+  "archive-events" "routed" -}}
 {{- $ruleDefaults := dict "success" "200" "quota-scope" "workspace" "entitled-plans" "advanced,enterprise" -}}
 {{- $hasPreset := .Values.config.preset -}}
 {{- range .Values.extraEnv }}{{ if eq .name "RECADERO_PRESET" }}{{ $hasPreset = true }}{{ end }}{{ end -}}

@@ -56,6 +56,7 @@ pub const VALUES: &[(&str, &[&str], &[&str])] = &[
         &["/var/lib/x", "file://x", "gs://bucket"],
     ),
     ("archive-retention", &["30d", "1s", "10years"], &["0s", "30", "11years"]),
+    ("archive-events", &["routed", "all"], &["none"]),
     ("archive-interval", &["1s", "90s"], &["2m", "10ms"]),
     ("archive-buffer-bytes", &["1GiB"], &["1", "much"]),
     ("http-addr", &["127.0.0.1:0", "[::1]:8080"], &["8080", "localhost:8080", "0.0.0.0:99999"]),

@@ -2,7 +2,7 @@
 
 use std::ops::{Deref, Range};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -19,6 +19,8 @@ use serde_json::Value;
 use crate::service::{PARTITIONS, Service, StoreKind, lane};
 use crate::storage::{self, Gate};
 
+pub const EVENTS: &str = "/v1/workspaces/acme/events";
+pub const SECOND: Duration = Duration::from_secs(1);
 pub const HOUR: Duration = Duration::from_secs(3_600);
 pub const DAY: Duration = Duration::from_secs(86_400);
 
@@ -26,13 +28,20 @@ pub struct Archived {
     service: Service,
     pub archive: Arc<Archive>,
     objects: Arc<InMemory>,
-    is_away: Arc<AtomicBool>,
+    way: Arc<WayToStorage>,
+}
+
+#[derive(Default)]
+struct WayToStorage {
+    is_away: AtomicBool,
+    requests: AtomicUsize,
 }
 
 #[async_trait]
-impl Gate for AtomicBool {
+impl Gate for WayToStorage {
     async fn admits(&self) -> bool {
-        !self.load(Ordering::SeqCst)
+        self.requests.fetch_add(1, Ordering::SeqCst);
+        !self.is_away.load(Ordering::SeqCst)
     }
 }
 
@@ -51,24 +60,14 @@ impl Archived {
 
     pub async fn with_limits(kind: StoreKind, limits: Limits) -> Self {
         let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..limits };
-        let policy = Policy { archive: Some(ArchivePolicy::default()), limits: limits.clone(), ..Policy::default() };
+        let policy = Policy { archive: Some(ArchivePolicy::default()), limits, ..Policy::default() };
         let mut service = Service::with_policy(kind, policy).await;
         service.store.heartbeat(None).await.unwrap();
-        let (objects, is_away) = (Arc::new(InMemory::new()), Arc::new(AtomicBool::new(false)));
-        let archive = Arc::new(Archive::new(Parts {
-            storage: storage::gated(objects.clone(), is_away.clone()),
-            store: service.store.clone(),
-            partitions: PARTITIONS,
-            policy: ArchivePolicy::default(),
-            limits,
-            cipher: None,
-            clock: service.api.clock.clone(),
-            telemetry: Telemetry::default(),
-            seed: 0,
-        }));
+        let (objects, way) = (Arc::new(InMemory::new()), Arc::default());
+        let archive = open(&service, &objects, &way);
         service.serve_with(archive.clone()).await;
         assert_eq!(service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await.status, 200);
-        Self { service, archive, objects, is_away }
+        Self { service, archive, objects, way }
     }
 
     pub fn partition(&self) -> Partition {
@@ -76,7 +75,18 @@ impl Archived {
     }
 
     pub fn set_away(&self, is_away: bool) {
-        self.is_away.store(is_away, Ordering::SeqCst);
+        self.way.is_away.store(is_away, Ordering::SeqCst);
+    }
+
+    /// The number of requests to the storage since the last call.
+    pub fn take_requests(&self) -> usize {
+        self.way.requests.swap(0, Ordering::SeqCst)
+    }
+
+    /// Continues with another process, which has cached nothing.
+    pub async fn restart(&mut self) {
+        self.archive = open(&self.service, &self.objects, &self.way);
+        self.service.serve_with(self.archive.clone()).await;
     }
 
     /// Archives what waits, lets time pass, and lets the store forget what has expired.
@@ -105,6 +115,11 @@ impl Archived {
 
     pub async fn has_text(&self, text: &str) -> bool {
         self.files().await.iter().any(|file| file.contains(text))
+    }
+
+    pub async fn has_bytes(&self, wanted: &[u8]) -> bool {
+        let has = |file: &[u8]| storage::blocks(file).unwrap().windows(wanted.len()).any(|bytes| bytes == wanted);
+        storage::objects(&*self.objects).await.iter().any(|(_, file)| has(file))
     }
 
     /// All records of an export, as text.
@@ -170,6 +185,20 @@ impl Archived {
             }
         }
     }
+}
+
+fn open(service: &Service, objects: &Arc<InMemory>, way: &Arc<WayToStorage>) -> Arc<Archive> {
+    Arc::new(Archive::new(Parts {
+        storage: storage::gated(objects.clone(), way.clone()),
+        store: service.store.clone(),
+        partitions: PARTITIONS,
+        policy: ArchivePolicy::default(),
+        limits: service.api.policy.limits.clone(),
+        cipher: None,
+        clock: service.api.clock.clone(),
+        telemetry: Telemetry::default(),
+        seed: rand::random(),
+    }))
 }
 
 pub fn names(prefix: &str, numbers: Range<u32>) -> Vec<String> {

@@ -8,13 +8,15 @@ use recadero_core::settings::policy::Limits;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
-use super::fixture::{Archived, DAY, HOUR, names};
+use super::fixture::{Archived, DAY, EVENTS, HOUR, names};
 use crate::service::StoreKind;
 
 promises! {
     a_day_is_resent_once_in_order_and_leaves_room_for_new_events,
     a_replay_reads_the_archive_only_when_asked_and_then_needs_a_start,
     filters_apply_and_what_waits_or_is_erased_is_left_out,
+    an_endpoint_gets_what_it_has_missed_once_and_in_order,
+    missed_events_are_those_that_fit_today_and_are_kept,
 }
 
 struct SoleOwner;
@@ -29,7 +31,11 @@ impl Owner for SoleOwner {
 
 /// Runs a replay to its end, and delivers its events. The work is cut off again and again, wherever it stands.
 async fn replay(it: &Archived, endpoint: &str, filter: Value, backlog_max: usize) -> Vec<(String, Option<u64>)> {
-    let started = it.post(&format!("{endpoint}/replay"), &json!({"archive": true, "filter": filter}).to_string()).await;
+    run(it, endpoint, json!({"archive": true, "filter": filter}), backlog_max).await
+}
+
+async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usize) -> Vec<(String, Option<u64>)> {
+    let started = it.post(&format!("{endpoint}/replay"), &request.to_string()).await;
     assert_eq!(started.body["state"], "running", "{started:?}");
     let mut delivered = Vec::new();
     for round in 1..400 {
@@ -104,4 +110,71 @@ async fn filters_apply_and_what_waits_or_is_erased_is_left_out(kind: StoreKind) 
     tokio::join!(it.archive.run(Some(&SoleOwner), &stop), watch);
     let sent: Vec<_> = it.deliver_all(&endpoint).await.into_iter().map(|(id, _)| id).collect();
     assert_eq!(sent, ["waiting", "e-0", "e-2", "refused", "not-archived-0"]);
+}
+
+fn missed(is_dry_run: bool) -> Value {
+    json!({"archive": true, "missed": true, "dry_run": is_dry_run, "filter": {"since": "2026-01-01"}})
+}
+
+async fn an_endpoint_gets_what_it_has_missed_once_and_in_order(kind: StoreKind) {
+    let it = Archived::with_limits(kind, Limits { backlog_events: 20, ..Limits::default() }).await;
+    let first = it.endpoint().await;
+    it.deliver_new(&first, names("before", 0..25)).await;
+    let endpoint = it.after(DAY).await.endpoint().await;
+    it.append_to_all(&[&first, &endpoint], "for-both").await;
+    it.deliver(&first).await;
+    it.deliver(&endpoint).await;
+    it.after(8 * DAY).await.deliver_new(&first, names("not-archived", 0..2)).await;
+    let count =
+        async || it.post(&format!("{endpoint}/replay"), &missed(true).to_string()).await.body["matched"].clone();
+    assert_eq!(count().await, 27);
+
+    let expected = [names("before", 0..25), names("not-archived", 0..2)].concat();
+    let expected = Vec::from_iter(expected.into_iter().map(|id| (id, Some(0))));
+    assert_eq!(run(&it, &endpoint, missed(false), 10).await, expected);
+    for _ in 0..2 {
+        assert_eq!(count().await, 0);
+        assert_eq!(run(&it, &endpoint, missed(false), 0).await, []);
+        let listed = it.all(&format!("{EVENTS}?contact_id=of-before-3")).await.remove(0);
+        for event in [listed, it.get(&format!("{EVENTS}/before-3")).await.body] {
+            let deliveries = event["deliveries"].as_array().unwrap();
+            let late = deliveries.iter().find(|it| endpoint.ends_with(it["endpoint"].as_str().unwrap())).unwrap();
+            assert_eq!(json!([deliveries.len(), late["sequence"], late["state"]]), json!([2, 5, "delivered"]));
+        }
+        it.after(DAY).await;
+    }
+    let again = replay(&it, &endpoint, json!({"since": "2026-01-01"}), 10).await;
+    assert_eq!(again[1..], expected, "they count as routed to it");
+    assert_eq!(it.all(EVENTS).await.len(), 28, "the log has each event once");
+}
+
+async fn missed_events_are_those_that_fit_today_and_are_kept(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let first = it.endpoint().await;
+    it.deliver_new(&first, names("e", 0..4)).await;
+    it.after(DAY).await.delete("/v1/workspaces/acme/contacts/of-e-1/data").await;
+    it.pass(HOUR);
+    let endpoint = it.endpoint().await;
+    let sent_with = async |settings: Value| {
+        assert_eq!(it.patch(&endpoint, &settings.to_string()).await.status, 200);
+        Vec::from_iter(run(&it, &endpoint, missed(false), 9).await.into_iter().map(|(id, _)| id))
+    };
+    assert_eq!(sent_with(json!({"events": ["message.received"]})).await, [""; 0]);
+    let conditions = json!({"message.sent": {"text": ["body of e-1", "body of e-2"]}});
+    assert_eq!(sent_with(json!({"events": ["message.sent"], "conditions": conditions})).await, ["e-2"]);
+    assert_eq!(sent_with(json!({"conditions": null})).await, ["e-0", "e-3"]);
+
+    let path = format!("{}/replay", it.endpoint().await);
+    it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await;
+    assert_eq!(it.post(&path, &missed(true).to_string()).await.body["matched"], 0);
+    for (request, field) in [
+        (json!({"missed": true}), "missed"),
+        (
+            json!({"archive": true, "missed": true, "filter": {"since": "2026-01-01", "state": "dropped"}}),
+            "filter.state",
+        ),
+    ] {
+        let refused = it.post(&path, &request.to_string()).await;
+        assert!(refused.problem().starts_with(&format!("422 invalid_body {field}: ")), "{refused:?}");
+    }
 }

@@ -5,6 +5,7 @@
 //! `RECADERO_LIFE=17 tests/run --all life`. A new feature adds a [`Step`], and what it promises to the [`oracle`].
 
 mod customers;
+mod event_log;
 mod operator;
 mod oracle;
 mod site;
@@ -18,6 +19,7 @@ use rand::{RngExt as _, SeedableRng};
 
 use self::Step::*;
 use self::customers::Customers;
+use self::event_log::Follower;
 use self::site::Site;
 
 const STEPS_PER_SEED: usize = 7;
@@ -70,6 +72,7 @@ const OF_THE_OPERATOR: [Step; 14] = [
 struct Life {
     site: Site,
     customers: Customers,
+    follower: Follower,
     backup: Option<operator::Backup>,
 }
 
@@ -87,15 +90,18 @@ fn steps_of(seed: u64) -> Vec<Step> {
 async fn live(name: &str, steps: &[Step]) {
     println!("life {name}: {}", format!("{steps:?}").replace(['[', ' ', ']'], ""));
     let site = Site::start().await;
-    let mut life = Life { customers: Customers::sign_up(&site).await, site, backup: None };
+    let mut life =
+        Life { customers: Customers::sign_up(&site).await, site, follower: Follower::default(), backup: None };
     for (number, step) in steps.iter().enumerate() {
         println!("life {name}, step {number}: {step:?}");
         life.publish().await;
         life.take(*step).await;
         life.publish().await;
         life.check_that_work_goes_on().await;
+        life.follow(*step).await;
     }
     life.check_the_end().await;
+    life.check_event_logs().await;
     println!("life {name} has passed");
 }
 

@@ -73,6 +73,9 @@ pub const OPERATIONS: &[Operation] = &[
     of("POST", "/v1/workspaces/{workspace}/tokens/revoke-all", Access::Admin, Some(TokensRevoked)),
     // Events are counted and logged per endpoint. The audit log would have no room for anything else.
     of("POST", "/v1/workspaces/{workspace}/events", PUBLISH, None),
+    // These leave an entry only if they return payloads.
+    of("GET", "/v1/workspaces/{workspace}/events", READ, Some(PayloadRead)),
+    of("GET", "/v1/workspaces/{workspace}/events/{event}", READ, Some(PayloadRead)),
     of("GET", "/v1/workspaces/{workspace}/endpoints", READ, None),
     of("POST", "/v1/workspaces/{workspace}/endpoints", WRITE, Some(EndpointCreated)),
     of("GET", "/v1/workspaces/{workspace}/endpoints/{endpoint}", READ, None),

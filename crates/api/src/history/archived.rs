@@ -22,13 +22,15 @@ pub struct LogPart {
     pub next: Option<u64>,
     /// Whether rows may be missing, because the archive cannot be read.
     pub is_incomplete: bool,
+    /// Whether the search has reached its bound before it had enough rows.
+    pub has_stopped_early: bool,
 }
 
 /// The period that the archive has of a workspace, in Unix milliseconds.
 #[derive(Clone, Copy)]
 pub struct ArchiveReach {
     pub since_ms: u64,
-    /// Later records are on their way.
+    /// Later records still wait in the journal, where reads find them too.
     pub until_ms: u64,
     /// The latest gap within the period.
     pub gap: Option<Gap>,
@@ -72,6 +74,7 @@ impl Service {
         let mut rows = self.attempts(workspace, endpoint, filter, before, limit + 1).await?;
         let mut examined_until = None;
         let mut is_incomplete = false;
+        let mut has_stopped_early = false;
         if let Some(archive) = self.archive()
             && !(filter.matches_all() && is_whole(&rows, before, limit) && !self.was_set_back(workspace).await?)
         {
@@ -79,6 +82,7 @@ impl Service {
                 before,
                 period: filter.since_ms.unwrap_or(0)..filter.until_ms.unwrap_or(u64::MAX),
                 event: filter.event_id.and_then(EventId::parse),
+                index: filter.index(),
                 matches: &|attempt| filter.matches(attempt),
                 limit: limit + 1,
             };
@@ -88,6 +92,7 @@ impl Service {
                     is_incomplete = archived.is_incomplete;
                     rows = merge_attempts(rows, archived.rows);
                     rows.retain(|row| row.number >= examined_until.unwrap_or(0));
+                    has_stopped_early = examined_until.is_some() && rows.len() < limit;
                 }
                 Err(error) if rows.is_empty() => return Err(error.into()),
                 Err(_) => {
@@ -103,7 +108,7 @@ impl Service {
             rows.retain(|row| row.number >= lowest);
             examined_until = rows.last().map(|row| row.number);
         }
-        Ok(LogPart { rows, next: examined_until, is_incomplete })
+        Ok(LogPart { rows, next: examined_until, is_incomplete, has_stopped_early })
     }
 
     /// Returns the events with the `limit` numbers above `after`, of any age, and whether some may be missing.
@@ -164,11 +169,8 @@ impl Service {
         }
         let since_ms = archive.since_ms.max(created_ms);
         log.oldest_ms = Some(log.oldest_ms.unwrap_or(u64::MAX).min(since_ms));
-        // Otherwise rows can have left the log that the archive does not have yet.
-        if log.complete_since_ms.is_none_or(|complete_ms| complete_ms <= archive.until_ms) {
-            let archived_ms = since_ms.max(archive.gap.map_or(0, |gap| gap.until_ms + 1));
-            log.complete_since_ms = Some(log.complete_since_ms.unwrap_or(u64::MAX).min(archived_ms));
-        }
+        let archived_ms = since_ms.max(archive.gap.map_or(0, |gap| gap.until_ms + 1));
+        log.complete_since_ms = Some(log.complete_since_ms.unwrap_or(u64::MAX).min(archived_ms));
         Ok((log, Some(archive)))
     }
 }

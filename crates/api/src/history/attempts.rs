@@ -146,6 +146,9 @@ pub struct AttemptPage {
     /// Present and true if older attempts may be missing, because the archive or one of its files cannot be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
+    /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stopped_early: bool,
 }
 
 /// How far back the log of an endpoint reaches.
@@ -173,7 +176,7 @@ pub struct ArchiveReachView {
     /// When it begins.
     #[schema(format = DateTime)]
     pub since: String,
-    /// When it ends. Later events and attempts usually arrive within two minutes.
+    /// When it ends. Later events and attempts wait in the store, and are found there.
     #[schema(format = DateTime)]
     pub until: String,
     /// The latest time within it of which events or attempts may be missing. Null if there is none.
@@ -265,6 +268,7 @@ pub async fn list(
         next_cursor: part.next.map(|number| encode_cursor(&number.to_string())),
         reach: ReachView::new(reach, archive),
         incomplete: part.is_incomplete,
+        stopped_early: part.has_stopped_early,
     }))
 }
 

@@ -11,7 +11,7 @@ use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::archive::Archive;
 use recadero_core::store::ephemeral::EphemeralKey;
-use recadero_core::store::format::FORMAT_ARCHIVE;
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
 use serde::{Deserialize, Serialize};
@@ -39,6 +39,10 @@ pub struct NewReplay {
     /// Resend the events of the archive, however old they are. This needs `filter.since`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     archive: bool,
+    /// With `archive`, send the events that were not routed to the endpoint, and that fit its subscriptions, its conditions
+    /// and the plan today.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    missed: bool,
     /// Only count the events.
     dry_run: bool,
 }
@@ -115,7 +119,8 @@ impl From<Replay> for ReplayView {
 /// ends of their lanes in their original order, a few at a time, so they arrive after newer events. The replay continues
 /// in the background; `GET` shows its progress.
 ///
-/// With `archive`, it resends the events of a period from the archive, as fast as the endpoint takes them.
+/// With `archive`, it resends the events of a period from the archive, as fast as the endpoint takes them. With `missed`
+/// as well, it sends those that the endpoint never got, such as the ones from before it was created.
 ///
 /// An endpoint has one replay at a time. With an `Idempotency-Key`, a repeated request returns the same replay.
 #[utoipa::path(
@@ -143,7 +148,15 @@ pub async fn create(
     Body(request): Body<NewReplay>,
 ) -> Result<Json<ReplayView>, Problem> {
     service.endpoint(&at.workspace, &at.endpoint).await?;
-    let filter = ReplayFilter { archive: request.archive, ..request.filter.into_filter(&service)? };
+    let filter =
+        ReplayFilter { archive: request.archive, missed: request.missed, ..request.filter.into_filter(&service)? };
+    if filter.missed && !filter.archive {
+        return Err(Problem::with_field(Code::InvalidBody, "missed", "needs the archive; set `archive` to true"));
+    }
+    if filter.missed && (filter.dropped.is_some() || filter.reason.is_some()) {
+        let field = if filter.dropped.is_some() { "filter.state" } else { "filter.reason" };
+        return Err(Problem::with_field(Code::InvalidBody, field, "does not apply to missed events; leave it out"));
+    }
     if filter.archive && filter.since_ms.is_none() {
         return Err(Problem::with_field(
             Code::InvalidBody,
@@ -205,6 +218,7 @@ impl FilterFields {
             dropped: self.state.map(|state| state == EventStateFilter::Dropped),
             contact: self.contact_id.map(|contact| ContactHash::of(typed::trim(&contact))),
             archive: false,
+            missed: false,
         })
     }
 }
@@ -290,7 +304,8 @@ impl Service {
         Ok(self.store.replay(workspace, endpoint).await?)
     }
 
-    /// Returns how many events match a filter, and the highest number of an event that can be resent.
+    /// Returns how many events match a filter, and the highest number of an event that the store can resend. That is 0 for
+    /// the archive.
     pub async fn count_resendable(
         &self,
         workspace: &WorkspaceId,
@@ -300,13 +315,11 @@ impl Service {
         if !filter.archive {
             return self.count_stored(workspace, endpoint, filter).await;
         }
-        // The store stands in for what has not reached the archive yet.
-        let (archive, status) = self.require_archive(workspace).await?;
-        let (period, split_ms) = (filter.period(), status.archived_until_ms());
-        let earlier = ReplayFilter { until_ms: Some(period.end.min(split_ms)), ..filter.clone() };
-        let later = ReplayFilter { since_ms: Some(period.start.max(split_ms)), ..filter.clone() };
-        let (stored, until) = self.count_stored(workspace, endpoint, &later).await?;
-        Ok((archive.count(workspace, endpoint, &earlier).await? + stored, until))
+        let (archive, _) = self.require_archive(workspace).await?;
+        if filter.missed {
+            self.require_format(FORMAT_EVENT_LOG, "missed", "a replay of missed events")?;
+        }
+        Ok((archive.count(workspace, endpoint, filter).await?, 0))
     }
 
     async fn gaps(&self, workspace: &WorkspaceId, filter: &ReplayFilter) -> Result<Vec<Gap>, Problem> {

@@ -27,7 +27,7 @@ use recadero_core::events::trace::Traceparent;
 use recadero_core::ids::{EventId, EventType, WorkspaceId};
 use recadero_core::json;
 use recadero_core::json::Field;
-use recadero_core::message::TRACEPARENT_HEADER;
+use recadero_core::message::{CONTACT_HEADER, TRACEPARENT_HEADER};
 use recadero_core::parsing::input::file;
 use recadero_core::publisher::OutgoingMessage;
 use recadero_core::store::format::FORMAT_FOREIGN_IDS;
@@ -38,11 +38,24 @@ use uuid::Uuid;
 pub use self::limit::PublishLimiter;
 use crate::document::schemas;
 use crate::request::idempotency::IdempotencyKey;
+use crate::request::page::Params;
 use crate::request::path::WorkspacePath;
 use crate::{Code, Problem, Service};
 
 /// How long to wait until RabbitMQ confirms an event. This is less than a request may take.
 const CONFIRM_WAIT_MAX: Duration = Duration::from_secs(15);
+
+/// The longest `contact_id` of a request.
+const CONTACT_BYTES_MAX: usize = 1_024;
+
+/// What a request says about its event, apart from the body.
+struct Envelope<'a> {
+    content_encoding: Option<&'a str>,
+    /// For a body without an id.
+    id: Option<EventId>,
+    contact: Option<&'a str>,
+    traceparent: Option<&'a str>,
+}
 
 /// An event. It can have any other fields.
 #[derive(ToSchema)]
@@ -88,6 +101,9 @@ pub struct PublishedEvent {
         WorkspacePath,
         ("Idempotency-Key" = Option<String>, Header, nullable = false, pattern = "^[!-~]{1,255}$",
             description = "A key of your choice that makes it safe to repeat the request."),
+        ("contact_id" = Option<String>, Query, nullable = false, max_length = 1024,
+            description = "Who or what the event is about, instead of the body's `contact.id`. The logs find the event by it. \
+                It also chooses the event's lane, and an erasure of this contact covers the event."),
     ),
     request_body = Event,
     responses((status = 202, body = PublishedEvent)),
@@ -97,8 +113,17 @@ pub async fn publish(
     WorkspacePath(workspace): WorkspacePath,
     key: IdempotencyKey,
     headers: HeaderMap,
+    params: Result<Params, Problem>,
     request: Request,
 ) -> Result<(StatusCode, Json<PublishedEvent>), Problem> {
+    // Other parameters are ignored, even if they are repeated.
+    let names_contact = request.uri().query().is_some_and(|query| query.to_ascii_lowercase().contains("contact_id"));
+    let params = if names_contact { params? } else { Params::default() };
+    let contact = params.get("contact_id");
+    if contact.is_some_and(|contact| contact.len() > CONTACT_BYTES_MAX) {
+        let sentence = format!("must have at most {CONTACT_BYTES_MAX} bytes");
+        return Err(Problem::with_field(Code::InvalidQuery, "contact_id", sentence));
+    }
     let body = Bytes::from_request(request, &()).await.map_err(|rejection| match rejection.status() {
         StatusCode::PAYLOAD_TOO_LARGE => too_large(service.event_bytes_max),
         _ => Problem::new(Code::InvalidBody, "the request body ended too early; send it again"),
@@ -109,10 +134,13 @@ pub async fn publish(
         _ => body,
     };
     let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
-    let (encoding, traceparent) = (text(CONTENT_ENCODING.as_str()), text(TRACEPARENT_HEADER));
-    let event_id = service
-        .publish(&service.limiters.published, &workspace, body, encoding, key.event_id(&workspace), traceparent)
-        .await?;
+    let envelope = Envelope {
+        content_encoding: text(CONTENT_ENCODING.as_str()),
+        id: key.event_id(&workspace),
+        contact,
+        traceparent: text(TRACEPARENT_HEADER),
+    };
+    let event_id = service.publish_in(envelope, &service.limiters.published, &workspace, body).await?;
     Ok((StatusCode::ACCEPTED, Json(PublishedEvent { event_id })))
 }
 
@@ -128,6 +156,16 @@ impl Service {
         id: Option<EventId>,
         traceparent: Option<&str>,
     ) -> Result<EventId, Problem> {
+        self.publish_in(Envelope { content_encoding, id, contact: None, traceparent }, limiter, workspace, body).await
+    }
+
+    async fn publish_in(
+        &self,
+        Envelope { content_encoding, id, contact, traceparent }: Envelope<'_>,
+        limiter: &PublishLimiter,
+        workspace: &WorkspaceId,
+        body: Bytes,
+    ) -> Result<EventId, Problem> {
         if body.len() > self.event_bytes_max {
             return Err(too_large(self.event_bytes_max));
         }
@@ -139,7 +177,7 @@ impl Service {
             content_encoding,
             message_id: added_id.as_ref().map(EventId::as_str),
             workspace_id: Header::Text(workspace.as_str()),
-            contact_id: Header::Absent,
+            contact_id: contact.map_or(Header::Absent, Header::Text),
             traceparent,
         };
         // An event of an ignored type is published like any other. The router counts and discards it.
@@ -152,6 +190,9 @@ impl Service {
         limiter.check(self, workspace, &event.event_type).await?;
         // The original body: with the id added, it could be larger than the limit.
         let mut message = OutgoingMessage::event(&self.exchange, workspace, &event.event_type, Some(&event.id), body);
+        if let Some(contact) = contact {
+            message = message.with_header(CONTACT_HEADER, contact);
+        }
         let traces = self.telemetry.traces();
         let span = traces.begin_publish(event.traceparent.as_deref().and_then(Traceparent::parse));
         let context = span.map(|span| span.context.to_string());

@@ -70,6 +70,19 @@ pub struct EventPath {
     pub event: EventId,
 }
 
+/// The event in the path, at whichever endpoints. The caller has access to its workspace, but it does not have to exist.
+#[doc(hidden)]
+#[derive(IntoParams)]
+#[into_params(parameter_in = Path)]
+pub struct WorkspaceEventPath {
+    /// The id of the workspace.
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[A-Za-z0-9._:@|+=-]{1,128}$")]
+    pub workspace: WorkspaceId,
+    /// The id of the event.
+    #[param(value_type = String, pattern = "^(?!\\.{1,2}$)[!-~]{1,128}$")]
+    pub event: EventId,
+}
+
 /// The id of a staff token in the path. It does not have to exist.
 #[derive(IntoParams)]
 #[into_params(names("id"), parameter_in = Path)]
@@ -142,6 +155,17 @@ impl<S: Send + Sync> FromRequestParts<S> for EventPath {
         let event = path_parameter(parts, state, "event").await?;
         let event = EventId::parse(&event).ok_or_else(Problem::no_event)?;
         Ok(Self { workspace, endpoint, event })
+    }
+}
+
+impl<S: Send + Sync> FromRequestParts<S> for WorkspaceEventPath {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, state: &S) -> Result<Self, Problem> {
+        let WorkspacePath(workspace) = WorkspacePath::from_request_parts(parts, state).await?;
+        let event = path_parameter(parts, state, "event").await?;
+        let event = EventId::parse(&event).ok_or_else(Problem::no_event)?;
+        Ok(Self { workspace, event })
     }
 }
 

@@ -48,18 +48,21 @@ pub struct StoredEvent {
     pub contact: Option<ContactHash>,
     #[serde(default, skip_serializing_if = "is_default")]
     pub traceparent: Option<Arc<str>>,
+    /// Whether a replay of missed events has queued it.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub late: bool,
 }
 
 impl From<&QueuedEvent> for StoredEvent {
     fn from(event: &QueuedEvent) -> Self {
-        let QueuedEvent { id, event_type, contact, traceparent, .. } = event.clone();
-        Self { id, event_type, contact, traceparent }
+        let QueuedEvent { id, event_type, contact, traceparent, resend, .. } = event.clone();
+        Self { id, event_type, contact, traceparent, late: resend }
     }
 }
 
 impl StoredEvent {
     pub fn into_event(self, at_ms: u64, body: Bytes) -> QueuedEvent {
-        let Self { id, event_type, contact, traceparent } = self;
+        let Self { id, event_type, contact, traceparent, .. } = self;
         QueuedEvent { id, event_type, contact, traceparent, at_ms, resend: false, original_seq: None, body }
     }
 }

@@ -1,4 +1,4 @@
-//! Reads the entries of one file in order.
+//! Reads the entries of one file in order, or in reverse.
 
 use std::ops::Range;
 
@@ -27,6 +27,8 @@ pub struct Cursor<'a> {
     last_block: Option<Pointer>,
     /// What is left of the blocks from the root down, each with its level.
     blocks: Vec<(u8, Bytes)>,
+    /// The same for a cursor that goes backward. It decodes a block at once, since entries can only be found from the front.
+    decoded: Vec<(u8, Vec<Entry>)>,
     /// Parts of the file that were read, each with its offset.
     tail: (u64, Bytes),
     window: (u64, Bytes),
@@ -37,7 +39,16 @@ pub struct Cursor<'a> {
 impl<'a> Cursor<'a> {
     pub async fn open(archive: &'a Archive, file: File) -> Result<Self> {
         let (tail, window) = Default::default();
-        let mut cursor = Self { archive, file, last_block: None, blocks: Vec::new(), tail, window, read_ahead: 0 };
+        let mut cursor = Self {
+            archive,
+            file,
+            last_block: None,
+            blocks: Vec::new(),
+            decoded: Vec::new(),
+            tail,
+            window,
+            read_ahead: 0,
+        };
         let start = cursor.file.size.saturating_sub(TAIL_BYTES);
         cursor.tail = (start, cursor.fetch_cached(start..cursor.file.size).await?);
         let footer = cursor.tail.1.strip_suffix(&MAGIC).and_then(<[u8]>::last_chunk::<POINTER_BYTES>);
@@ -74,6 +85,41 @@ impl<'a> Cursor<'a> {
             }
         }
         Ok(None)
+    }
+
+    /// The next entry within the bounds, from their end. A cursor goes only one way.
+    pub async fn previous(&mut self, bounds: &Bounds) -> Result<Option<Entry>> {
+        self.decode_block(bounds)?;
+        while let Some((level, entries)) = self.decoded.last_mut() {
+            let level = *level;
+            let Some(entry) = entries.pop() else {
+                self.decoded.pop();
+                continue;
+            };
+            if entry.key < bounds.keys.start {
+                self.decoded.clear();
+            } else if level > 0 {
+                let pointer = Pointer::decode(&entry.value).ok_or_else(|| self.unreadable("a pointer is cut off"))?;
+                if pointer.oldest_ms < bounds.period.end && entry.at_ms >= bounds.period.start {
+                    self.descend(pointer, level == 1).await?;
+                    self.decode_block(bounds)?;
+                }
+            } else if entry.key < bounds.keys.end && bounds.period.contains(&entry.at_ms) {
+                return Ok(Some(entry));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Decodes the block that has just been read, up to its first entry beyond the bounds.
+    fn decode_block(&mut self, bounds: &Bounds) -> Result<()> {
+        let Some((level, mut rest)) = self.blocks.pop() else { return Ok(()) };
+        let mut entries: Vec<Entry> = Vec::new();
+        while !rest.is_empty() && entries.last().is_none_or(|last| last.key < bounds.keys.end) {
+            entries.push(Entry::decode(&mut rest).ok_or_else(|| self.unreadable("an entry is cut off"))?);
+        }
+        self.decoded.push((level, entries));
+        Ok(())
     }
 
     /// Counts in and below the lowest block, and leaves it. One block that is wholly within the bounds stands for the others.
@@ -149,9 +195,13 @@ impl<'a> Cursor<'a> {
         if read_ahead == 0 {
             return self.fetch_cached(range).await;
         }
-        let end = range.end.saturating_add(read_ahead).min(self.file.size);
+        let window = if self.decoded.is_empty() {
+            range.start..range.end.saturating_add(read_ahead).min(self.file.size)
+        } else {
+            range.start.saturating_sub(read_ahead)..range.end
+        };
         let objects = &self.archive.parts.storage.objects;
-        self.window = (range.start, objects.get_range(&self.file.path, range.start..end).await?);
+        self.window = (window.start, objects.get_range(&self.file.path, window).await?);
         slice(&self.window, &range).ok_or_else(|| self.unreadable("a block is cut off"))
     }
 
@@ -175,7 +225,7 @@ impl<'a> Cursor<'a> {
             self.archive.cache.remove(&self.file.path, offset);
         }
         // The pointer to the root may itself be what is damaged.
-        let block = if self.blocks.is_empty() { None } else { self.last_block };
+        let block = if self.blocks.is_empty() && self.decoded.is_empty() { None } else { self.last_block };
         self.archive.note_damage(&self.file, block, cause.to_string())
     }
 }

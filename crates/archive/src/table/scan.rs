@@ -1,8 +1,9 @@
 //! Reads several files as if they were one. Queries, merges and the export all do this.
 
-use std::cmp::Reverse;
+use std::cmp::Ordering;
 use std::collections::BinaryHeap;
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -37,15 +38,55 @@ impl Bounds {
     }
 }
 
-/// The entries of several files in the order of their keys, each key once.
+/// The order of keys in which entries are read.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Direction {
+    Forward,
+    Backward,
+}
+
+/// Entries in memory, in the order of their keys.
+pub type Run = Arc<[Entry]>;
+
+/// The entries of several files and runs in the order of their keys, each key once.
 pub struct Scan<'a> {
     bounds: Bounds,
-    cursors: Vec<Cursor<'a>>,
-    /// The next entry of each cursor: its key, the number of the cursor, its time and its value.
-    heads: BinaryHeap<Reverse<(Bytes, usize, u64, Bytes)>>,
-    /// The cursors without a head. They read on only when another entry is needed.
+    direction: Direction,
+    sources: Vec<Source<'a>>,
+    heads: BinaryHeap<Head>,
+    /// The sources without a head. They read on only when another entry is needed.
     spent: Vec<usize>,
     passed_over: Option<PassedOver>,
+}
+
+enum Source<'a> {
+    File(Box<Cursor<'a>>),
+    /// With the indexes of the entries that are left.
+    Run(Run, Range<usize>),
+}
+
+/// The next entry of a source. The one that is to be read first is the greatest.
+#[derive(PartialEq, Eq)]
+struct Head {
+    entry: Entry,
+    source: usize,
+    direction: Direction,
+}
+
+impl Ord for Head {
+    fn cmp(&self, other: &Self) -> Ordering {
+        let by_key = match self.direction {
+            Direction::Forward => other.entry.key.cmp(&self.entry.key),
+            Direction::Backward => self.entry.key.cmp(&other.entry.key),
+        };
+        by_key.then(other.source.cmp(&self.source))
+    }
+}
+
+impl PartialOrd for Head {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
 }
 
 impl<'a> Scan<'a> {
@@ -56,26 +97,48 @@ impl<'a> Scan<'a> {
         bounds: Bounds,
         passed_over: Option<&PassedOver>,
     ) -> Result<Self> {
+        Self::open_towards(Direction::Forward, archive, files, bounds, passed_over).await
+    }
+
+    /// The same in either direction. Only a scan that goes forward can seek.
+    pub async fn open_towards(
+        direction: Direction,
+        archive: &'a Archive,
+        files: Vec<File>,
+        bounds: Bounds,
+        passed_over: Option<&PassedOver>,
+    ) -> Result<Self> {
         let mut openings = Vec::new();
         for file in files {
             if file.label.touches(&bounds.period) {
-                let opening = open_at_first(archive, file.clone(), &bounds);
+                let opening = open_at_first(archive, file.clone(), &bounds, direction);
                 openings.push(async move { pass_over(opening.await, &file, passed_over) });
             }
         }
         let opened: Vec<_> = stream::iter(openings).buffered(OPENED_AT_ONCE).try_collect().await?;
         let mut scan = Self {
             bounds,
-            cursors: Vec::new(),
+            direction,
+            sources: Vec::new(),
             heads: BinaryHeap::new(),
             spent: Vec::new(),
             passed_over: passed_over.cloned(),
         };
-        for (cursor, Entry { key, at_ms, value }) in opened.into_iter().flatten() {
-            scan.heads.push(Reverse((key, scan.cursors.len(), at_ms, value)));
-            scan.cursors.push(cursor);
+        for (cursor, entry) in opened.into_iter().flatten() {
+            scan.heads.push(Head { entry, source: scan.sources.len(), direction });
+            scan.sources.push(Source::File(cursor));
         }
         Ok(scan)
+    }
+
+    /// Adds entries to a scan that has not begun.
+    pub fn with_runs(mut self, runs: &[Run]) -> Self {
+        for run in runs {
+            let end = run.partition_point(|entry| entry.key < self.bounds.keys.end);
+            self.spent.push(self.sources.len());
+            self.sources.push(Source::Run(run.clone(), 0..end));
+        }
+        self
     }
 
     pub async fn next(&mut self) -> Result<Option<Entry>> {
@@ -84,12 +147,9 @@ impl<'a> Scan<'a> {
 
     /// Takes the next entry if it has a wanted key.
     pub async fn next_if(&mut self, is_wanted: impl Fn(&[u8]) -> bool) -> Result<Option<Entry>> {
-        while let Some(number) = self.spent.pop() {
-            let next = self.cursors[number].next(&self.bounds).await;
-            if let Some(Entry { key, at_ms, value }) =
-                pass_over(next, &self.cursors[number].file, self.passed_over.as_ref())?
-            {
-                self.heads.push(Reverse((key, number, at_ms, value)));
+        while let Some(source) = self.spent.pop() {
+            if let Some(entry) = self.read_on(source).await? {
+                self.heads.push(Head { entry, source, direction: self.direction });
             }
         }
         let Some(entry) = self.take_head(is_wanted) else { return Ok(None) };
@@ -111,13 +171,32 @@ impl<'a> Scan<'a> {
         self.next_if(|found| found == &key[..]).await
     }
 
+    async fn read_on(&mut self, source: usize) -> Result<Option<Entry>> {
+        let Bounds { keys, period } = &self.bounds;
+        match &mut self.sources[source] {
+            Source::File(cursor) => {
+                let next = step(cursor, &self.bounds, self.direction).await;
+                pass_over(next, &cursor.file, self.passed_over.as_ref())
+            }
+            Source::Run(run, left) => {
+                left.start = left.start.max(run.partition_point(|entry| entry.key < keys.start));
+                let is_within = |index: &usize| period.contains(&run[*index].at_ms);
+                let index = match self.direction {
+                    Direction::Forward => left.find(is_within),
+                    Direction::Backward => left.rfind(is_within),
+                };
+                Ok(index.map(|index| run[index].clone()))
+            }
+        }
+    }
+
     fn take_head(&mut self, is_wanted: impl Fn(&[u8]) -> bool) -> Option<Entry> {
-        if !is_wanted(&self.heads.peek()?.0.0) {
+        if !is_wanted(&self.heads.peek()?.entry.key) {
             return None;
         }
-        let Reverse((key, number, at_ms, value)) = self.heads.pop()?;
-        self.spent.push(number);
-        Some(Entry { key, at_ms, value })
+        let Head { entry, source, .. } = self.heads.pop()?;
+        self.spent.push(source);
+        Some(entry)
     }
 }
 
@@ -130,7 +209,19 @@ fn pass_over<T>(read: Result<Option<T>>, file: &File, passed_over: Option<&Passe
 }
 
 /// Opens a file and reads its first entry. `None` if it has none within the bounds.
-async fn open_at_first<'a>(archive: &'a Archive, file: File, bounds: &Bounds) -> Result<Option<(Cursor<'a>, Entry)>> {
+async fn open_at_first<'a>(
+    archive: &'a Archive,
+    file: File,
+    bounds: &Bounds,
+    direction: Direction,
+) -> Result<Option<(Box<Cursor<'a>>, Entry)>> {
     let mut cursor = Cursor::open(archive, file).await?;
-    Ok(cursor.next(bounds).await?.map(|entry| (cursor, entry)))
+    Ok(step(&mut cursor, bounds, direction).await?.map(|entry| (Box::new(cursor), entry)))
+}
+
+async fn step(cursor: &mut Cursor<'_>, bounds: &Bounds, direction: Direction) -> Result<Option<Entry>> {
+    match direction {
+        Direction::Forward => cursor.next(bounds).await,
+        Direction::Backward => cursor.previous(bounds).await,
+    }
 }

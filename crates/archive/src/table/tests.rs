@@ -33,8 +33,16 @@ fn entry(number: u64) -> Entry {
 }
 
 async fn write(archive: &Archive, id: u64, numbers: impl Iterator<Item = u64>) {
-    let label =
-        Label { positions: id..=id, oldest_ms: 1, newest_ms: 5_000, is_merged: false, has_notes: false, id, key: None };
+    let label = Label {
+        positions: id..=id,
+        oldest_ms: 1,
+        newest_ms: 5_000,
+        is_merged: false,
+        has_notes: false,
+        is_indexed: true,
+        id,
+        key: None,
+    };
     let mut writer =
         Writer::new(archive, format!("{}/{}", archive.folder(Partition(0)), label.name()).into(), label).unwrap();
     for number in numbers {
@@ -67,7 +75,12 @@ async fn files_read_as_one_within_any_bounds_and_have_each_key_once() {
         let bounds = Bounds { keys: entry(keys.start).key..entry(keys.end).key, period: period.clone() };
         let expected: Vec<_> =
             all.range(keys.clone()).map(|(_, it)| it.clone()).filter(|it| period.contains(&it.at_ms)).collect();
-        assert!(read(&archive, bounds).await.unwrap() == expected, "{keys:?} {period:?}");
+        assert!(read(&archive, bounds.clone()).await.unwrap() == expected, "{keys:?} {period:?}");
+        let files = archive.list(Partition(0)).await.unwrap();
+        let mut scan = Scan::open_towards(Direction::Backward, &archive, files, bounds, None).await.unwrap();
+        for entry in expected.into_iter().rev().map(Some).chain([None]) {
+            assert!(scan.next().await.unwrap() == entry, "backward {keys:?} {period:?}");
+        }
     }
     let mut scan = Scan::open(&archive, archive.list(Partition(0)).await.unwrap(), Bounds::all(), None).await.unwrap();
     for number in [0, 1, 3_003, 3_005, 6_000, 11_999, 12_000] {

@@ -137,6 +137,12 @@ impl RoutingTable {
         self.subscribed(event_type, plans).len()
     }
 
+    /// Whether a subscription to `*` would get the events of a type.
+    #[doc(hidden)]
+    pub fn is_covered_by_all(&self, event_type: &EventType, plans: &Plans) -> bool {
+        plans.includes_webhooks(self.routing.plan.as_deref()) && !self.is_unknown(event_type)
+    }
+
     /// The endpoints that subscribe to an event type and have a condition for it.
     pub fn with_condition(&self, event_type: &EventType, plans: &Plans) -> impl Iterator<Item = &EndpointId> {
         let indexes = if self.has_conditions { self.subscribed(event_type, plans) } else { Cow::default() };

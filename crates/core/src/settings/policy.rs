@@ -85,6 +85,18 @@ pub struct ArchivePolicy {
     pub interval: Duration,
     /// The size of all records that may wait in the store.
     pub buffer_bytes: u64,
+    /// Which events are kept.
+    pub events: ArchivedEvents,
+}
+
+/// Which events the archive keeps (`RECADERO_ARCHIVE_EVENTS`).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[non_exhaustive]
+pub enum ArchivedEvents {
+    /// Those that an endpoint got. This is the default.
+    Routed,
+    /// Also those that a subscription to `*` would have got.
+    All,
 }
 
 impl Default for ArchivePolicy {
@@ -93,11 +105,18 @@ impl Default for ArchivePolicy {
             retention: Duration::from_secs(30 * 24 * 60 * 60),
             interval: Duration::from_secs(60),
             buffer_bytes: 256 << 20,
+            events: ArchivedEvents::Routed,
         }
     }
 }
 
 impl Policy {
+    /// Whether the archive is to keep events that no endpoint got.
+    #[doc(hidden)]
+    pub fn keeps_unrouted_events(&self) -> bool {
+        self.archive.is_some_and(|archive| archive.events == ArchivedEvents::All)
+    }
+
     /// The longest time limit that an attempt can have.
     pub fn longest_timeout(&self) -> Duration {
         self.timeout.max(self.timeout_max.unwrap_or_default())

@@ -2,6 +2,7 @@
 
 mod pre_leases;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use async_trait::async_trait;
@@ -88,6 +89,18 @@ pub trait Appender: Send + Sync {
     ///   is deleted, or, if that list is empty, the oldest waiting event. The latter is not kept for resending.
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended>;
 
+    /// Like [`Self::append`], and the journal also gets the events that have no lane and are to be kept. The default is for
+    /// a store without journals.
+    #[doc(hidden)]
+    async fn append_and_keep(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        _kept: &KeptTypes,
+    ) -> Result<Appended> {
+        self.append(events, permits).await
+    }
+
     /// Waits until everything appended by this `Appender` has reached the durability that the store was opened with.
     async fn persist(&self) -> Result<()>;
 }
@@ -111,6 +124,21 @@ pub struct Append {
     /// One lane for each endpoint that subscribes to the event, within `part`. It may be empty.
     pub lanes: Vec<LaneId>,
     pub part: Part,
+}
+
+/// The types of each workspace whose events the archive keeps although they have no lane.
+#[doc(hidden)]
+#[derive(Clone, Default, Debug)]
+pub struct KeptTypes(pub BTreeSet<(WorkspaceId, EventType)>);
+
+impl KeptTypes {
+    /// Whether the journal gets a record of this event or part.
+    pub fn is_recorded(&self, event: &Append) -> bool {
+        if !event.lanes.is_empty() {
+            return true;
+        }
+        event.part == Part::WHOLE && self.0.contains(&(event.workspace.clone(), event.event_type.clone()))
+    }
 }
 
 /// A range of a workspace's endpoints, in the order of their ids.

@@ -8,21 +8,29 @@ use std::time::Duration;
 use async_trait::async_trait;
 
 use super::Result;
+use super::event_log::{EventPage, EventQuery, LoggedEvent};
 use super::history::PastEvent;
 use super::journal::Gap;
 use super::queued_event::QueuedEvent;
 use super::records::Attempt;
 use super::replays::ReplayFilter;
-use crate::ids::{EndpointId, EventId, WorkspaceId};
+use crate::ids::{ContactHash, EndpointId, EventId, WorkspaceId};
 
 /// Erased data has left the files this long after its erasure.
 pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
 
-/// Reads the archive. Whatever is erased or has exceeded its retention is left out, and damaged files are passed over.
+/// Reads the archive, and what waits for it in the journal. Whatever is erased or has exceeded its retention is left out, and
+/// damaged files are passed over.
 #[async_trait]
 pub trait Archive: Send + Sync {
     /// The number of partitions of its store.
     fn partition_count(&self) -> u16;
+
+    /// Returns a page of a workspace's events. It examines a bounded number.
+    async fn logged_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<EventPage>;
+
+    /// Returns the latest event with an id, with its payload and all deliveries. Fails if a damaged file may have it.
+    async fn logged_event(&self, workspace: &WorkspaceId, id: &EventId) -> Result<Option<LoggedEvent>>;
 
     /// Returns an event that was routed to the endpoint, and its attempts there. Fails if a damaged file may have it.
     async fn event(&self, workspace: &WorkspaceId, endpoint: &EndpointId, id: &EventId) -> Result<ArchivedEvent>;
@@ -71,10 +79,21 @@ pub struct AttemptQuery<'a> {
     pub period: Range<u64>,
     /// Only those of this event.
     pub event: Option<EventId>,
+    /// An index that has all rows for which `matches` holds.
+    pub index: Option<AttemptIndex>,
     /// Any further condition.
     pub matches: &'a (dyn Fn(&Attempt) -> bool + Sync),
     /// The maximum number of rows, apart from those that share the last one's number after a setback.
     pub limit: usize,
+}
+
+/// A way to some attempts of an endpoint, past the others.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum AttemptIndex {
+    /// Those of a contact, by the hash that the endpoint's log has.
+    Contact(ContactHash),
+    /// All except deliveries with a status of 2xx.
+    Unusual,
 }
 
 /// The result of an [`AttemptQuery`].

@@ -54,3 +54,8 @@ pub const FORMAT_ARCHIVE: u64 = 5;
 /// moment would archive records twice.
 #[doc(hidden)]
 pub const FORMAT_WORKSPACE_CUTS: u64 = 6;
+
+/// The first format with the archive's indexes, with events that no endpoint got, and with replays of missed events. A release
+/// of format 5 would leave erased contacts in the indexes, and replay other events.
+#[doc(hidden)]
+pub const FORMAT_EVENT_LOG: u64 = 6;

@@ -17,11 +17,11 @@ use serde::{Deserialize, Serialize};
 
 pub use self::cuts::{SAMPLED_RECORDS, give_way};
 pub use self::link::{ArchiveLink, LinkState};
-use super::Result;
 use super::history::PastEvent;
 use super::queued_event::QueuedEvent;
 use super::records::{Attempt, Retention};
 use super::replays::Replay;
+use super::{Result, StoreError};
 use crate::ids::{ContactHash, EndpointId, LaneId, Partition, WorkspaceId};
 use crate::settings::policy::Limits;
 
@@ -59,6 +59,12 @@ pub trait JournalStore: Send + Sync {
     /// Returns the first records of a journal, and what waits beside it.
     async fn read_journal(&self, partition: Partition) -> Result<JournalPart>;
 
+    /// Returns some records of a journal, from the one with this number on, or from its beginning. Numbers count from 0, and
+    /// include the records that were removed. There are no records if that one was removed.
+    async fn read_journal_from(&self, _partition: Partition, _first: Option<u64>) -> Result<JournalSlice> {
+        Err(StoreError::Refused("this store can only read the beginning of a journal".to_owned()))
+    }
+
     /// Removes what is left of a part, which the archive has stored. `position` is that of its last record.
     ///
     /// This removes its [complete erasures](JournalPart::complete_erasures), and its gap unless that has grown. Nothing
@@ -89,7 +95,8 @@ pub trait JournalStore: Send + Sync {
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
 
     /// Appends events from the archive as [`resend`](super::AdminStore::resend) does, all of them or none. They leave the
-    /// dropped list. Returns the lanes that became ready, or `None` if the request is refused.
+    /// dropped list. A replay of missed events also records each as [routed](Record::Routed) to the endpoint. Returns the lanes
+    /// that became ready, or `None` if the request is refused.
     async fn resend_archived(
         &self,
         workspace: &WorkspaceId,
@@ -103,6 +110,8 @@ pub trait JournalStore: Send + Sync {
 #[allow(missing_docs, reason = "the names say it")]
 pub enum Record {
     /// An event was appended. Its body is empty unless this is its first part and the workspace keeps payloads.
+    ///
+    /// A replay of missed events adds a further part, in which the event is marked as resent.
     Routed {
         workspace: WorkspaceId,
         event: QueuedEvent,
@@ -263,6 +272,30 @@ impl JournalPart {
     pub fn complete_erasures(&self) -> impl Iterator<Item = &(WorkspaceId, Erasure)> {
         self.erasures.iter().filter(|(_, erasure)| erasure.at_ms <= self.until_ms)
     }
+}
+
+/// Consecutive records of a journal, and its state when they were read.
+#[derive(Clone, Default, Debug)]
+pub struct JournalSlice {
+    /// The time of the store.
+    pub now_ms: u64,
+    /// Where the journal begins.
+    pub start: JournalStart,
+    /// As in [`JournalPart`]. The time is 0 if it is damaged.
+    pub records: Vec<(u64, Record)>,
+    /// Whether further records follow.
+    pub has_more: bool,
+}
+
+/// Where a journal begins. While this stays the same, its records keep their numbers.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct JournalStart {
+    /// The number of records that were trimmed or cut.
+    pub removed: u64,
+    /// As in [`JournalPart`].
+    pub position: u64,
+    /// How often a workspace was cut.
+    pub cuts: u64,
 }
 
 /// The end of a part. Only the store knows what it means.

@@ -69,7 +69,7 @@ pub struct Replay {
     pub matched: u64,
     /// The number of events that were resent so far.
     pub resent: u64,
-    /// The number of the last event that was examined.
+    /// The number of the last event that was examined. For missed events, its position in the archive.
     pub after: u64,
     /// Only events up to this number are resent. Resent events have higher ones. A replay of the archive ends with its
     /// period instead.
@@ -109,6 +109,10 @@ pub struct ReplayFilter {
     /// Whether the events come from the archive, which moves them itself.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub archive: bool,
+    /// With `archive`, the events that the endpoint wants today and that were not routed to it.
+    #[doc(hidden)]
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub missed: bool,
 }
 
 impl ReplayFilter {

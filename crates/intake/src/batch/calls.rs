@@ -3,7 +3,8 @@
 use std::sync::atomic::Ordering;
 
 use recadero_core::batching::fitting_prefix;
-use recadero_core::store::append::{Append, AppendOutcome, Appended, Appender, Part, ReservedPermits};
+use recadero_core::store::append::{Append, AppendOutcome, Appended, Appender, KeptTypes, Part, ReservedPermits};
+use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::{Result, StoreError};
 use tokio::time::Instant;
 
@@ -61,16 +62,17 @@ impl AppendContext<'_> {
     /// Appends events in one call, and records what became of each.
     async fn call(&self, appender: &dyn Appender, events: &[&PreparedEvent], appends: &[Append]) -> Result<Appended> {
         let repeats: Vec<bool> = events.iter().map(|event| event.maybe_stored.swap(true, Ordering::Relaxed)).collect();
+        let kept = self.kept_types(appends);
         let mut appended = if appends.iter().any(|append| append.part != Part::WHOLE) {
-            self.call_between_pauses(appender, appends).await?
+            self.call_between_pauses(appender, appends, &kept).await?
         } else if self.ready_notifier.may_reserve(events[0].partition)
             && let Some(reservation) = self.ready_notifier.reserve(appends)
         {
-            let mut appended = appender.append(appends, reservation.permits()).await?;
+            let mut appended = appender.append_and_keep(appends, reservation.permits(), &kept).await?;
             reservation.use_pre_leases(std::mem::take(&mut appended.pre_leases));
             appended
         } else {
-            appender.append(appends, ReservedPermits::NONE).await?
+            appender.append_and_keep(appends, ReservedPermits::NONE, &kept).await?
         };
         if appended.outcomes.len() != events.len() {
             let detail = format!("the store answered for {} of {} events", appended.outcomes.len(), events.len());
@@ -103,13 +105,32 @@ impl AppendContext<'_> {
         Ok(appended)
     }
 
+    /// Which of the events without a lane the archive keeps: those that the workspace could subscribe to with `*`.
+    fn kept_types(&self, appends: &[Append]) -> KeptTypes {
+        let mut kept = KeptTypes::default();
+        if !self.keeps_unrouted || self.store.append_format() < FORMAT_EVENT_LOG {
+            return kept;
+        }
+        for Append { workspace, event_type, .. } in appends.iter().filter(|append| append.lanes.is_empty()) {
+            if self.routing_cache.get(workspace).is_covered_by_all(event_type, self.plans.of(event_type)) {
+                kept.0.insert((workspace.clone(), event_type.clone()));
+            }
+        }
+        kept
+    }
+
     /// Makes a call with a part. It leases no lanes, so the deliverer decides when they start.
-    async fn call_between_pauses(&self, appender: &dyn Appender, appends: &[Append]) -> Result<Appended> {
+    async fn call_between_pauses(
+        &self,
+        appender: &dyn Appender,
+        appends: &[Append],
+        kept: &KeptTypes,
+    ) -> Result<Appended> {
         // A batch has several parts only if the endpoints of their workspaces were not known, or if batches wait for a
         // disk or replica.
         Pause::wait_until(self.pause.ends_at()).await;
         let started_at = Instant::now();
-        let appended = appender.append(appends, ReservedPermits::NONE).await?;
+        let appended = appender.append_and_keep(appends, ReservedPermits::NONE, kept).await?;
         if appended.routings.is_empty() {
             self.pause.begin(started_at.elapsed());
         }

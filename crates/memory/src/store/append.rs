@@ -7,7 +7,7 @@ use recadero_core::clock::millis;
 use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
+    Append, AppendOutcome, AppendStore, Appended, Appender, KeptTypes, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::journal::Record;
@@ -52,6 +52,10 @@ impl AppendStore for MemoryStore {
 #[async_trait]
 impl Appender for MemoryStore {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_and_keep(events, permits, &KeptTypes::default()).await
+    }
+
+    async fn append_and_keep(&self, events: &[Append], permits: ReservedPermits, kept: &KeptTypes) -> Result<Appended> {
         let mut state = self.lock();
         if state.policy.memory_max.is_some_and(|max| state.memory_usage().0 >= max) {
             return Err(StoreError::Full("it has reached its memory limit".to_owned()));
@@ -65,7 +69,7 @@ impl Appender for MemoryStore {
             let outcome = match is_outdated {
                 // An earlier event of the workspace was ignored and must not be overtaken.
                 true => AppendOutcome::Outdated,
-                false => append_event(workspace, event, permits, &mut appended, &mut operation),
+                false => append_event(workspace, event, permits, kept, &mut appended, &mut operation),
             };
             appended.outcomes.push(outcome);
             if outcome != AppendOutcome::Outdated {
@@ -97,6 +101,7 @@ fn append_event(
     workspace: &mut WorkspaceState,
     event: &Append,
     permits: ReservedPermits,
+    kept: &KeptTypes,
     appended: &mut Appended,
     operation: &mut Operation<'_>,
 ) -> AppendOutcome {
@@ -134,7 +139,7 @@ fn append_event(
             None => operation.ready.push(lane.clone()),
         }
     }
-    if !event.lanes.is_empty() {
+    if kept.is_recorded(event) {
         let is_first_part = event.part.after.is_none();
         let mut routed = event.queued_event(operation.now_ms);
         if !is_first_part || workspace.record.as_ref().is_some_and(|record| record.retention.deletes_payloads) {

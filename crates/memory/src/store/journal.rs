@@ -4,14 +4,18 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus,
-    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalSlice,
+    JournalStart, JournalStatus, JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
+use recadero_core::store::queued_event::QueuedEvent;
 
 use super::MemoryStore;
 
 /// About the size of an erasure in Redis.
 const ERASURE_BYTES: usize = 128;
+
+/// The number of records in a slice.
+const SLICE_RECORDS_MAX: usize = 2_048;
 
 #[async_trait]
 impl JournalStore for MemoryStore {
@@ -90,6 +94,19 @@ impl JournalStore for MemoryStore {
             },
             records,
         })
+    }
+
+    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let journal = state.journal(partition);
+        let start = JournalStart { removed: journal.removed, position: journal.position, cuts: journal.cuts };
+        let Some(skipped) = first.unwrap_or(start.removed).checked_sub(start.removed) else {
+            return Ok(JournalSlice { now_ms, start, records: Vec::new(), has_more: true });
+        };
+        let mut rest = journal.records.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX));
+        let records = rest.by_ref().take(SLICE_RECORDS_MAX).cloned().collect();
+        Ok(JournalSlice { now_ms, start, records, has_more: rest.next().is_some() })
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
@@ -178,7 +195,7 @@ impl JournalStore for MemoryStore {
         if state.journal_of(workspace).erased_ms.get(workspace).copied().unwrap_or(0) != request.erased_ms {
             return Ok(None);
         }
-        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else { return Ok(None) };
         if let Some(replay) = &request.replay {
             let (events_max, bytes_max) = replay_room(&operation.policy.limits);
             let events = endpoint.backlog_events + request.events.len() as u64;
@@ -195,6 +212,14 @@ impl JournalStore for MemoryStore {
             if request.replay.is_some() || !endpoint.has_resent_event(&event.id) {
                 endpoint.dropped_list.take(&event.id);
                 ready.extend(endpoint.append_again(event.original_seq.unwrap_or(0), event, operation.now_ms));
+            }
+            if request.replay.as_ref().is_some_and(|replay| replay.filter.missed) {
+                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event.clone() };
+                event.body.clear();
+                let recipients = vec![(endpoint.id.clone(), endpoint.last_seq)];
+                let record =
+                    || Record::Routed { workspace: workspace.clone(), event, is_first_part: false, recipients };
+                operation.write_journal(workspace, record);
             }
         }
         Ok(Some(ready))

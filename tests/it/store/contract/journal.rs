@@ -8,6 +8,7 @@ use crate::store::store_fixture::{MINUTE, StoreFixture, ep, partition_of, ws};
 
 promises! {
     cutting_a_workspace_leaves_the_records_of_others_in_their_places,
+    a_journal_is_read_from_any_record_that_it_still_has,
 }
 
 /// The archive recognises a record that it has already by its place within its millisecond.
@@ -28,4 +29,24 @@ async fn cutting_a_workspace_leaves_the_records_of_others_in_their_places(open: 
     let part = journal.read_journal(partition).await.expect("read_journal");
     let owners: Vec<_> = part.records.iter().map(|(_, record)| record.workspace().cloned()).collect();
     assert_eq!(owners, [None, Some(ws(&other))]);
+}
+
+async fn a_journal_is_read_from_any_record_that_it_still_has(open: &Open) {
+    let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
+    let (fixture, partition) = (StoreFixture::open_with(open, policy).await, partition_of("w"));
+    let journal = fixture.store.journal().expect("the archive is on");
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.append(&[fixture.event("w", "0", None).await]).await;
+    let part = journal.read_journal(partition).await.expect("read_journal");
+    journal.trim_journal(partition, &part, 77).await.expect("trim_journal");
+    fixture.append(&[fixture.event("w", "1", None).await, fixture.event("w", "2", None).await]).await;
+
+    let all = journal.read_journal(partition).await.expect("read_journal").records;
+    for (first, expected, has_more) in
+        [(None, &all[..], false), (Some(0), &[], true), (Some(2), &all[1..], false), (Some(3), &[], false)]
+    {
+        let slice = journal.read_journal_from(partition, first).await.expect("read_journal_from");
+        assert_eq!((&slice.records[..], slice.has_more), (expected, has_more), "from {first:?}");
+        assert_eq!((slice.start.removed, slice.start.position, slice.now_ms), (1, 77, fixture.now_ms()));
+    }
 }

@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use recadero::store::Store;
-use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
+use recadero::store::append::{Append, Appender, KeptTypes, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
@@ -137,7 +137,10 @@ impl Subject {
                 String::new()
             }
             Op::Append(events, permits) => {
-                let result = self.appender.append(events, *permits).await.map(|mut appended| {
+                // An archive keeps some of the events that have no lane.
+                let kept = events.iter().filter(|event| event.content_digest()[0] % 2 == 0);
+                let kept = KeptTypes(kept.map(|event| (event.workspace.clone(), event.event_type.clone())).collect());
+                let result = self.appender.append_and_keep(events, *permits, &kept).await.map(|mut appended| {
                     appended.ready.sort();
                     appended.dropped.sort();
                     observed.routings = appended.routings.clone();

@@ -8,7 +8,7 @@ use rand::rngs::StdRng;
 use recadero::store::Store;
 use recadero::store::journal::{ArchiveLink, ArchivedResend, Erased, JournalPart, JournalStatus, LinkState, Record};
 use recadero::store::queued_event::QueuedEvent;
-use recadero::store::replays::{Replay, ReplayState};
+use recadero::store::replays::{Replay, ReplayFilter, ReplayState};
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 
 use crate::store::backends::PARTITIONS;
@@ -87,6 +87,9 @@ impl Parts {
                 let status = status(store, *partition).await;
                 let part = journal.read_journal(*partition).await.expect("read_journal");
                 self.0.lock().unwrap().insert(*partition, part.clone());
+                let slice = journal.read_journal_from(*partition, None).await.expect("read_journal_from");
+                assert!(slice.records.iter().zip(&part.records).all(|(one, other)| one == other), "{slice:?} {part:?}");
+                assert_eq!(slice.start.position, part.position);
                 // The order of the records of one operation is not defined, nor that of the workspaces. How many empty
                 // records a cut leaves depends on it.
                 let mut records: Vec<_> = part
@@ -130,10 +133,11 @@ impl Parts {
                 let erased_ms = journal.waiting_erasures(workspace).await.expect("waiting_erasures").1;
                 let version = store.replay(workspace, endpoint).await.expect("replay").map_or(0, |last| last.version);
                 let state = if events.len() % 2 == 0 { ReplayState::Done } else { ReplayState::Running };
+                let filter = ReplayFilter { missed: events.len() % 3 != 0, ..ReplayFilter::default() };
                 let request = ArchivedResend {
                     events: events.clone(),
                     erased_ms: erased_ms + u64::from(!knows_erasures),
-                    replay: replay.map(|ahead| Replay { state, ..new_replay(version + ahead) }),
+                    replay: replay.map(|ahead| Replay { state, filter, ..new_replay(version + ahead) }),
                 };
                 let mut ready = journal.resend_archived(workspace, endpoint, &request).await.expect("resend_archived");
                 ready.iter_mut().for_each(|lanes| lanes.sort());

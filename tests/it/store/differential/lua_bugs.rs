@@ -284,6 +284,8 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, " or not has_room() then", " then"),
     (400, "if is_replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
     (400, "if policy.keeps_original_seq == 1 and", "if false and"),
+    (400, "policy.archives == 1 and event.is_recorded == 1", "policy.archives == 1 and event.lanes > 0"),
+    (400, "if ARGV[11] == '1' and policy.archives == 1 then", "if false then"),
 ];
 
 /// Bugs that only maintenance without a sweep shows.

@@ -5,6 +5,7 @@ use recadero_core::attempts::batch::BatchId;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::ContactHash;
 use recadero_core::settings::subscription::SkipReason;
+use recadero_core::store::archive::AttemptIndex;
 use recadero_core::store::records::{Attempt, Config};
 
 use crate::request::page::Params;
@@ -99,6 +100,17 @@ impl<'a> Filter<'a> {
         let Self { outcome, status, reason, event_type, event_id, batch, contact, since_ms, until_ms } = self;
         [outcome, reason, event_type, event_id, batch].iter().all(|field| field.is_none())
             && (status.is_none() && contact.is_none() && since_ms.is_none() && until_ms.is_none())
+    }
+
+    /// An index of the archive that has all rows which the filter selects.
+    pub(crate) fn index(&self) -> Option<AttemptIndex> {
+        if let Some(contact) = self.contact {
+            return Some(AttemptIndex::Contact(contact));
+        }
+        let is_unusual = self.outcome.is_some_and(|outcome| outcome != "delivered")
+            || self.reason.is_some()
+            || !matches!(self.status, None | Some(StatusFilter::Class(2) | StatusFilter::Code(200..300)));
+        is_unusual.then_some(AttemptIndex::Unusual)
     }
 
     /// Whether the filter selects a row.

@@ -77,6 +77,7 @@ impl ReplayForm {
         Ok(ReplayFilter {
             // The list of dropped events is what the page shows, whatever their age.
             archive: service.has_archive() && since_ms.is_some() && self.state != "dropped",
+            missed: false,
             since_ms,
             until_ms,
             event_types: event_type.into_iter().collect(),

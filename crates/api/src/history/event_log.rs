@@ -1,0 +1,301 @@
+//! The log of a workspace's events, with what became of each at all endpoints. It is a view of the archive.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::extract::State;
+use axum::{Extension, Json};
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::rate_limiter::{Rate, RateLimiter};
+use recadero_core::store::archive::Archive;
+use recadero_core::store::event_log::{Delivery, EventPage, EventQuery, LogCursor, LoggedEvent};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
+use serde::Serialize;
+use serde_json::value::RawValue;
+use utoipa::ToSchema;
+
+use crate::access::scopes::Scopes;
+use crate::history::attempts::{GapView, time_span};
+use crate::request::page::{PageParams, Params, TimeSpanParams, encode_cursor};
+use crate::request::path::{WorkspaceEventPath, WorkspacePath};
+use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
+
+/// How often the followers of a workspace can ask for a page.
+const FOLLOWING: Rate = Rate { per_second: 20, burst: 100 };
+
+/// The lists that a caller reads with payloads leave one audit entry in this many seconds.
+const AUDITED_EVERY_SECONDS: u32 = 10 * 60;
+
+const UNROUTED_NOT_KEPT: &str =
+    "events that no endpoint got are not kept; the operator can keep them with RECADERO_ARCHIVE_EVENTS=all";
+
+/// What the readers of event logs have used of their limits.
+pub struct EventLogLimits {
+    following: RateLimiter<WorkspaceId>,
+    /// By the kind of the caller and the name of its token, as the audit log has them.
+    audited: RateLimiter<(WorkspaceId, std::mem::Discriminant<Caller>, Option<String>)>,
+}
+
+impl Default for EventLogLimits {
+    fn default() -> Self {
+        Self { following: RateLimiter::new(FOLLOWING), audited: RateLimiter::new(Rate { per_second: 1, burst: 1 }) }
+    }
+}
+
+/// An event of a workspace.
+#[derive(Serialize, ToSchema)]
+#[schema(as = WorkspaceEvent)]
+pub struct LoggedEventView {
+    /// The id of the event.
+    #[schema(value_type = String)]
+    event_id: EventId,
+    /// The type of the event.
+    #[schema(value_type = String)]
+    event_type: EventType,
+    /// When the event was received.
+    #[schema(format = DateTime)]
+    received_at: String,
+    /// One for each endpoint that got the event. Empty if none did. A list has the first 20.
+    deliveries: Vec<DeliveryView>,
+    /// Whether the list has left deliveries out. Retrieve the event to get all.
+    has_more_deliveries: bool,
+    /// The payload, exactly as it is sent. Null if it is not kept. Absent if the token lacks `payloads:read`, and in a list
+    /// without `payloads=true`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    payload: Option<Option<Box<RawValue>>>,
+}
+
+/// An event at one endpoint.
+#[derive(Serialize, ToSchema)]
+#[schema(as = EventDelivery)]
+pub struct DeliveryView {
+    /// The id of the endpoint. It may have been deleted since.
+    #[schema(value_type = String)]
+    endpoint: EndpointId,
+    /// The sequence number, as in the header `X-Webhook-Sequence`.
+    sequence: u64,
+    /// `waiting`, `delivered`, `skipped` or `dropped`. If the event is resent, the copy has a number of its own. Null if the
+    /// state is not known, for example because the endpoint was deleted while the event waited.
+    state: Option<&'static str>,
+    /// Why the event was skipped or dropped. Null if it was not.
+    reason: Option<&'static str>,
+    /// When the event reached this state.
+    #[schema(format = DateTime)]
+    at: Option<String>,
+}
+
+/// A page of a workspace's events.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Page_WorkspaceEvent)]
+pub struct EventPageView {
+    /// The items of the page.
+    data: Vec<LoggedEventView>,
+    /// The `cursor` of the next page. Null on the last page, and never with `order=asc`.
+    next_cursor: Option<String>,
+    /// Whether further events may follow already. If not, a follower has caught up.
+    has_more: bool,
+    /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    stopped_early: bool,
+    /// Present and true if events may be missing, because of `gaps` or because the archive cannot be read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    incomplete: bool,
+    /// The times that this page has passed, of which events may be missing. Absent if there are none.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    gaps: Vec<GapView>,
+    /// Present and true if the cursor of `order=asc` is older than `kept_since`. The page continues with the oldest event
+    /// that is kept, and `gaps` has the time in between.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    cursor_expired: bool,
+    /// How far back the log reaches.
+    #[schema(format = DateTime)]
+    kept_since: String,
+    /// Whether the log also has the events that no endpoint got.
+    keeps_unrouted: bool,
+    /// What the log lacks, in a sentence. Absent if `keeps_unrouted` is true.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    note: Option<&'static str>,
+}
+
+impl LoggedEventView {
+    fn new(LoggedEvent { event, deliveries, has_more_deliveries }: LoggedEvent, with_payload: bool) -> Self {
+        Self {
+            payload: with_payload.then(|| serde_json::from_slice(&event.body).ok()),
+            event_id: event.id,
+            event_type: event.event_type,
+            received_at: rfc3339(event.at_ms),
+            deliveries: deliveries.into_iter().map(DeliveryView::from).collect(),
+            has_more_deliveries,
+        }
+    }
+
+    fn has_payload(&self) -> bool {
+        matches!(self.payload, Some(Some(_)))
+    }
+}
+
+impl From<Delivery> for DeliveryView {
+    fn from(Delivery { endpoint, seq, state }: Delivery) -> Self {
+        Self {
+            endpoint,
+            sequence: seq,
+            state: state.map(|(state, _)| state.as_str()),
+            reason: state.and_then(|(state, _)| state.reason()),
+            at: state.map(|(_, at_ms)| rfc3339(at_ms)),
+        }
+    }
+}
+
+/// List the events of a workspace
+///
+/// Lists events, newest first, each with what became of it at the endpoints that got it. This needs an archive.
+///
+/// A page examines a bounded number of events. With a filter, it can have fewer items than `limit`, or none, and still have a
+/// `next_cursor`.
+///
+/// To follow the log, set `order=asc`. Each page then has a `next_cursor`, which later returns the events that have come since.
+/// A workspace can ask for 20 such pages per second. Above this limit, the response is 429 `rate_limited`.
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/events",
+    operation_id = "list_workspace_events",
+    tag = "Logs",
+    params(
+        WorkspacePath,
+        PageParams,
+        TimeSpanParams,
+        ("event_type" = Option<String>, Query, nullable = false, description = "Only return events of this type."),
+        ("contact_id" = Option<String>, Query, nullable = false, description = "Only return events of this contact."),
+        ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
+            description = "`desc` for the newest event first, or `asc` for the oldest. Defaults to `desc`."),
+        ("payloads" = Option<bool>, Query, nullable = false,
+            description = "Whether to return the payloads. This needs the scope `payloads:read`. Defaults to false."),
+    ),
+    responses(
+        (status = 200, body = EventPageView),
+        (status = 409, description = "`conflict`: there is no archive",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub async fn list(
+    State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
+    WorkspacePath(workspace): WorkspacePath,
+    params: Params,
+) -> Result<Json<EventPageView>, Problem> {
+    audit::describe_void();
+    let query = read_query(&service, &params)?;
+    if query.with_payloads && !caller.has(Scopes::PAYLOADS_READ) {
+        let detail = "this token lacks the scope payloads:read; leave `payloads` out";
+        return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
+    }
+    let page = service.workspace_events(&workspace, &query).await?;
+    let data: Vec<_> = page.events.into_iter().map(|event| LoggedEventView::new(event, query.with_payloads)).collect();
+    if data.iter().any(LoggedEventView::has_payload) {
+        let reader = (workspace, std::mem::discriminant(&caller), caller.token_name().map(str::to_owned));
+        let audited = &service.limiters.event_log.audited;
+        if audited.try_consume(reader, AUDITED_EVERY_SECONDS, service.clock.monotonic()).is_ok() {
+            audit::describe(|details| details.is_void = false);
+        }
+    }
+    let keeps_unrouted = service.keeps_unrouted_events();
+    Ok(Json(EventPageView {
+        data,
+        next_cursor: page.next.map(|cursor| encode_cursor(&cursor.to_string())),
+        has_more: page.has_more,
+        stopped_early: page.has_stopped_early,
+        incomplete: page.is_incomplete,
+        gaps: page.gaps.into_iter().map(GapView::from).collect(),
+        cursor_expired: page.has_expired,
+        kept_since: rfc3339(page.kept_since_ms),
+        keeps_unrouted,
+        note: (!keeps_unrouted).then_some(UNROUTED_NOT_KEPT),
+    }))
+}
+
+/// Retrieve an event of a workspace
+///
+/// Returns the event with what became of it at every endpoint that got it. It has the payload if the token has the scope
+/// `payloads:read`. This needs an archive.
+#[utoipa::path(
+    get,
+    path = "/v1/workspaces/{workspace}/events/{event}",
+    operation_id = "get_workspace_event",
+    tag = "Logs",
+    params(WorkspaceEventPath),
+    responses(
+        (status = 200, body = LoggedEventView),
+        (status = 409, description = "`conflict`: there is no archive",
+            body = problem::Body, content_type = "application/problem+json"),
+    ),
+)]
+pub async fn get(
+    State(service): State<Arc<Service>>,
+    Extension(caller): Extension<Caller>,
+    at: WorkspaceEventPath,
+) -> Result<Json<LoggedEventView>, Problem> {
+    audit::describe_void();
+    let Some(event) = service.workspace_event(&at.workspace, &at.event).await? else {
+        let mut detail =
+            "this workspace has no such event: it was not received, or has expired or was erased".to_owned();
+        if !service.keeps_unrouted_events() {
+            detail = format!("{detail}. Also, {UNROUTED_NOT_KEPT}");
+        }
+        return Err(Problem::new(Code::NotFound, detail));
+    };
+    let event = LoggedEventView::new(event, caller.has(Scopes::PAYLOADS_READ));
+    audit::describe(|details| details.is_void = !event.has_payload());
+    Ok(Json(event))
+}
+
+fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
+    params.allow_only(&["limit", "cursor", "event_type", "contact_id", "since", "until", "order", "payloads"])?;
+    let (since_ms, until_ms) = time_span(params)?;
+    Ok(EventQuery {
+        event_type: params.event_type(&service.event_types).map(str::to_owned),
+        contact: params.get("contact_id").map(ContactHash::of),
+        since_ms,
+        until_ms,
+        cursor: params.cursor(LogCursor::parse)?,
+        is_ascending: params.one_of("order", ["desc", "asc"], |order| order)? == Some("asc"),
+        with_payloads: params.one_of("payloads", ["true", "false"], |choice| choice)? == Some("true"),
+        limit: params.limit()?,
+    })
+}
+
+impl Service {
+    /// Returns a page of a workspace's events. The caller checks who may read payloads.
+    pub async fn workspace_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<EventPage, Problem> {
+        let archive = self.event_log()?;
+        let following = &self.limiters.event_log.following;
+        if query.is_ascending && following.try_consume(workspace.clone(), 1, self.clock.monotonic()).is_err() {
+            let detail = "this workspace asks for new events too often; wait a second whenever `has_more` is false";
+            return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(1)));
+        }
+        Ok(archive.logged_events(workspace, query).await?)
+    }
+
+    /// Returns the latest event with an id, with its payload. The caller checks who may read that.
+    pub async fn workspace_event(&self, workspace: &WorkspaceId, id: &EventId) -> Result<Option<LoggedEvent>, Problem> {
+        Ok(self.event_log()?.logged_event(workspace, id).await?)
+    }
+
+    /// Whether the log also gets the events that no endpoint got.
+    pub fn keeps_unrouted_events(&self) -> bool {
+        self.has_archive() && self.policy.keeps_unrouted_events() && self.store.format() >= FORMAT_EVENT_LOG
+    }
+
+    fn event_log(&self) -> Result<&dyn Archive, Problem> {
+        self.archive().ok_or_else(|| {
+            let advice = if self.archive.is_some() && self.store.format() < FORMAT_ARCHIVE {
+                "RECADERO_ARCHIVE_URL has no effect until the operator has finished the upgrade with `recadero migrate`"
+            } else {
+                "the operator can turn it on with RECADERO_ARCHIVE_URL"
+            };
+            Problem::new(Code::Conflict, format!("the log of a workspace's events needs an archive; {advice}"))
+        })
+    }
+}

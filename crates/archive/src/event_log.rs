@@ -1,0 +1,184 @@
+//! The log of a workspace's events: pages in both directions, and single events.
+//!
+//! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
+//! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
+
+mod deliveries;
+
+use std::ops::Range;
+
+use recadero_core::ids::{EventId, WorkspaceId};
+use recadero_core::store::StoreError;
+use recadero_core::store::event_log::{EventPage, EventQuery, LISTED_DELIVERIES_MAX, LogCursor, LoggedEvent};
+use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
+use recadero_core::store::queued_event::QueuedEvent;
+
+pub use self::deliveries::late_recipients;
+use self::deliveries::{Breadth, with_deliveries};
+use crate::Archive;
+use crate::entries::position_of;
+use crate::error::Result;
+use crate::replays::joined;
+use crate::table::Direction;
+use crate::view::{Extent, View, Walk, Wanted};
+
+/// A page ends with the event that brings its payloads to this size.
+const PAGE_BYTES_MAX: usize = 2 << 20;
+
+/// The events of a page, each with its position.
+#[derive(Default)]
+struct Listed {
+    events: Vec<(u64, QueuedEvent)>,
+    /// The position and the time of the last event that was examined.
+    last: Option<(u64, u64)>,
+    has_more: bool,
+    has_stopped_early: bool,
+}
+
+impl Archive {
+    /// A page in ascending order.
+    pub(crate) async fn follow(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<EventPage> {
+        if let Some(LogCursor { position, has_caught_up: true, .. }) = query.cursor
+            && let Some(view) = self.view_of_tail(workspace).await?
+            && tail_has_all_after(&view, position)
+        {
+            return ascending(view, query).await;
+        }
+        self.read(workspace, Extent::FilesAndTail, |view| ascending(view, query)).await
+    }
+
+    /// What the journal alone has of a page in descending order. `None` if that is nothing.
+    pub(crate) async fn newest_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<Option<EventPage>> {
+        let Some(view) = self.view_of_tail(workspace).await? else { return Ok(None) };
+        let listed = list(&view, query, 0..query.cursor.map_or(u64::MAX, |cursor| cursor.position)).await?;
+        if listed.events.is_empty() {
+            return Ok(None);
+        }
+        let next = listed.last.map(|(position, at_ms)| LogCursor { position, at_ms, has_caught_up: false });
+        let page = page(&view, listed, Vec::new()).await?;
+        Ok(Some(EventPage { next, has_more: true, is_incomplete: true, ..page }))
+    }
+}
+
+/// A trim that meets a cut leaves the journal's position behind, so after a gap only the files know what follows.
+fn tail_has_all_after(view: &View<'_>, position: u64) -> bool {
+    let trimmed = view.tail.start.position;
+    position >= trimmed && view.status.last_gap.is_none_or(|gap| gap.until_ms < trimmed / POSITIONS_PER_MS)
+}
+
+async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
+    let from = query.cursor.unwrap_or_default();
+    let end = end_of_log(&view);
+    let listed = list(&view, query, from.position.saturating_add(1)..end + 1).await?;
+    let (position, at_ms) = match listed.last {
+        Some(last) if listed.has_more => last,
+        _ => (end, view.tail.until_ms),
+    };
+    let kept_since_ms = view.kept_since_ms();
+    let next = LogCursor {
+        position: position.max(from.position),
+        at_ms: at_ms.max(from.at_ms).max(kept_since_ms),
+        has_caught_up: from.has_caught_up || !listed.has_more,
+    };
+    let period = query.period();
+    let since_ms = from.at_ms.max(period.start);
+    let passed = since_ms.max(kept_since_ms)..period.end.min(next.at_ms.saturating_add(1));
+    let mut gaps = gaps_within(&view, passed).await?;
+    let has_expired = query.cursor.is_some() && since_ms < kept_since_ms.min(period.end);
+    if has_expired {
+        gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
+    }
+    Ok(EventPage { next: Some(next), has_expired, ..page(&view, listed, gaps).await? })
+}
+
+/// The position up to which the view has every record. A file that is newer than the tail may be listed without its predecessor.
+fn end_of_log(view: &View<'_>) -> u64 {
+    let mut end = view.tail.position;
+    if end == view.tail.start.position {
+        // An archive that was taken over has positions that the journal never had.
+        for file in view.files.iter().filter(|file| file.label.newest_ms < view.tail.until_ms) {
+            end = end.max(*file.label.positions.end());
+        }
+    }
+    end
+}
+
+pub async fn descending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
+    let listed = list(&view, query, 0..query.cursor.map_or(u64::MAX, |cursor| cursor.position)).await?;
+    let mut passed = query.period();
+    passed.start = passed.start.max(view.kept_since_ms());
+    if let Some(cursor) = query.cursor {
+        passed.end = passed.end.min(cursor.at_ms.saturating_add(1));
+    }
+    let mut next = None;
+    if let Some((position, at_ms)) = listed.last
+        && listed.has_more
+    {
+        passed.start = at_ms;
+        next = Some(LogCursor { position, at_ms, has_caught_up: false });
+    }
+    let gaps = gaps_within(&view, passed).await?;
+    Ok(EventPage { next, ..page(&view, listed, gaps).await? })
+}
+
+async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Result<Listed> {
+    let direction = if query.is_ascending { Direction::Forward } else { Direction::Backward };
+    let EventQuery { contact, with_payloads, .. } = *query;
+    let mut walk = Walk::new(view, Wanted { direction, positions, period: query.period(), contact, with_payloads });
+    let mut listed = Listed::default();
+    let mut bytes = 0;
+    while let Some(examined) = walk.next().await? {
+        let is_full = listed.events.len() >= query.limit.max(1);
+        if walk.is_spent() && listed.last.is_some() {
+            return Ok(Listed { has_more: true, has_stopped_early: !is_full, ..listed });
+        }
+        if let Some(event) = examined.event
+            && query.event_type.as_ref().is_none_or(|wanted| wanted == event.event_type.as_str())
+        {
+            if is_full || bytes >= PAGE_BYTES_MAX {
+                return Ok(Listed { has_more: true, ..listed });
+            }
+            bytes += event.body.len();
+            listed.events.push((examined.position, event));
+        }
+        listed.last = Some((examined.position, examined.at_ms));
+    }
+    Ok(listed)
+}
+
+/// The gaps of a period, and what the view has passed over in it.
+async fn gaps_within(view: &View<'_>, period: Range<u64>) -> Result<Vec<Gap>> {
+    if period.is_empty() {
+        return Ok(Vec::new());
+    }
+    Ok(joined([view.gaps(&period).await?, view.passed_over.gaps()].concat(), &period))
+}
+
+/// A page without its cursor.
+async fn page(view: &View<'_>, listed: Listed, gaps: Vec<Gap>) -> Result<EventPage> {
+    let began_ms = view.archive.journal()?.archive_since_ms().unwrap_or(0);
+    Ok(EventPage {
+        events: with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?,
+        next: None,
+        has_more: listed.has_more,
+        has_stopped_early: listed.has_stopped_early,
+        is_incomplete: !gaps.is_empty(),
+        gaps,
+        has_expired: false,
+        kept_since_ms: view.kept_since_ms().max(began_ms),
+    })
+}
+
+/// An id can return after the dedupe window. The latest event counts.
+pub async fn event(view: View<'_>, id: &EventId) -> Result<Option<LoggedEvent>> {
+    if let Some(key) = view.find(id, None, 0..u64::MAX, usize::MAX).await?.pop()
+        && let Some(entry) = view.scan_for(std::slice::from_ref(&key)).await?.next().await?
+        && let Some(entry) = view.privacy.apply(entry)?
+    {
+        return Ok(with_deliveries(&view, vec![(position_of(&key), entry.event()?)], Breadth::All).await?.pop());
+    }
+    if view.passed_over.has_any() {
+        return Err(StoreError::Unavailable("an unreadable part of the archive may have the event".to_owned()).into());
+    }
+    Ok(None)
+}

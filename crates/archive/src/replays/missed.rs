@@ -1,0 +1,127 @@
+//! Finds the events that an endpoint wants today, and that were not routed to it.
+//!
+//! The store records each event that such a replay appends as routed to the endpoint, so the next one leaves it out.
+
+use std::collections::BTreeSet;
+
+use recadero_core::events::event::Event;
+use recadero_core::ids::{EndpointId, EventId};
+use recadero_core::routing::route::RoutingTable;
+use recadero_core::store::queued_event::QueuedEvent;
+use recadero_core::store::replays::ReplayFilter;
+
+use super::Batch;
+use crate::entries::{Key, position_of};
+use crate::error::Result;
+use crate::event_log::late_recipients;
+use crate::table::{Direction, Entry};
+use crate::view::{EXAMINED_EVENTS_MAX, SEARCH_TIME_MAX, View, Walk, Wanted};
+
+/// The events and the bytes that a count holds at a time.
+const COUNTED_AT_ONCE: (u64, u64) = (2_000, 8 << 20);
+
+/// The parts of an event are looked for during this time, and among so many later events of the endpoint.
+const PARTS_SPAN_MS: u64 = 10 * 60 * 1000;
+const OVERTAKING_EVENTS_MAX: usize = 256;
+
+/// Counts them. If there are too many events to examine, it assumes that as many of the others were missed.
+pub async fn count(view: &View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
+    let (mut count, mut examined, mut after) = (0, 0, 0);
+    while examined == 0 || examined < EXAMINED_EVENTS_MAX && view.began_at.elapsed() < SEARCH_TIME_MAX {
+        let (batch, examined_now) = select(view, endpoint, filter, (after, u64::MAX), COUNTED_AT_ONCE).await?;
+        count += batch.events.len() as u64;
+        if !batch.has_more {
+            return Ok(count);
+        }
+        examined += examined_now;
+        after = batch.after;
+    }
+    let keys = match filter.contact {
+        Some(contact) => Key::events_of(view.workspace, contact),
+        None => Key::events(view.workspace),
+    };
+    Ok(count + view.estimate(keys.above(after), filter.period()).await? * count / examined as u64)
+}
+
+/// Reads the next ones behind the position `after`, up to a number and a size, and says how many events it has examined. What
+/// replays have queued from `requested_ms` on is this one's own work.
+pub async fn select(
+    view: &View<'_>,
+    endpoint: &EndpointId,
+    filter: &ReplayFilter,
+    (after, requested_ms): (u64, u64),
+    (events_max, bytes_max): (u64, u64),
+) -> Result<(Batch, usize)> {
+    let archive = view.archive;
+    let mut routing = archive.parts.store.routing(view.workspace).await?;
+    routing.routes.retain(|route| route.endpoint == *endpoint);
+    let routing = RoutingTable::new(routing, &archive.event_types);
+    let is_wanted = |queued: &QueuedEvent| {
+        let QueuedEvent { id, event_type, contact, body, .. } = queued.clone();
+        let event = Event { id, event_type, workspace: view.workspace.clone(), contact, traceparent: None, body };
+        !event.body.is_empty()
+            && (filter.event_types.is_empty() || filter.event_types.contains(&event.event_type))
+            && routing.lane_count(&event, archive.plans.of(&event.event_type)) > 0
+    };
+    let wanted = Wanted {
+        direction: Direction::Forward,
+        positions: after + 1..u64::MAX,
+        period: filter.period(),
+        contact: filter.contact,
+        with_payloads: true,
+    };
+    let mut walk = Walk::new(view, wanted);
+    let mut batch = Batch { events: Vec::new(), after, has_more: false };
+    let mut fitting = Vec::new();
+    let mut bytes = 0;
+    while !batch.has_more
+        && let Some(examined) = walk.next().await?
+    {
+        if let Some(event) = examined.event
+            && is_wanted(&event)
+        {
+            bytes += event.body.len() as u64;
+            if bytes > bytes_max && !fitting.is_empty() {
+                batch.has_more = true;
+                break;
+            }
+            fitting.push((examined.position, event));
+        }
+        batch.after = examined.position;
+        batch.has_more = fitting.len() as u64 >= events_max || walk.is_spent();
+    }
+    let routed = routed_ids(view, endpoint, &fitting, requested_ms).await?;
+    for (_, event) in fitting {
+        if !routed.contains(&event.id) {
+            batch.events.push(QueuedEvent { original_seq: Some(0), ..event });
+        }
+    }
+    Ok((batch, walk.examined))
+}
+
+/// The ids of those events that the endpoint got, when they were published or from an earlier replay.
+async fn routed_ids(
+    view: &View<'_>,
+    endpoint: &EndpointId,
+    events: &[(u64, QueuedEvent)],
+    requested_ms: u64,
+) -> Result<BTreeSet<EventId>> {
+    let mut routed = BTreeSet::new();
+    let Some((last_position, _)) = events.last() else { return Ok(routed) };
+    let since_ms = events.iter().map(|(_, event)| event.at_ms).fold(u64::MAX, u64::min);
+    let until_ms = events.iter().map(|(_, event)| event.at_ms).fold(0, u64::max) + PARTS_SPAN_MS;
+    let mut queued = view.scan(Key::queued(view.workspace, endpoint).range(), since_ms..until_ms).await?;
+    let mut later = 0;
+    while later < OVERTAKING_EVENTS_MAX
+        && let Some(entry) = queued.next().await?
+    {
+        later += usize::from(position_of(&entry.key) > *last_position);
+        routed.insert(entry.event()?.id);
+    }
+    for (id, pointers) in late_recipients(view, events, requested_ms.saturating_add(1)).await? {
+        if pointers.into_iter().any(|it| Entry { key: it.target(), ..it }.endpoint() == endpoint.as_str()) {
+            routed.insert(id);
+        }
+    }
+    Ok(routed)
+}

@@ -1,0 +1,162 @@
+//! The *tail* of a partition: the records that wait in its journal, as the entries that a file will have.
+//!
+//! A process keeps the tails that its requests have needed. Each request brings its tail up to date, by reading only the new
+//! records, and requests that wait for the same tail share one read. A tail is as the journal has it: readers apply the erasures.
+
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use recadero_core::flow::sized_cache::SizedCache;
+use recadero_core::ids::Partition;
+use recadero_core::keyed_permits::KeyedPermits;
+use recadero_core::store::journal::{Gap, JournalStart, Record};
+
+use crate::entries::{add_indexes, add_record};
+use crate::error::Result;
+use crate::table::{Entry, Run};
+use crate::writer::{RECORDS_PER_TURN, next_position};
+use crate::{Archive, lock};
+
+/// The memory at which a tail ends before its journal does, and that of all tails.
+const TAIL_BYTES_MAX: usize = 48 << 20;
+const ALL_BYTES_MAX: usize = 96 << 20;
+
+/// What an entry takes besides its key and value.
+const OVERHEAD_BYTES: usize = 192;
+
+/// How long a tail that is cut short is used as it is. Its journal may change at the front every second.
+const CUT_SHORT_KEPT: Duration = Duration::from_secs(5);
+
+/// The tails that a process keeps.
+pub struct Tails {
+    known: Mutex<SizedCache<Partition, Arc<Tail>>>,
+    readers: KeyedPermits<Partition>,
+    /// The number of reads that have begun.
+    reads: AtomicU64,
+}
+
+impl Default for Tails {
+    fn default() -> Self {
+        Self {
+            known: Mutex::new(SizedCache::new(ALL_BYTES_MAX)),
+            readers: KeyedPermits::new(usize::MAX, 1),
+            reads: AtomicU64::new(0),
+        }
+    }
+}
+
+/// A journal at one moment. Cheap to clone.
+#[derive(Clone, Default)]
+pub struct Tail {
+    /// Each is at least twice as long as the next, so there are few.
+    pub runs: Vec<Run>,
+    pub start: JournalStart,
+    /// The position of the last record, or else that of `start`.
+    pub position: u64,
+    /// The lowest time of a record.
+    pub oldest_ms: Option<u64>,
+    /// It has all that was recorded before this time.
+    pub until_ms: u64,
+    /// The time of the records that cannot be read.
+    pub damage: Option<Gap>,
+    /// When it has reached its limit, in monotonic time.
+    cut_short_at: Option<Duration>,
+    records: u64,
+    /// By it, the next read knows that the journal is still the same. A failover can replace its end.
+    last: Option<Arc<(u64, Record)>>,
+    bytes: usize,
+    /// The number of the read that has completed it, or 0.
+    read: u64,
+}
+
+impl Archive {
+    /// The tail of a partition, with all that was recorded before this call unless it is cut short.
+    pub(crate) async fn tail(&self, partition: Partition) -> Result<Arc<Tail>> {
+        let tails = &self.tails;
+        let earlier_reads = tails.reads.load(Ordering::SeqCst);
+        let _permit = tails.readers.acquire(partition).await;
+        let known = lock(&tails.known).get(&partition).cloned().unwrap_or_default();
+        let now = self.parts.clock.monotonic();
+        if known.read > earlier_reads || known.cut_short_at.is_some_and(|at| now < at + CUT_SHORT_KEPT) {
+            return Ok(known);
+        }
+        let read = tails.reads.fetch_add(1, Ordering::SeqCst) + 1;
+        let mut tail = Tail { read: 0, cut_short_at: None, ..Tail::clone(&known) };
+        loop {
+            let last_number = tail.records.checked_sub(1).map(|index| tail.start.removed + index);
+            let slice = self.journal()?.read_journal_from(partition, last_number).await?;
+            let mut records = slice.records.into_iter();
+            if last_number.is_none() {
+                tail = Tail { start: slice.start, position: slice.start.position, ..Tail::default() };
+            } else if slice.start != tail.start || records.next().as_ref() != tail.last.as_deref() {
+                tail = Tail::default();
+                continue;
+            } else if records.len() == 0 && slice.has_more {
+                // That record alone has filled the slice.
+                let next = self.journal()?.read_journal_from(partition, last_number.map(|last| last + 1)).await?;
+                if next.start == tail.start {
+                    records = next.records.into_iter();
+                }
+            }
+            if !tail.extend(records).await {
+                tail.cut_short_at = Some(now);
+                tail.read = read;
+            } else if !slice.has_more {
+                tail.until_ms = slice.now_ms;
+                tail.read = read;
+            }
+            // A request that runs out of time leaves its progress to the next one.
+            let shared = Arc::new(tail.clone());
+            lock(&tails.known).put(partition, shared.clone(), tail.bytes);
+            if tail.read == read {
+                return Ok(shared);
+            }
+        }
+    }
+}
+
+impl Tail {
+    /// Whether the journal has more records than it can take.
+    pub fn is_cut_short(&self) -> bool {
+        self.cut_short_at.is_some()
+    }
+
+    /// Adds the next records. Returns whether all have fitted.
+    async fn extend(&mut self, mut records: std::vec::IntoIter<(u64, Record)>) -> bool {
+        let mut entries = Vec::new();
+        while self.bytes < TAIL_BYTES_MAX
+            && let Some((at_ms, record)) = records.next()
+        {
+            self.add(at_ms, record, &mut entries);
+            if records.len() % RECORDS_PER_TURN == 1 {
+                tokio::task::yield_now().await;
+            }
+        }
+        if !entries.is_empty() {
+            while let Some(run) = self.runs.pop_if(|run| run.len() < 2 * entries.len()) {
+                entries.extend_from_slice(&run);
+            }
+            entries.sort_by(|one, other| one.key.cmp(&other.key));
+            self.runs.push(entries.into());
+        }
+        records.len() == 0
+    }
+
+    fn add(&mut self, at_ms: u64, record: Record, entries: &mut Vec<Entry>) {
+        self.records += 1;
+        self.position = next_position(self.position, at_ms);
+        self.until_ms = self.until_ms.max(at_ms);
+        self.last = Some(Arc::new((at_ms, record.clone())));
+        if record == Record::Unreadable {
+            let since_ms = self.damage.map_or(self.until_ms, |gap| gap.since_ms);
+            self.damage = Some(Gap { since_ms, until_ms: self.until_ms, records: 0 });
+        } else {
+            self.oldest_ms = Some(self.oldest_ms.map_or(at_ms, |oldest_ms| oldest_ms.min(at_ms)));
+        }
+        let first = entries.len();
+        add_indexes(entries, &record, self.position);
+        add_record(entries, record, self.position);
+        self.bytes += entries[first..].iter().map(|it| it.key.len() + it.value.len() + OVERHEAD_BYTES).sum::<usize>();
+    }
+}

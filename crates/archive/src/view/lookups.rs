@@ -1,0 +1,95 @@
+//! Reads the entries that belong to a page, which lie all over the files.
+//!
+//! One scan would wait for the storage once for each, and a scan for each would read the same blocks again and again. So
+//! neighbours share a scan, and the scans run at the same time.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use bytes::Bytes;
+use futures_util::future::try_join_all;
+use tokio::sync::Semaphore;
+
+use super::View;
+use crate::error::Result;
+use crate::table::{Entry, OPENED_AT_ONCE};
+
+/// Lookups without natural neighbours are divided into at most this many batches, of at least so many.
+const BATCHES_MAX: usize = 8;
+const BATCH_LOOKUPS_MIN: usize = 8;
+
+/// Keys, and when their entries were recorded. The keys of two lookups are the same or apart.
+#[derive(Clone)]
+pub struct Lookup {
+    pub keys: Range<Bytes>,
+    pub period: Range<u64>,
+}
+
+/// The entries that lookups have found, by their keys.
+pub type Found = BTreeMap<Bytes, Entry>;
+
+pub fn in_batches(mut lookups: Vec<Lookup>) -> Vec<Vec<Lookup>> {
+    lookups.sort_by(|one, other| one.keys.start.cmp(&other.keys.start));
+    lookups.chunks(lookups.len().div_ceil(BATCHES_MAX).max(BATCH_LOOKUPS_MIN)).map(<[Lookup]>::to_vec).collect()
+}
+
+impl View<'_> {
+    /// Finds all entries of the lookups. The caller applies the privacy.
+    pub async fn look_up(&self, batches: Vec<Vec<Lookup>>) -> Result<Found> {
+        self.look_up_some(batches, |_| true, usize::MAX).await
+    }
+
+    /// The same with the first `limit` wanted entries of each lookup.
+    pub async fn look_up_some(
+        &self,
+        batches: Vec<Vec<Lookup>>,
+        is_wanted: fn(&Entry) -> bool,
+        limit: usize,
+    ) -> Result<Found> {
+        let mut by_files: BTreeMap<(usize, Vec<usize>), Vec<Lookup>> = BTreeMap::new();
+        for (batch, lookups) in batches.into_iter().enumerate() {
+            for lookup in lookups {
+                let files = (0..self.files.len()).filter(|file| self.files[*file].label.touches(&lookup.period));
+                by_files.entry((batch, files.collect())).or_default().push(lookup);
+            }
+        }
+        let open_files = &Semaphore::new(OPENED_AT_ONCE);
+        let mut scans = Vec::new();
+        for ((_, files), lookups) in by_files {
+            let permits = u32::try_from(files.len().min(OPENED_AT_ONCE)).expect("it is a small number");
+            scans.push(async move {
+                let _permits = open_files.acquire_many(permits).await.expect("the semaphore is never closed");
+                Box::pin(self.scan_lookups(lookups, is_wanted, limit)).await
+            });
+        }
+        Ok(try_join_all(scans).await?.into_iter().flatten().map(|entry| (entry.key.clone(), entry)).collect())
+    }
+
+    async fn scan_lookups(
+        &self,
+        mut lookups: Vec<Lookup>,
+        is_wanted: fn(&Entry) -> bool,
+        limit: usize,
+    ) -> Result<Vec<Entry>> {
+        lookups.sort_by(|one, other| one.keys.start.cmp(&other.keys.start));
+        let mut found = Vec::new();
+        let Some((first, last)) = lookups.first().zip(lookups.last()) else { return Ok(found) };
+        let since_ms = lookups.iter().map(|lookup| lookup.period.start).fold(u64::MAX, u64::min);
+        let until_ms = lookups.iter().map(|lookup| lookup.period.end).fold(0, u64::max);
+        let mut scan = self.scan(first.keys.start.clone()..last.keys.end.clone(), since_ms..until_ms).await?;
+        for Lookup { keys, .. } in &lookups {
+            scan.seek(&keys.start);
+            let earlier = found.len();
+            while found.len() - earlier < limit
+                && let Some(entry) = scan.next_if(|key| key < &keys.end[..]).await?
+            {
+                if is_wanted(&entry) {
+                    // Otherwise it would keep its whole block in memory.
+                    let key = Bytes::copy_from_slice(&entry.key);
+                    found.push(Entry { key, at_ms: entry.at_ms, value: Bytes::copy_from_slice(&entry.value) });
+                }
+            }
+        }
+        Ok(found)
+    }
+}

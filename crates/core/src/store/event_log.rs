@@ -1,0 +1,107 @@
+//! The log of a workspace's events, a view of the [archive](super::archive) (contract, section 5, *Event log*).
+
+use std::fmt;
+use std::ops::Range;
+
+use super::history::EventState;
+use super::journal::Gap;
+use super::queued_event::QueuedEvent;
+use crate::ids::{ContactHash, EndpointId};
+
+/// The number of deliveries that an event has in a list.
+pub const LISTED_DELIVERIES_MAX: usize = 20;
+
+/// Selects a page of events. A filter that is `None` matches all.
+#[derive(Clone, Default, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct EventQuery {
+    pub event_type: Option<String>,
+    pub contact: Option<ContactHash>,
+    /// Events received at or after this time, in Unix milliseconds.
+    pub since_ms: Option<u64>,
+    /// Events received before this time, in Unix milliseconds.
+    pub until_ms: Option<u64>,
+    /// Where the previous page has ended.
+    pub cursor: Option<LogCursor>,
+    /// Whether the oldest event comes first.
+    pub is_ascending: bool,
+    pub with_payloads: bool,
+    /// The maximum number of events.
+    pub limit: usize,
+}
+
+impl EventQuery {
+    /// When the events were received, in Unix milliseconds.
+    pub fn period(&self) -> Range<u64> {
+        self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)
+    }
+}
+
+/// A place in the log. It means the same to every process.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct LogCursor {
+    /// The [position](super::journal::POSITIONS_PER_MS) of the last record that was examined.
+    pub position: u64,
+    /// The time up to which gaps were reported, in Unix milliseconds.
+    pub at_ms: u64,
+    /// Whether its follower has once reached the end of the log.
+    pub has_caught_up: bool,
+}
+
+impl LogCursor {
+    /// Reads what `Display` writes.
+    pub fn parse(text: &str) -> Option<Self> {
+        let numbers: Vec<u64> = text.split('-').map(|number| number.parse().ok()).collect::<Option<_>>()?;
+        let [position, at_ms, has_caught_up @ (0 | 1)] = numbers[..] else { return None };
+        Some(Self { position, at_ms, has_caught_up: has_caught_up == 1 })
+    }
+}
+
+impl fmt::Display for LogCursor {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "{}-{}-{}", self.position, self.at_ms, u8::from(self.has_caught_up))
+    }
+}
+
+/// The result of an [`EventQuery`].
+#[derive(Clone, Default, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct EventPage {
+    pub events: Vec<LoggedEvent>,
+    /// Where the next page begins. In ascending order there always is one.
+    pub next: Option<LogCursor>,
+    /// Whether further events may follow already.
+    pub has_more: bool,
+    /// Whether the page has ended at a bound of work, before it was full.
+    pub has_stopped_early: bool,
+    /// Whether events may be missing, because of `gaps` or because the storage is away.
+    pub is_incomplete: bool,
+    /// The times that the page has passed, of which events may be missing.
+    pub gaps: Vec<Gap>,
+    /// Whether an ascending cursor is older than what is kept. The time in between is a gap.
+    pub has_expired: bool,
+    /// How far back the log reaches, in Unix milliseconds.
+    pub kept_since_ms: u64,
+}
+
+/// An event, and what became of it.
+#[derive(Clone, Debug)]
+pub struct LoggedEvent {
+    /// Its body is empty if it is not kept, or was not asked for.
+    pub event: QueuedEvent,
+    /// One for each endpoint that got it, in the order of their ids.
+    pub deliveries: Vec<Delivery>,
+    /// Whether a list has left some out.
+    pub has_more_deliveries: bool,
+}
+
+/// An event at one endpoint.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Delivery {
+    /// It may have been deleted since.
+    pub endpoint: EndpointId,
+    /// The number of the event there.
+    pub seq: u64,
+    /// What became of it and when, in Unix milliseconds. `None` if that is not known.
+    pub state: Option<(EventState, u64)>,
+}

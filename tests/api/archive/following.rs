@@ -1,0 +1,139 @@
+//! Following the log of a workspace's events (contract, section 5, *Following the log*).
+
+use serde_json::{Value, json};
+
+use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
+use crate::service::StoreKind;
+
+promises! {
+    a_follower_gets_each_event_once_and_in_order_across_files_merges_and_processes,
+    a_follower_that_has_caught_up_costs_the_storage_nothing,
+    a_follower_is_told_of_a_gap_and_of_an_expired_cursor_once,
+    a_follower_sees_nothing_that_was_erased_after_it_was_read_from_the_journal,
+    followers_have_a_rate_per_workspace,
+}
+
+#[derive(Default)]
+struct Follower {
+    cursor: String,
+    seen: Vec<String>,
+}
+
+impl Follower {
+    async fn page(&mut self, it: &Archived, limit: usize) -> Value {
+        let page = it.get(&format!("{EVENTS}?order=asc&limit={limit}&cursor={}", self.cursor)).await.body;
+        page["next_cursor"].as_str().unwrap_or_else(|| panic!("{page}")).clone_into(&mut self.cursor);
+        self.seen.extend(ids(page["data"].as_array().unwrap()).into_iter().map(str::to_owned));
+        page
+    }
+
+    async fn catch_up(&mut self, it: &Archived) {
+        while self.page(it, 7).await["has_more"] == true {}
+    }
+}
+
+async fn a_follower_gets_each_event_once_and_in_order_across_files_merges_and_processes(kind: StoreKind) {
+    let mut it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let [mut quick, mut slow, mut late] = [(); 3].map(|()| Follower::default());
+    quick.catch_up(&it).await;
+    let mut expected = Vec::new();
+    for round in 0..24 {
+        let events = names(&format!("r{round}"), 0..round % 5);
+        expected.extend(events.clone());
+        it.deliver_new(&endpoint, events).await;
+        if round % 3 != 1 {
+            quick.catch_up(&it).await;
+            assert_eq!(quick.seen, expected, "round {round}");
+        }
+        assert_eq!(slow.page(&it, 1).await["incomplete"], Value::Null);
+        match round % 6 {
+            0 => drop(it.after(SECOND).await),
+            1 | 4 => drop(it.after(5 * HOUR).await),
+            2 => it.restart().await,
+            3 if round == 15 => it.clean().await,
+            _ => {}
+        }
+    }
+    for follower in [&mut quick, &mut slow, &mut late] {
+        follower.catch_up(&it).await;
+        assert_eq!(follower.seen, expected);
+    }
+}
+
+async fn a_follower_that_has_caught_up_costs_the_storage_nothing(kind: StoreKind) {
+    let mut it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, names("old", 0..3)).await;
+    let mut follower = Follower::default();
+    follower.catch_up(it.after(DAY).await).await;
+    for round in 0..3 {
+        it.restart().await;
+        it.take_requests();
+        assert_eq!(follower.page(&it, 50).await["data"], json!([]));
+        it.deliver_new(&endpoint, names(&format!("r{round}"), 0..1)).await;
+        assert_eq!(follower.page(&it, 50).await["data"][0]["deliveries"][0]["state"], "delivered");
+        assert_eq!(it.take_requests(), 0, "round {round}");
+        it.after(HOUR).await;
+    }
+    assert_eq!(follower.seen.len(), 6);
+}
+
+async fn a_follower_is_told_of_a_gap_and_of_an_expired_cursor_once(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let [mut follower, mut absent] = [(); 2].map(|()| Follower::default());
+    it.deliver_new(&endpoint, names("first", 0..1)).await;
+    follower.catch_up(&it).await;
+    absent.catch_up(&it).await;
+    it.after(HOUR).await.deliver_new(&endpoint, names("lost", 0..2)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.pass(HOUR);
+    it.deliver_new(&endpoint, names("second", 0..1)).await;
+
+    let gaps = json!([{"since": "2026-01-01T01:00:00.000Z", "until": "2026-01-01T01:00:00.000Z"}]);
+    for page in [follower.page(&it, 50).await, it.get(EVENTS).await.body] {
+        assert_eq!([&page["gaps"], &page["incomplete"], &page["cursor_expired"]], [&gaps, &json!(true), &Value::Null]);
+    }
+    assert_eq!(follower.page(it.after(HOUR).await, 50).await["gaps"], Value::Null);
+    assert_eq!(follower.seen, ["first-0", "second-0"]);
+
+    it.after(31 * DAY).await.deliver_new(&endpoint, names("third", 0..1)).await;
+    let page = absent.page(&it, 50).await;
+    let gaps = json!([{"since": "2026-01-01T00:00:00.000Z", "until": "2026-01-02T03:00:00.001Z"}]);
+    assert_eq!([&page["gaps"], &page["incomplete"], &page["cursor_expired"]], [&gaps, &json!(true), &json!(true)]);
+    assert_eq!(absent.page(&it, 50).await["cursor_expired"], Value::Null);
+    assert_eq!(absent.seen, ["first-0", "third-0"]);
+}
+
+async fn a_follower_sees_nothing_that_was_erased_after_it_was_read_from_the_journal(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let [mut at_once, mut later] = [(); 2].map(|()| Follower::default());
+    at_once.catch_up(&it).await;
+    later.catch_up(&it).await;
+    it.deliver_new(&endpoint, names("e", 0..2)).await;
+    assert_eq!(it.all(EVENTS).await.len(), 2);
+    it.delete("/v1/workspaces/acme/contacts/of-e-0/data").await;
+    at_once.catch_up(&it).await;
+    later.catch_up(it.after(SECOND).await).await;
+    assert_eq!([at_once.seen, later.seen], [["e-1"], ["e-1"]]);
+}
+
+async fn followers_have_a_rate_per_workspace(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let mut follower = Follower::default();
+    for _ in 0..100 {
+        follower.page(&it, 1).await;
+    }
+    let refused = it.get(&format!("{EVENTS}?order=asc")).await;
+    assert!(
+        refused.problem().starts_with("429 rate_limited ") && refused.head.contains("retry-after: 1"),
+        "{refused:?}"
+    );
+    for path in [EVENTS, "/v1/workspaces/other/events?order=asc"] {
+        assert_eq!(it.get(path).await.status, 200, "{path}");
+    }
+    it.pass(SECOND);
+    follower.page(&it, 1).await;
+}
