@@ -16,7 +16,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
 use recadero_core::sha256;
 use recadero_core::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, PreLease, ReservedPermits,
+    Append, AppendOutcome, AppendStore, Appended, Appender, KeptTypes, MemoryUsage, PreLease, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::format::FORMAT_ID_CONTENTS;
@@ -144,8 +144,14 @@ impl RedisAppender {
     }
 
     /// Appends events in one call, and adds the result.
-    async fn append_group(&self, events: &[Append], permits: ReservedPermits, appended: &mut Appended) -> Result<()> {
-        let (mut call, frame) = self.append_call(events, permits, &appended.routings);
+    async fn append_group(
+        &self,
+        events: &[Append],
+        permits: ReservedPermits,
+        kept: &KeptTypes,
+        appended: &mut Appended,
+    ) -> Result<()> {
+        let (mut call, frame) = self.append_call(events, permits, kept, &appended.routings);
         let expected = self.store.expect_appends(&mut call, frame.partitions());
         let connection = self.connection().await?;
         let trims = self.expected_trims(events).await;
@@ -208,6 +214,7 @@ impl RedisAppender {
         &self,
         events: &'a [Append],
         permits: ReservedPermits,
+        kept: &KeptTypes,
         outdated: &[(WorkspaceId, Routing)],
     ) -> (ScriptCall, Frame<'a>) {
         let mut frame = self.store.frame();
@@ -236,6 +243,7 @@ impl RedisAppender {
                     bytes: u32::try_from(event.body.len()).unwrap_or(u32::MAX),
                     content: event.content_digest(),
                     lanes: to_number(event.lanes.len()),
+                    is_recorded: kept.is_recorded(event).into(),
                     part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                     part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                 };
@@ -249,7 +257,7 @@ impl RedisAppender {
         for event in events {
             call.arg(id_digest(&event.workspace, &event.id).to_vec());
         }
-        for event in events.iter().filter(|event| !event.lanes.is_empty()) {
+        for event in events.iter().filter(|event| kept.is_recorded(event)) {
             call.arg(event::encode(event)).arg(self.store.stored_body(&event.workspace, &event.id, &event.body));
         }
         (call, frame)
@@ -278,13 +286,17 @@ impl RedisAppender {
 #[async_trait]
 impl Appender for RedisAppender {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
+        self.append_and_keep(events, permits, &KeptTypes::default()).await
+    }
+
+    async fn append_and_keep(&self, events: &[Append], permits: ReservedPermits, kept: &KeptTypes) -> Result<Appended> {
         let append = async {
             self.check_server().await?;
             self.check_limit(events).await?;
             let mut appended = Appended::default();
             for group in groups(events) {
                 let count = permits.count.saturating_sub(appended.pre_leases.len());
-                self.append_group(group, ReservedPermits { count, ..permits }, &mut appended).await?;
+                self.append_group(group, ReservedPermits { count, ..permits }, kept, &mut appended).await?;
             }
             appended.dropped.sort();
             Ok(appended)

@@ -11,8 +11,8 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore, LinkState,
-    PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart,
+    JournalStatus, JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
@@ -24,7 +24,7 @@ use crate::json::to_json;
 use crate::reply::{array, array_of, bytes, corrupt, number, optional_string, string};
 use crate::schema::texts::GapText;
 use crate::scripts::Script;
-use crate::{RedisStore, event, scripts};
+use crate::{RedisStore, admin, event, scripts};
 
 /// How much of its last element identifies the end of a part. It has the time, the endpoint and a number.
 const CHECK_BYTES: usize = 512;
@@ -69,11 +69,7 @@ impl JournalStore for RedisStore {
 
     async fn read_journal(&self, partition: Partition) -> Result<JournalPart> {
         let mut part = self.read_records(partition).await?;
-        if part.records.iter().any(|(_, record)| *record == Record::Unreadable) {
-            // Another process may have the key that this one lacks.
-            let check = async |connection: &mut _| check_stored_keys(connection, &self.keys, &self.encryption).await;
-            self.connections.with_connection(check).await?;
-        }
+        self.check_keys_of(&part.records).await?;
         let call = self.journal_call(&scripts::JOURNAL_NOTES, &[partition]);
         let [gap, gap_of, erasures] =
             array_of(self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?)?;
@@ -85,6 +81,20 @@ impl JournalStore for RedisStore {
             part.erasures.extend(read_erasures(lines)?.into_iter().map(|erasure| (workspace.clone(), erasure)));
         }
         Ok(part)
+    }
+
+    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
+        let mut call = self.journal_call(&scripts::READ_JOURNAL, &[partition]);
+        call.arg(first.map(|first| first.to_string()).unwrap_or_default());
+        let reply = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
+        let [now_ms, removed, _, position, elements, has_more, cuts] = array_of(reply)?;
+        let mut records = Vec::new();
+        for element in array(elements)? {
+            records.push(self.read_element(&bytes(element)?, 0));
+        }
+        self.check_keys_of(&records).await?;
+        let start = JournalStart { removed: number(removed)?, position: number(position)?, cuts: number(cuts)? };
+        Ok(JournalSlice { now_ms: number(now_ms)?, start, records, has_more: number(has_more)? == 1 })
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
@@ -172,6 +182,15 @@ impl RedisStore {
             keys.extend(["journal", "erasures"].map(|name| self.keys.of_partition(*partition, name)));
         }
         ScriptCall { script, keys, arguments: vec![self.now()] }
+    }
+
+    /// Fails if a record may be unreadable only because this process lacks a key that another one has.
+    async fn check_keys_of(&self, records: &[(u64, Record)]) -> Result<()> {
+        if records.iter().any(|(_, record)| *record == Record::Unreadable) {
+            let check = async |connection: &mut _| check_stored_keys(connection, &self.keys, &self.encryption).await;
+            self.connections.with_connection(check).await?;
+        }
+        Ok(())
     }
 
     async fn cut_in_steps(&self, call: &ScriptCall) -> Result<u64> {
@@ -268,6 +287,7 @@ impl RedisStore {
         }
         let (events_max, bytes_max) = replay_room(&self.policy.limits);
         call.arg(events_max.to_string()).arg(bytes_max.to_string());
+        call.arg(admin::flag(request.replay.as_ref().is_some_and(|replay| replay.filter.missed)));
         for event in &request.events {
             call.arg(event::encode_archived(event)).arg(self.stored_body(workspace, &event.id, &event.body));
         }

@@ -2,7 +2,7 @@
 --
 -- ARGV[4]  the record `append`; then groups of events of one partition: the number of events, and for each of them the
 --          record `appended_event` and the numbers of its lanes in this call, from 1
--- ARGV[5…] the digest of each event's id; then, for each event that has lanes, its metadata from `bytes` on, and its body;
+-- ARGV[5…] the digest of each event's id; then, for each event that is recorded, its metadata from `bytes` on, and its body;
 --          last, the argument of `count_appends`
 -- Returns {outcomes, now, names of lanes that became ready, pre-leases, endpoints beyond their limits, routings, parts, the
 --         counts of `count_appends`}, or its error.
@@ -106,7 +106,7 @@ local seen, outcomes = {}, {}
 local function append_event(event, event_index, targets)
   local workspace = workspaces[event.workspace]
   local metadata, body = ARGV[next_argument], ARGV[next_argument + 1]
-  if event.lanes > 0 then next_argument = next_argument + 2 end
+  if event.is_recorded == 1 then next_argument = next_argument + 2 end
   if workspace.is_outdated then return APPEND_OUTDATED end
   if workspace.routing_version ~= event.routing_version then return ignore(workspace) end
   local digest = ARGV[FIRST_DIGEST + event_index]
@@ -125,7 +125,7 @@ local function append_event(event, event_index, targets)
     for i = 1, #targets do targets[i].endpoint.shares_bodies = 1 end
   end
   for i = 1, #targets do push(targets[i], event, event_index, lane_metadata, lane_body) end
-  if policy.archives == 1 and event.lanes > 0 then
+  if policy.archives == 1 and event.is_recorded == 1 then
     table.insert(workspace.partition.unwritten, event_element(workspace, targets, stored_until == '', metadata, body))
   end
   if event.part_until ~= stored_until then save_partial_event(workspace, digest, event.part_until, body_id) end

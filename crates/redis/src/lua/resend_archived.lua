@@ -4,16 +4,17 @@
 -- ARGV[5]  the time of the workspace's last erasure, as the caller knows it
 -- ARGV[6], ARGV[7], ARGV[8]  the arguments of `put_replay`, or empty
 -- ARGV[9], ARGV[10]  the number and the bytes of waiting events that a replay may reach
--- ARGV[11…] per event its metadata, with its original number, and its body; last, the argument of `count_appends`
+-- ARGV[11] `1` if the endpoint has missed the events, so that the journal records them as routed to it
+-- ARGV[12…] per event its metadata, with its original number, and its body; last, the argument of `count_appends`
 -- Returns {result, names of lanes that became ready, the counts of `count_appends`}. The result is `done`, `refused` or
 --         `changed` (read the lane generations and call again).
 --
---@keys partition key due_healthy due_suspect bodies body_uses replaying visits
+--@keys partition key due_healthy due_suspect bodies body_uses replaying visits journal
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending replay numbering
-local FIRST_EVENT = 11
+--@include resending replay numbering journal
+local FIRST_EVENT = 12
 local endpoint, is_replay, count = endpoints[1], ARGV[6] ~= '', (#ARGV - FIRST_EVENT) / 2
 if not exists(endpoint) then return {'refused', {}, {}} end
 if generations_of(endpoint).version ~= ARGV[4] then return {'changed', {}, {}} end
@@ -45,7 +46,12 @@ for i = FIRST_EVENT, #ARGV - 1, 2 do
   local id = read_metadata(ARGV[i]).id
   if is_replay or #waiting_copies(endpoint, id) == 0 then
     delete_dropped(endpoint, id)
-    push_again(targets, ARGV[i], ARGV[i + 1])
+    local metadata = push_again(targets, ARGV[i], ARGV[i + 1])
+    if ARGV[11] == '1' and policy.archives == 1 then
+      local recipient = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq)
+      local part = workspace_id(endpoint.workspace) .. ' ' .. metadata .. '\n' .. recipient .. ' \n'
+      write_journal(endpoint.workspace.partition, {now_text .. ' p ' .. part})
+    end
   end
 end
 save_and_release()

@@ -26,6 +26,8 @@ record! {
         content: [u8; 4],
         /// The number of its lanes.
         lanes: u16,
+        /// 1 if the journal gets it, as it does whenever it has lanes.
+        is_recorded: u8,
         /// The fields of its `Part`, or empty.
         part_after: String,
         part_until: String,

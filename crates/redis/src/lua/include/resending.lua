@@ -8,7 +8,8 @@ local function newest_lanes(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
--- Appends an event with a new number, and marks it as resent. It keeps the number that it had first.
+-- Appends an event with a new number, and marks it as resent. It keeps the number that it had first. Returns its metadata
+-- from `bytes` on.
 local function push_again(targets, metadata, body)
   local event = read_metadata(metadata)
   local lane = lane_of(event.contact, targets)
@@ -16,10 +17,12 @@ local function push_again(targets, metadata, body)
   if policy.keeps_original_seq == 1 and not string.find(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '%d') then
     event.unknown = ORIGINAL_SEQ_PREFIX .. decimal(event.seq) .. (event.unknown == '' and '' or ' ' .. event.unknown)
   end
-  push_event(lane, event.bytes, string.match(pack_metadata(event), METADATA_FROM_BYTES), body)
+  local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
+  push_event(lane, event.bytes, pushed, body)
   record_copy(lane, event.id, lane.endpoint.last_seq)
   request_visit(lane.endpoint)
   if lane.state == IDLE then
     if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end
   end
+  return pushed
 end
