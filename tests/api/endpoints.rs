@@ -248,7 +248,9 @@ async fn a_limit_is_at_least_1_and_above_500_is_treated_as_500(kind: StoreKind) 
         let path = path.replace("{workspace}", "acme").replace("{endpoint}", id);
         for limit in ["1", "%201", "500", "501", "4294967296", "99999999999999999999"] {
             let response = service.get(&format!("{path}?limit={limit}")).await;
-            assert_eq!(response.status, 200, "{path} {limit}: {response:?}");
+            // The event log accepts the limit, and then lacks an archive.
+            let expected = if path.ends_with("/events") { 409 } else { 200 };
+            assert_eq!(response.status, expected, "{path} {limit}: {response:?}");
         }
         for invalid in ["0", "00", "-1", "", "ten", "1.5", "1e3", "%2B1"] {
             let problem = service.get(&format!("{path}?limit={invalid}")).await.problem();
@@ -256,7 +258,7 @@ async fn a_limit_is_at_least_1_and_above_500_is_treated_as_500(kind: StoreKind) 
             assert_eq!(problem, expected, "{path} {invalid}");
         }
     }
-    assert_eq!(lists, 8, "all lists except that of the event types");
+    assert_eq!(lists, 9, "all lists except that of the event types");
 }
 
 async fn optional_fields_can_be_null(kind: StoreKind) {

@@ -88,7 +88,10 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     if has_expired {
         gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
     }
-    Ok(EventPage { next: Some(next), has_expired, ..page(&view, listed, gaps).await? })
+    let page = page(&view, listed, gaps).await?;
+    // What the tail has no room for comes later, so it is no gap.
+    let is_incomplete = page.is_incomplete || !page.has_more && view.tail.is_cut_short();
+    Ok(EventPage { next: Some(next), has_expired, is_incomplete, ..page })
 }
 
 /// The position up to which the view has every record. A file that is newer than the tail may be listed without its predecessor.

@@ -137,3 +137,24 @@ async fn followers_have_a_rate_per_workspace(kind: StoreKind) {
     it.pass(SECOND);
     follower.page(&it, 1).await;
 }
+
+#[tokio::test]
+async fn what_a_process_cannot_hold_of_a_journal_is_said_to_be_missing_and_comes_later() {
+    let it = Archived::start(StoreKind::Memory).await;
+    let endpoint = it.endpoint().await;
+    let expected = names("e", 0..60);
+    for id in &expected {
+        it.append_body(&endpoint, id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(1 << 20))).await;
+        it.deliver(&endpoint).await;
+        it.pass(SECOND);
+    }
+    let mut follower = Follower::default();
+    let page = follower.page(&it, 500).await;
+    assert_eq!([&page["incomplete"], &page["gaps"]], [&json!(true), &Value::Null]);
+    assert_eq!(follower.seen, expected[..48]);
+    assert_eq!(it.get(EVENTS).await.body["incomplete"], true);
+    assert_eq!(it.get(&format!("{EVENTS}/e-59")).await.status, 503);
+
+    follower.catch_up(it.after(HOUR).await).await;
+    assert_eq!(follower.seen, expected);
+}
