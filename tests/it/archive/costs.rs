@@ -178,6 +178,8 @@ async fn a_burst_is_counted_by_its_events_and_not_by_its_pace() {
     let it = Counted::new().await;
     let ids = Vec::from_iter((0..24_000).map(|number| format!("e{number}")));
     it.fixture.publish(&Vec::from_iter(ids.iter().map(String::as_str))).await;
+    // Events that still wait are not counted.
+    assert_eq!(it.deliver().await, 24_000);
     it.archive().flush().await.unwrap();
     it.fixture.advance(60 * MINUTE);
     let count = it.archive().count(&ws("w"), &ep("ep_a"), &ReplayFilter::default()).await.unwrap();
@@ -196,7 +198,7 @@ async fn merges_go_on_around_a_damaged_file_and_keep_what_it_hides() {
         it.fixture.advance(MINUTE);
     }
     let mut damaged = storage::objects(&*it.objects).await;
-    damaged.retain(|(name, _)| name.contains("-sn-"));
+    damaged.retain(|(name, _)| name.contains("-snx-"));
     for (name, content) in &damaged {
         it.objects.put(&name.as_str().into(), content[1..].to_vec().into()).await.unwrap();
     }
