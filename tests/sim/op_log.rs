@@ -3,12 +3,11 @@
 //!
 //! [`replay`]: crate::replay
 
-use std::collections::BTreeSet;
 use std::fmt::Debug;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use recadero::store::append::{Append, Appended, Appender, ReservedPermits};
+use recadero::store::append::{Append, AppendOptions, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::hand_over::HandoverRequest;
 use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Token};
@@ -30,7 +29,7 @@ use crate::trace::Trace;
 /// as many.
 #[derive(Clone, Debug)]
 pub enum Op {
-    Append(Vec<Append>, ReservedPermits, BTreeSet<LaneId>),
+    Append(Vec<Append>, ReservedPermits, AppendOptions),
     Due(Vec<DueQuery>),
     Claim(Vec<ClaimRequest>),
     Renew(Box<Lease>, Duration),
@@ -115,9 +114,7 @@ impl OpLog {
 /// Applies an operation and returns the reply as text.
 pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> String {
     match op {
-        Op::Append(events, permits, unknown) => {
-            format_appended(&appender.append_with_configs(events, *permits, unknown).await)
-        }
+        Op::Append(events, permits, options) => format_appended(&appender.append_with(events, *permits, options).await),
         Op::Due(queries) => format_due(&store.due(queries).await),
         Op::Claim(requests) => format_reply(&store.claim(requests).await),
         Op::Renew(lease, timeout) => format_reply(&store.renew(lease, *timeout).await),

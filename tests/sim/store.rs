@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::store::append::{Append, Appended, Appender, MemoryUsage, ReservedPermits};
+use recadero::store::append::{Append, AppendOptions, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
 use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
 use recadero::store::damage::Readable;
@@ -186,10 +186,10 @@ impl SimStore {
         process: &str,
         events: Vec<Append>,
         permits: ReservedPermits,
-        unknown: &BTreeSet<LaneId>,
+        options: &AppendOptions,
     ) -> Result<Appended> {
         let dropped_before = self.dropped().await;
-        let reply = self.memory.append_with_configs(&events, permits, unknown).await;
+        let reply = self.memory.append_with(&events, permits, options).await;
         for pre_lease in reply.iter().flat_map(|appended| &appended.pre_leases) {
             let endpoint = self.memory.endpoint(&pre_lease.lane.workspace, &pre_lease.lane.endpoint).await.unwrap();
             let config = endpoint.expect("a leased lane has an endpoint").config;
@@ -206,7 +206,7 @@ impl SimStore {
                     self.trace.record(TraceEvent::EventRouted { endpoint, event, lane: *index });
                 }
             }
-            self.op_log.record(|| (Op::Append(events, permits, unknown.clone()), op_log::format_appended(&reply)));
+            self.op_log.record(|| (Op::Append(events, permits, options.clone()), op_log::format_appended(&reply)));
         }
         reply
     }
@@ -404,7 +404,7 @@ impl Connection {
 #[async_trait]
 impl Appender for Connection {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with_configs(events, permits, &BTreeSet::new()).await
+        self.append_with(events, permits, &AppendOptions::default()).await
     }
 
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
@@ -412,16 +412,16 @@ impl Appender for Connection {
         self.process.call(self.memory().routings(workspaces)).await
     }
 
-    async fn append_with_configs(
+    async fn append_with(
         &self,
         events: &[Append],
         permits: ReservedPermits,
-        unknown: &BTreeSet<LaneId>,
+        options: &AppendOptions,
     ) -> Result<Appended> {
         self.assert_one_group(events.iter().map(|event| &event.workspace));
         let (store, name, events) = (self.store.clone(), self.process.name.clone(), events.to_vec());
-        let unknown = unknown.clone();
-        let effect = async move { store.append(&name, events, permits, &unknown).await };
+        let options = options.clone();
+        let effect = async move { store.append(&name, events, permits, &options).await };
         self.process.call_with_faults("append", effect).await
     }
 

@@ -5,7 +5,7 @@ mod condition_counts;
 mod limits;
 pub(crate) mod scripts;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -13,11 +13,13 @@ use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::future::try_join_all;
 use recadero_core::batching::fitting_prefix;
-use recadero_core::ids::{EventId, LaneId, Partition, WorkspaceId};
+use recadero_core::ids::{EventId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
 use recadero_core::sha256;
-use recadero_core::store::append::{Append, AppendStore, Appended, Appender, MemoryUsage, ReservedPermits};
+use recadero_core::store::append::{
+    Append, AppendOptions, AppendStore, Appended, Appender, MemoryUsage, ReservedPermits,
+};
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::identity::Stamp;
 use recadero_core::store::{Result, StoreError};
@@ -163,7 +165,7 @@ impl RedisAppender {
 #[async_trait]
 impl Appender for RedisAppender {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with_configs(events, permits, &BTreeSet::new()).await
+        self.append_with(events, permits, &AppendOptions::default()).await
     }
 
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
@@ -184,11 +186,11 @@ impl Appender for RedisAppender {
         }
     }
 
-    async fn append_with_configs(
+    async fn append_with(
         &self,
         events: &[Append],
         permits: ReservedPermits,
-        unknown: &BTreeSet<LaneId>,
+        options: &AppendOptions,
     ) -> Result<Appended> {
         let append = async {
             self.check_server().await?;
@@ -196,7 +198,7 @@ impl Appender for RedisAppender {
             let mut appended = Appended::default();
             for group in groups(events) {
                 let count = permits.count.saturating_sub(appended.pre_leases.len());
-                self.append_group(group, ReservedPermits { count, ..permits }, unknown, &mut appended).await?;
+                self.append_group(group, ReservedPermits { count, ..permits }, options, &mut appended).await?;
             }
             appended.dropped.sort();
             Ok(appended)

@@ -12,8 +12,8 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalStatus, JournalStore, LinkState,
-    PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart,
+    JournalStatus, JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
@@ -75,11 +75,7 @@ impl JournalStore for RedisStore {
 
     async fn read_journal(&self, partition: Partition) -> Result<JournalPart> {
         let mut part = self.read_records(partition).await?;
-        if part.records.iter().any(|(_, record)| *record == Record::Unreadable) {
-            // Another process may have the key that this one lacks.
-            let check = async |connection: &mut _| check_stored_keys(connection, &self.keys, &self.encryption).await;
-            self.connections.with_connection(check).await?;
-        }
+        self.check_keys_of(&part.records).await?;
         let call = self.call(&ReadNotes { partition: self.journal_keys(partition) });
         let notes = self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
         part.gap = read_gap(notes.gap)?;
@@ -88,6 +84,15 @@ impl JournalStore for RedisStore {
             part.erasures.extend(read_erasures(&lines)?.into_iter().map(|erasure| (workspace.clone(), erasure)));
         }
         Ok(part)
+    }
+
+    async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
+        let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after: first });
+        let ElementsReply { now_ms, removed, position, elements, has_more, cuts, .. } =
+            self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
+        let records: Vec<_> = elements.iter().map(|element| self.read_element(element, 0)).collect();
+        self.check_keys_of(&records).await?;
+        Ok(JournalSlice { now_ms, start: JournalStart { removed, position, cuts }, records, has_more })
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
@@ -168,6 +173,15 @@ impl RedisStore {
             journal: self.partition_key(partition, "journal"),
             erasures: self.partition_key(partition, "erasures"),
         }
+    }
+
+    /// Fails if a record may be unreadable only because this process lacks a key that another one has.
+    async fn check_keys_of(&self, records: &[(u64, Record)]) -> Result<()> {
+        if records.iter().any(|(_, record)| *record == Record::Unreadable) {
+            let check = async |connection: &mut _| check_stored_keys(connection, &self.keys, &self.encryption).await;
+            self.connections.with_connection(check).await?;
+        }
+        Ok(())
     }
 
     async fn cut_in_steps(&self, call: &ScriptCall<CutReply>) -> Result<u64> {
@@ -255,6 +269,7 @@ impl RedisStore {
             replay,
             events_max,
             bytes_max,
+            were_missed: request.replay.as_ref().is_some_and(|replay| replay.filter.missed),
             events: events.collect(),
             expectation,
         };

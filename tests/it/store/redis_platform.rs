@@ -9,7 +9,7 @@ use futures_util::{StreamExt, stream};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::MaintenanceStore;
-use recadero::store::append::ReservedPermits;
+use recadero::store::append::{AppendOptions, ReservedPermits};
 use recadero::store::lease::{DueQuery, NextStep, Pool};
 use recadero::store::records::{Retention, Workspace};
 use recadero::store::redis::{Options, RedisStore};
@@ -161,13 +161,14 @@ async fn a_full_append_leases_its_lanes_with_their_configurations_and_four_calls
         assert_eq!(routing, fixture.store.routing(&workspace).await.unwrap());
         events.push(fixture.event(workspace.as_str(), "second", None).await);
     }
-    let lanes = events.iter().flat_map(|event| event.lanes.clone()).collect();
+    let unknown_configs = events.iter().flat_map(|event| event.lanes.clone()).collect();
+    let options = AppendOptions { unknown_configs, ..AppendOptions::default() };
     let permits = ReservedPermits { token: fixture.token(), count: 512 };
-    let appended = appender.append_with_configs(&events, permits, &lanes).await.unwrap();
+    let appended = appender.append_with(&events, permits, &options).await.unwrap();
     assert_eq!((appended.pre_leases.len(), appended.configs.len()), (512, 512));
     let queries = ALL_PARTITIONS.map(|partition| DueQuery { partition, pool: Pool::Healthy, limit: 512 });
     assert_eq!(fixture.store.due(&queries).await.unwrap().concat().len(), 0);
-    let leases: Vec<_> = lanes.into_iter().map(|lane| (lane, permits.token)).collect();
+    let leases: Vec<_> = options.unknown_configs.into_iter().map(|lane| (lane, permits.token)).collect();
     // The first call also sends the script.
     fixture.store.give_back(&lane("ep_a"), permits.token).await.unwrap();
     commands(fixture.server()).await;

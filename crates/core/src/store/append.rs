@@ -90,14 +90,13 @@ pub trait Appender: Send + Sync {
     ///   is deleted, or, if that list is empty, the oldest waiting event. The latter is not kept for resending.
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended>;
 
-    /// The same, and [`Appended::configs`] has the configuration of each endpoint of which a lane in `unknown` is leased.
-    /// The default returns none, and those lanes are claimed.
+    /// The same, with options. The default ignores them: lanes without a configuration are claimed, and no journal is kept.
     #[doc(hidden)]
-    async fn append_with_configs(
+    async fn append_with(
         &self,
         events: &[Append],
         permits: ReservedPermits,
-        _unknown: &BTreeSet<LaneId>,
+        _options: &AppendOptions,
     ) -> Result<Appended> {
         self.append(events, permits).await
     }
@@ -131,6 +130,26 @@ pub struct Append {
     /// One lane for each endpoint that subscribes to the event, within `part`. It may be empty.
     pub lanes: Vec<LaneId>,
     pub part: Part,
+}
+
+/// What an append does besides storing events in their lanes.
+#[doc(hidden)]
+#[derive(Clone, Default, Debug)]
+pub struct AppendOptions {
+    /// If one of these lanes is leased, [`Appended::configs`] has the configuration of its endpoint.
+    pub unknown_configs: BTreeSet<LaneId>,
+    /// The types of each workspace whose events the journal gets although they have no lane.
+    pub kept_types: BTreeSet<(WorkspaceId, EventType)>,
+}
+
+impl AppendOptions {
+    /// Whether the journal gets a record of this event or part.
+    pub fn is_recorded(&self, event: &Append) -> bool {
+        if !event.lanes.is_empty() {
+            return true;
+        }
+        event.part == Part::WHOLE && self.kept_types.contains(&(event.workspace.clone(), event.event_type.clone()))
+    }
 }
 
 /// A range of a workspace's endpoints, in the order of their ids.
@@ -200,7 +219,7 @@ pub struct Appended {
     pub ready: Vec<LaneId>,
     /// Lanes that the append leased.
     pub pre_leases: Vec<PreLease>,
-    /// See [`Appender::append_with_configs`]. Each comes with one of its endpoint's leased lanes.
+    /// See [`AppendOptions::unknown_configs`]. Each comes with one of its endpoint's leased lanes.
     #[doc(hidden)]
     pub configs: Vec<(LaneId, Arc<Config>)>,
     /// The events that were dropped to enforce limits.

@@ -16,6 +16,7 @@ use recadero_core::ids::{EndpointId, EventId, EventType, LaneId, Partition, Work
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::pace::Rate;
 use recadero_core::settings::policy::Policy;
+use recadero_core::store::append::AppendOptions;
 use recadero_core::store::append::{Append, Appender, Part, PermitReservation, PreLease, ReservedPermits};
 use recadero_core::store::lease::{DueQuery, Pool};
 use recadero_core::store::records::{Config, Workspace};
@@ -233,9 +234,9 @@ async fn a_configuration_that_comes_with_the_append_saves_the_claim() {
     let routing_version = fixture.store.routing(&lane().workspace).await.unwrap().version;
     let events = [Append { routing_version, ..event("1", vec![lane()]) }];
     let reservation = fixture.waker.reserve(&events).expect("permits are free");
-    let unknown = reservation.unknown_configs();
-    assert_eq!(unknown, [lane()].into());
-    let appended = fixture.store.append_with_configs(&events, reservation.permits(), &unknown).await.unwrap();
+    let options = AppendOptions { unknown_configs: reservation.unknown_configs(), ..AppendOptions::default() };
+    assert_eq!(options.unknown_configs, [lane()].into());
+    let appended = fixture.store.append_with(&events, reservation.permits(), &options).await.unwrap();
     reservation.use_configs(appended.configs);
     assert!(reservation.unknown_configs().is_empty());
     reservation.use_pre_leases(appended.pre_leases);

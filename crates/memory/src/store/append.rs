@@ -8,7 +8,7 @@ use recadero_core::ids::{LaneId, Partition, WorkspaceId};
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::append::{
-    Append, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
+    Append, AppendOptions, AppendOutcome, AppendStore, Appended, Appender, MemoryUsage, Part, PreLease, ReservedPermits,
 };
 use recadero_core::store::condition_counts::EndpointCounts;
 use recadero_core::store::journal::Record;
@@ -53,7 +53,7 @@ impl AppendStore for MemoryStore {
 #[async_trait]
 impl Appender for MemoryStore {
     async fn append(&self, events: &[Append], permits: ReservedPermits) -> Result<Appended> {
-        self.append_with_configs(events, permits, &BTreeSet::new()).await
+        self.append_with(events, permits, &AppendOptions::default()).await
     }
 
     async fn routings(&self, workspaces: &[WorkspaceId]) -> Result<Vec<(WorkspaceId, Routing)>> {
@@ -63,11 +63,11 @@ impl Appender for MemoryStore {
         Ok(workspaces.iter().map(|id| (id.clone(), routing(id))).collect())
     }
 
-    async fn append_with_configs(
+    async fn append_with(
         &self,
         events: &[Append],
         permits: ReservedPermits,
-        unknown: &BTreeSet<LaneId>,
+        options: &AppendOptions,
     ) -> Result<Appended> {
         let mut state = self.lock();
         if state.policy.memory_max.is_some_and(|max| state.memory_usage().0 >= max) {
@@ -82,7 +82,7 @@ impl Appender for MemoryStore {
             let outcome = match is_outdated {
                 // An earlier event of the workspace was ignored and must not be overtaken.
                 true => AppendOutcome::Outdated,
-                false => append_event(workspace, event, permits, &mut appended, &mut operation),
+                false => append_event(workspace, event, permits, options, &mut appended, &mut operation),
             };
             appended.outcomes.push(outcome);
             if outcome != AppendOutcome::Outdated {
@@ -99,7 +99,7 @@ impl Appender for MemoryStore {
         }
         let mut sent = BTreeSet::new();
         for PreLease { lane, .. } in &appended.pre_leases {
-            if unknown.contains(lane) && sent.insert((&lane.workspace, &lane.endpoint)) {
+            if options.unknown_configs.contains(lane) && sent.insert((&lane.workspace, &lane.endpoint)) {
                 appended
                     .configs
                     .push((lane.clone(), workspaces[&lane.workspace].endpoints[&lane.endpoint].config.clone()));
@@ -122,6 +122,7 @@ fn append_event(
     workspace: &mut WorkspaceState,
     event: &Append,
     permits: ReservedPermits,
+    options: &AppendOptions,
     appended: &mut Appended,
     operation: &mut Operation<'_>,
 ) -> AppendOutcome {
@@ -159,7 +160,7 @@ fn append_event(
             None => operation.ready.push(lane.clone()),
         }
     }
-    if !event.lanes.is_empty() {
+    if options.is_recorded(event) {
         let is_first_part = event.part.after.is_none();
         let mut routed = event.queued_event(operation.now_ms);
         if !is_first_part || workspace.record.as_ref().is_some_and(|record| record.retention.deletes_payloads) {

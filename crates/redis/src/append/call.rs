@@ -1,6 +1,5 @@
 //! One call of the script `append`: its arguments, and its reply.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -23,12 +22,12 @@ use crate::schema::{AppendedEvent, PreLeaseReply, constants};
 use crate::scripts::Call as _;
 
 impl RedisAppender {
-    /// Appends events in one call, and adds the result. The configurations of the lanes in `unknown` come with their leases.
+    /// Appends events in one call, and adds the result.
     pub(super) async fn append_group(
         &self,
         events: &[Append],
         permits: ReservedPermits,
-        unknown: &BTreeSet<LaneId>,
+        options: &AppendOptions,
         appended: &mut Appended,
     ) -> Result<()> {
         let store = &self.store;
@@ -51,17 +50,17 @@ impl RedisAppender {
         let arguments = AppendEvents {
             token: Bytes::copy_from_slice(&token_bytes(permits.token)),
             permits: permits.count,
-            wants_configs: lanes.iter().map(|lane| u8::from(unknown.contains(*lane))).collect(),
+            wants_configs: lanes.iter().map(|lane| u8::from(options.unknown_configs.contains(*lane))).collect(),
             writes_sets: store.registration.format() < FORMAT_ID_CONTENTS,
             expectations,
             workspaces,
             places,
-            events: self.encode_events(events, &frame, &appended.routings),
+            events: self.encode_events(events, options, &frame, &appended.routings),
             digests: events
                 .iter()
                 .map(|event| Bytes::copy_from_slice(&id_digest(&event.workspace, &event.id)))
                 .collect(),
-            texts: events.iter().filter(|event| has_texts(event)).flat_map(texts).collect(),
+            texts: events.iter().filter(|event| options.is_recorded(event)).flat_map(texts).collect(),
         };
         let call = ScriptCall::with(store.context(), keys, &arguments);
         let connection = self.connection().await?;
@@ -78,7 +77,13 @@ impl RedisAppender {
     }
 
     /// The argument `events`. `outdated` has the workspaces of which an earlier call has ignored events.
-    fn encode_events(&self, events: &[Append], frame: &Frame<'_>, outdated: &[(WorkspaceId, Routing)]) -> Bytes {
+    fn encode_events(
+        &self,
+        events: &[Append],
+        options: &AppendOptions,
+        frame: &Frame<'_>,
+        outdated: &[(WorkspaceId, Routing)],
+    ) -> Bytes {
         let mut output = Vec::new();
         for events in events.chunk_by(|a, b| self.store.partition(&a.workspace) == self.store.partition(&b.workspace)) {
             output.extend_from_slice(&number(events.len()).to_be_bytes());
@@ -91,7 +96,7 @@ impl RedisAppender {
                     bytes: u32::try_from(event.body.len()).unwrap_or(u32::MAX),
                     content: event.content_digest(),
                     lane_count: number(event.lanes.len()),
-                    has_texts: has_texts(event).into(),
+                    has_texts: options.is_recorded(event).into(),
                     part_after: event.part.after.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                     part_until: event.part.until.as_ref().map(EndpointId::to_string).unwrap_or_default(),
                 };
@@ -160,11 +165,6 @@ impl RedisAppender {
         }
         Ok(())
     }
-}
-
-/// Whether the script needs the metadata and the body of an event.
-fn has_texts(event: &Append) -> bool {
-    !event.lanes.is_empty()
 }
 
 fn outcome(letter: u8) -> Result<AppendOutcome> {

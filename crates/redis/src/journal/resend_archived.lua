@@ -1,10 +1,10 @@
 -- Appends events from the archive, and stores the progress of their replay. `ArchivedResend` has the rules.
 --
---@keys partition key due_healthy due_suspect bodies body_uses replaying visits
+--@keys partition key due_healthy due_suspect bodies body_uses replaying visits journal
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
---@include resending replay numbering all_lanes
+--@include resending replay numbering all_lanes journal
 local endpoint, partition, count = endpoints[1], partitions[1], #args.events
 if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= args.erased_ms then return archived_reply{} end
 local refusal = check_appends(partition, args.expectation)
@@ -25,6 +25,12 @@ local function forget_delivered_copies()
   end
 end
 
+-- Adds the endpoint to the recipients of the event that it has just got, as a further part would.
+local function record_as_routed(metadata)
+  local recipient = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq)
+  write_journal(partition, {now_text .. ' p ' .. workspace_id(endpoint.workspace) .. ' ' .. metadata .. '\n' .. recipient .. ' \n'})
+end
+
 if args.replay then
   if not is_next_replay(endpoint, args.replay) or not has_room() then return archived_reply{} end
   save_replay(endpoint, args.replay)
@@ -35,7 +41,8 @@ for _, event in ipairs(args.events) do
   local id = read_metadata(event.metadata).id
   if args.replay or #waiting_copies(endpoint, id) == 0 then
     delete_dropped(endpoint, id)
-    push_again(targets, event.metadata, event.body)
+    local metadata = push_again(targets, event.metadata, event.body)
+    if args.were_missed and policy.archives == 1 then record_as_routed(metadata) end
   end
 end
 save_and_release()

@@ -81,6 +81,8 @@ declare_scripts! {
         /// The number and the bytes of waiting events that a replay may reach.
         events_max: u64,
         bytes_max: u64,
+        /// Whether the endpoint has missed the events. The journal then records them as routed to it.
+        were_missed: bool,
         events: Vec<ArchivedEvent>,
         /// The record `expectation`.
         expectation: Bytes,

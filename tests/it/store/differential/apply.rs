@@ -4,7 +4,7 @@ use std::fmt::Debug;
 use std::time::Duration;
 
 use recadero::store::Store;
-use recadero::store::append::{Append, Appender, PreLease, ReservedPermits};
+use recadero::store::append::{Append, AppendOptions, Appender, PreLease, ReservedPermits};
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
@@ -142,9 +142,14 @@ impl Subject {
                 String::new()
             }
             Op::Append(events, permits) => {
-                let unknown =
-                    events.iter().flat_map(|event| &event.lanes).filter(|lane| lane.index == 0).cloned().collect();
-                let result = self.appender.append_with_configs(events, *permits, &unknown).await.map(|mut appended| {
+                let lanes = events.iter().flat_map(|event| &event.lanes);
+                // An archive keeps some of the events that have no lane.
+                let kept = events.iter().filter(|event| event.content_digest()[0] % 2 == 0);
+                let options = AppendOptions {
+                    unknown_configs: lanes.filter(|lane| lane.index == 0).cloned().collect(),
+                    kept_types: kept.map(|event| (event.workspace.clone(), event.event_type.clone())).collect(),
+                };
+                let result = self.appender.append_with(events, *permits, &options).await.map(|mut appended| {
                     appended.configs.sort_by(|(one, _), (other, _)| one.cmp(other));
                     appended.ready.sort();
                     appended.dropped.sort();

@@ -290,6 +290,8 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, " or not has_room() then", " then"),
     (400, "if args.replay or #waiting_copies(endpoint, id) == 0 then", "if true then"),
     (400, "if policy.keeps_original_seq == 1 and", "if false and"),
+    (400, "policy.archives == 1 and has_texts == 1", "policy.archives == 1 and lane_count > 0"),
+    (400, "if args.were_missed and policy.archives == 1 then", "if false then"),
 ];
 
 /// Bugs that only maintenance without a sweep shows.
