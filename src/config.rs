@@ -199,6 +199,7 @@ impl ServeOptions {
             policy: Policy {
                 archive: options.archive.policy(),
                 menu_path: menu_path.clone(),
+                mail_accent: options.console.console_accent.map(|accent| accent.readable()[0].clone()),
                 ..policy(options.rules, options.limits)?
             },
             archive: options.archive.archive_url,
@@ -401,6 +402,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         user_agent: rules.user_agent,
         archive: None,
         menu_path: MenuPath::default(),
+        mail_accent: None,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

@@ -1,6 +1,7 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
 mod fixture;
+mod pages;
 mod privacy;
 mod replays;
 

@@ -183,7 +183,7 @@ async fn every_audited_operation_leaves_an_entry(kind: StoreKind) {
             false => json!({"kind": "workspace", "token": "CRM", "console": console}),
         };
         assert_eq!((&entry["action"], &entry["actor"]), (&json!(action.as_str()), &actor), "{path}: {entry}");
-        assert!(!path.contains(&prepared.endpoint) || entry["endpoint"] == prepared.endpoint, "{path}: {entry}");
+        assert!(!operation.path.contains("{endpoint}") || entry["endpoint"] == prepared.endpoint, "{path}: {entry}");
         let event = if operation.path.contains("{event}") { json!(prepared.event) } else { Value::Null };
         assert_eq!(entry["event"], event, "{path}");
     }
@@ -256,7 +256,9 @@ async fn the_console_enforces_the_scopes_of_the_token(kind: StoreKind) {
             "GET" => browser.get(&path).await,
             _ => browser.send(&page, &path, &[]).await,
         };
-        assert_eq!(response.status, 403, "{path}");
+        // The pages of an event leave out the payload.
+        let is_event_page = operation.method == "GET" && operation.path.ends_with("/events/{event}");
+        assert_eq!(response.status, if is_event_page { 200 } else { 403 }, "{path}");
     }
     assert_eq!(
         browser.send(&page, "/console/workspaces/acme/unknown", &[]).await.status,

@@ -203,7 +203,8 @@ async fn the_page_of_a_follower_leads_to_its_batch_and_to_the_response(kind: Sto
     let members = link(&page, &format!("<code>{id}</code>")).unwrap();
     let list = browser.get(&members).await.text;
     assert_eq!([1, 2, 3, 4].map(|number| list.contains(&format!("/events/e{number}"))), [true, true, true, false]);
-    assert!(browser.get(&format!("/console/workspaces/acme?query={id}")).await.text.contains(&members));
+    let found = browser.get(&format!("/console/workspaces/acme/events?query={id}")).await.text;
+    assert_eq!([1, 2, 3, 4].map(|number| found.contains(&format!("/events/e{number}"))), [true, true, true, false]);
 }
 
 async fn the_command_for_a_batch_of_one_has_the_body_that_was_sent(kind: StoreKind) {

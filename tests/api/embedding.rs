@@ -3,11 +3,15 @@
 use std::sync::Arc;
 
 use recadero::api::{ConsoleOptions, Spanish, Theme};
+use recadero::config::ServeOptions;
+use recadero::notify::mail::EmailWriter;
+use recadero_core::ids::{Partition, WorkspaceId};
 
-use crate::service::{HttpResponse, Service, StoreKind, send_request};
+use crate::service::{HttpResponse, PARTITIONS, Service, StoreKind, TOKEN, send_request};
 
 promises!(
     the_configured_sites_can_embed_the_console,
+    a_link_can_ask_for_no_header_and_for_a_theme,
     the_console_shows_the_configured_branding,
     the_console_uses_the_configured_variant_of_spanish,
 );
@@ -57,6 +61,36 @@ async fn the_configured_sites_can_embed_the_console(kind: StoreKind) {
     assert!(cookie.contains("SameSite=Lax") && !cookie.contains("Partitioned"), "{cookie}");
 }
 
+async fn a_link_can_ask_for_no_header_and_for_a_theme(kind: StoreKind) {
+    let service = Service::start(kind).await;
+    let options = ConsoleOptions {
+        embed_origins: vec!["https://app.example".to_owned()],
+        back_url: Some("https://app.example/settings".parse().unwrap()),
+        theme: Theme::Light,
+        ..ConsoleOptions::default()
+    };
+    let address = service.replica(|api| api.console = Arc::new(options)).await;
+    let get = async |path: &str, cookies: &str, destination: &str| {
+        let headers = format!("Cookie: {cookies}\r\nSec-Fetch-Dest: {destination}\r\n");
+        send_request(address, "GET", path, &headers, "").await
+    };
+    let cookies_of = |response: &HttpResponse| {
+        let cookies = response.head.lines().filter_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+        cookies.collect::<Vec<_>>().join("; ")
+    };
+    let look = |page: HttpResponse| {
+        ["<header", "Sign out", "Back</a>", "data-theme=\"dark\""].map(|text| page.text.contains(text))
+    };
+    let link = format!("{}&embed=true&theme=dark", console_path(&service).await);
+    let cookies = cookies_of(&get(&link, "", "iframe").await);
+    assert_eq!(look(get(WEBHOOKS, &cookies, "iframe").await), [false, false, false, true]);
+    assert_eq!(look(get(WEBHOOKS, &cookies, "document").await), [true; 4], "a window of its own has a header");
+
+    let plain = get(&console_path(&service).await, &cookies, "iframe").await;
+    assert!(cookies_of(&plain).ends_with("recadero_look="), "{plain:?}");
+    assert_eq!(look(get(WEBHOOKS, &cookies_of(&plain), "iframe").await), [true, true, true, false]);
+}
+
 async fn the_console_shows_the_configured_branding(kind: StoreKind) {
     let service = Service::start(kind).await;
     let options = ConsoleOptions {
@@ -102,4 +136,22 @@ async fn the_console_uses_the_configured_variant_of_spanish(kind: StoreKind) {
             assert!(page.text.contains(&format!(">{expected}</a>")), "{expected}: {page:?}");
         }
     }
+}
+
+#[tokio::test]
+async fn e_mails_have_the_configured_colour() {
+    let service = Service::start(StoreKind::Memory).await;
+    let endpoint = service.endpoint().await;
+    let options = ServeOptions::from_pairs([("admin-tokens", TOKEN), ("console-accent", "#00695c")]);
+    let writer = EmailWriter {
+        store: service.store.clone(),
+        policy: Arc::new(options.check().unwrap().policy),
+        public_url: service.api.public_url.clone(),
+        platform: "Acme".to_owned(),
+    };
+    service.post(&format!("{endpoint}/disable"), "").await;
+    let partition = Partition::of(&WorkspaceId::trusted("acme"), PARTITIONS);
+    let leased = service.store.lease_notices(partition, 1).await.unwrap();
+    let html = writer.write_body(&leased[0].notice).await.unwrap().html;
+    assert!(html.contains("background:#00695c") && !html.contains("#3b3bd6"), "{html}");
 }

@@ -200,3 +200,37 @@ async fn customers_get_help_for_receivers_and_administrators_the_api(kind: Store
     admin.post("/console/sign-in", &[("token", TOKEN)]).await;
     assert_eq!(link(&admin.get("/console/workspaces").await.text, "API documentation").as_deref(), Some("/docs"));
 }
+
+#[tokio::test]
+async fn without_an_archive_a_local_url_leads_to_a_tunnel() {
+    let service = Service::start(StoreKind::Memory).await;
+    let mut browser = Browser::of(&service, "acme", false).await;
+    let path = "/console/workspaces/acme/endpoints";
+    let form = browser.get(&format!("{path}/new")).await;
+    for url in
+        ["http://localhost:3000/hook", "https://app.localhost/", "localhost:3000", "https://127.0.0.1/", "http://[::1]"]
+    {
+        let checked = browser.send(&form, &format!("{path}/check"), &[("url", url)]).await.text;
+        assert!(checked.contains("with a tunnel") && !checked.contains("recadero listen"), "{url}: {checked}");
+    }
+    let refused = browser.send(&form, &format!("{path}/new"), &[("url", "http://localhost"), ("events", "*")]).await;
+    assert!(refused.status == 422 && refused.text.contains("with a tunnel"), "{refused:?}");
+    let check = async |browser: &mut Browser, url| browser.send(&form, &format!("{path}/check"), &[("url", url)]).await;
+    assert!(check(&mut browser, "https://localhost.example/").await.text.contains("Valid URL"));
+    browser.address = service.replica(|api| api.guard.allow_nets = vec!["127.0.0.0/8".parse().unwrap()]).await;
+    assert!(check(&mut browser, "https://localhost/").await.text.contains("Valid URL"));
+}
+
+#[tokio::test]
+async fn the_help_follows_the_rules_of_the_installation() {
+    let service = Service::start(StoreKind::Memory).await;
+    let sentences = ["unless it has the header X-Webhook-Resend", "count together", "We also try such a webhook again"];
+    let mut browser = Browser::new(&service);
+    let page = browser.get("/console/help").await.text;
+    assert_eq!(sentences.map(|sentence| page.contains(sentence)), [true, true, false], "{page}");
+    let preset =
+        recadero::config::ServeOptions::from_pairs([("admin-tokens", crate::service::TOKEN), ("preset", "general")]);
+    browser.address = service.replica(|api| api.policy = preset.check().unwrap().policy).await;
+    let page = browser.get("/console/help").await.text;
+    assert_eq!(sentences.map(|sentence| page.contains(sentence)), [true, false, true], "{page}");
+}

@@ -7,13 +7,12 @@ use recadero_core::attempts::retry::AfterFailure;
 use serde_json::{Value, json};
 
 use crate::ENDPOINTS;
-use crate::console::{Browser, link, location};
+use crate::console::{Browser, location};
 use crate::service::{HttpResponse, Service, StoreKind, TOKEN};
 
 promises! {
     endpoints_that_need_attention_are_listed_for_all_workspaces,
     administrators_find_workspaces_webhooks_and_events,
-    contacts_and_events_are_found_in_the_logs_of_a_workspace,
     filters_of_attempts_are_part_of_the_url,
     common_conditions_are_fields_of_the_webhook_form,
     the_form_keeps_long_numbers_and_warns_of_unknown_paths,
@@ -67,61 +66,20 @@ async fn administrators_find_workspaces_webhooks_and_events(kind: StoreKind) {
     for (query, target) in [
         ("acme", WEBHOOKS.to_owned()),
         (&id, console_path.clone()),
-        ("order-17", format!("{console_path}/events/order-17")),
+        ("order-17", format!("{WEBHOOKS}/events/order-17")),
+        ("acme+marta+m", format!("{WEBHOOKS}/events?query=marta+m")),
     ] {
         let found = admin.get(&format!("/console/search?query={query}")).await;
         assert_eq!(location(&found), target, "{query}");
     }
     let several = admin.get("/console/search?query=r.example").await.text;
     assert!(several.contains(&console_path) && several.contains(&other.replace("/v1", "/console")), "{several}");
-    assert!(admin.get("/console/search?query=nothing").await.text.contains("No results."));
+    for query in ["nothing", "none+marta+m"] {
+        let page = admin.get(&format!("/console/search?query={query}")).await.text;
+        assert!(page.contains("No results.") && page.contains("ID alone finds it for 1 h."), "{page}");
+    }
     let mut customer = Browser::of(&service, "acme", false).await;
     assert_eq!(customer.get("/console/search?query=acme").await.status, 403);
-}
-
-async fn contacts_and_events_are_found_in_the_logs_of_a_workspace(kind: StoreKind) {
-    let service = Service::start(kind).await;
-    let (endpoint, other) = (service.endpoint().await, service.endpoint().await);
-    for (endpoint, event, contact) in [(&endpoint, "order-17", "marta m"), (&other, "order-18", "luis")] {
-        service.append_for(endpoint, 0, event, Some(contact), "{}").await;
-        service.attempt(endpoint, Outcome::Delivered, AfterFailure::Drop).await;
-    }
-    let [console_path, other] = [&endpoint, &other].map(|path| path.replace("/v1", "/console"));
-    let mut browser = Browser::of(&service, "acme", true).await;
-    for (query, expected) in [("marta+m", "attempts?contact_id=marta+m"), ("order-17", "events/order-17")] {
-        let page = browser.get(&format!("{WEBHOOKS}?query={query}")).await.text;
-        assert!(
-            page.contains(&format!("href=\"{console_path}/{expected}\"")) && !page.contains(&other),
-            "{query}: {page}"
-        );
-    }
-    assert!(browser.get(&format!("{WEBHOOKS}?query=marta")).await.text.contains("No webhooks match these filters"));
-    // An id can also be a part of a URL.
-    service.append_for(&endpoint, 0, "order-19", Some("example"), "{}").await;
-    service.attempt(&endpoint, Outcome::Delivered, AfterFailure::Drop).await;
-    let page = browser.get(&format!("{WEBHOOKS}?query=example")).await.text;
-    let logs = link(&page, "Find events with this event ID or contact ID").unwrap();
-    let page = browser.get(&logs).await.text;
-    assert!(page.contains("/attempts?contact_id=example") && page.contains(&other), "{page}");
-    let log = browser.get(&format!("{console_path}/attempts?contact_id=marta+m")).await.text;
-    assert!(log.contains("<code>order-17</code>"), "{log}");
-
-    assert!(!browser.get(&format!("{WEBHOOKS}?query=marta+m")).await.text.contains("webhooks were searched"));
-    for _ in 0..99 {
-        service.endpoint().await;
-    }
-    for query in ["marta+m", "unknown"] {
-        let page = browser.get(&format!("{WEBHOOKS}?query={query}")).await.text;
-        assert!(page.contains("The logs of 100 of 101 webhooks were searched."), "{query}: {page}");
-    }
-
-    let mut admin = Browser::new(&service);
-    admin.post("/console/sign-in", &[("token", TOKEN)]).await;
-    let found = admin.get("/console/search?query=acme+marta+m").await;
-    assert_eq!(location(&found), format!("{WEBHOOKS}?query=marta+m"));
-    assert!(admin.get("/console/search?query=none+marta+m").await.text.contains("No results."));
-    let page = admin.get("/console/search?query=order-17").await.text;
-    assert!(page.contains("/events/order-17") && page.contains("100 of 101 webhooks were searched."), "{page}");
 }
 
 async fn filters_of_attempts_are_part_of_the_url(kind: StoreKind) {

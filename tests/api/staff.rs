@@ -50,7 +50,7 @@ async fn a_staff_token_reads_all_workspaces_and_by_default_no_payloads(kind: Sto
         assert!(page.status == 200 && page.text.contains(">Ana</bdi>"), "{path}: {page:?}");
         assert!(!page.text.contains("/rejected") && !page.text.contains("/revoke-tokens"), "{path}: {page:?}");
     }
-    assert_eq!(browser.get(&event.replace("/v1", "/console")).await.status, 403);
+    assert_eq!(browser.get(&format!("{}/body", event.replace("/v1", "/console"))).await.status, 403);
 
     let (publisher, _) = create(&service, json!({"name": "Job", "scopes": ["events:publish"]})).await;
     assert_eq!(service.send_as(&publisher, "GET", "/v1/workspaces", "").await.status, 403);

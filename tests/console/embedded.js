@@ -47,6 +47,13 @@ module.exports = (shared) => describe("embedded console", { concurrency: false }
         return { context, page, console: page.frameLocator("iframe") };
     }
 
+    /** What the clipboard has, as a user would find out. */
+    async function paste(page) {
+        await page.evaluate(() => document.body.append(document.createElement("textarea")));
+        await page.locator("textarea").press("Control+V");
+        return page.locator("textarea").inputValue();
+    }
+
     it("users are signed in and can add a webhook", async () => {
         const { context, page, console } = await open(platform.url);
         await console.getByRole("link", { name: "Connect" }).click();
@@ -55,6 +62,16 @@ module.exports = (shared) => describe("embedded console", { concurrency: false }
         await console.getByRole("button", { name: "Save" }).click();
         await console.locator("#secret").waitFor();
         await page.screenshot({ path: "target/console/embedded.png" });
+
+        // This frame has no permission to use the clipboard.
+        await console.getByRole("button", { name: "Copy", exact: true }).click();
+        await console.getByRole("button", { name: "Copied" }).waitFor();
+        assert.equal(await paste(page), await console.locator("#secret").textContent());
+        await console.locator("html").evaluate(() => { document.execCommand = () => false; });
+        await console.getByRole("button", { name: "Copy", exact: true }).click();
+        await console.getByText("Selected. Copy it with Ctrl+C").waitFor();
+        assert.equal(await console.locator("html").evaluate(() => `${getSelection()}`), await console.locator("#secret").textContent());
+
         const session = (await context.cookies()).find(({ name }) => name.includes("session"));
         assert.ok(session.secure && session.sameSite === "None" && session.partitionKey, JSON.stringify(session));
         // The session is valid only in the frame.

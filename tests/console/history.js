@@ -2,7 +2,6 @@
 "use strict";
 
 const assert = require("node:assert");
-const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const os = require("node:os");
 const path = require("node:path");
@@ -10,22 +9,15 @@ const { after, before, describe, it } = require("node:test");
 const { pathToFileURL } = require("node:url");
 
 const { User } = require("./rig/browser");
-const { TOP, until } = require("./rig/process");
+const { Clock } = require("./rig/clock");
+const { until } = require("./rig/process");
 const { Receiver } = require("./rig/receiver");
 const { Service } = require("./rig/service");
 
-const DAY_S = 86_400;
 const EVENTS = 120;
 
 module.exports = (shared) => describe("history", { concurrency: false }, () => {
     let folder, service, receiver, user, page, endpointPath, day;
-
-    /** Sets the clocks of Redis and the service back. tests/ops/clock.c reads the file at each call. */
-    const setDaysAgo = (days) => {
-        const setting = Buffer.alloc(16);
-        setting.writeBigInt64LE(BigInt(-days * DAY_S));
-        fs.writeFileSync(path.join(folder, "clock"), setting, { flag: fs.constants.O_WRONLY | fs.constants.O_CREAT });
-    };
 
     const deliver = async (ids) => {
         for (const id of ids) await service.publish("acme", { event_type: "message.sent", event_id: id, text: `Order ${id} has shipped` });
@@ -35,10 +27,8 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
 
     before(async () => {
         folder = fs.mkdtempSync(path.join(os.tmpdir(), "recadero-console-history-"));
-        const library = path.join(folder, "clock.so");
-        execFileSync("cc", ["-shared", "-fPIC", "-o", library, path.join(TOP, "tests/ops/clock.c"), "-ldl"]);
-        setDaysAgo(9);
-        const clock = { LD_PRELOAD: library, CLOCK_SHIFT_FILE: path.join(folder, "clock") };
+        const clock = new Clock(folder);
+        clock.setDaysAgo(9);
         service = await Service.serve({
             RECADERO_ARCHIVE_URL: pathToFileURL(path.join(folder, "archive")).href,
             RECADERO_ARCHIVE_INTERVAL: "1s",
@@ -47,8 +37,8 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
             RECADERO_LOG_ATTEMPTS: "1",
             RECADERO_LOG_EVENTS: "0",
             RECADERO_LOG_PAYLOADS: "0",
-            ...clock,
-        }, clock);
+            ...clock.variables,
+        }, clock.variables);
         receiver = await Receiver.start();
         const workspace = await service.putWorkspace("acme", { name: "Acme" });
         const { id } = await service.api("POST", `${workspace}/endpoints`, { url: receiver.url, events: ["*"] });
@@ -61,7 +51,7 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
 
         await deliver(["the-day-before"]);
         await archived("the-day-before");
-        setDaysAgo(8);
+        clock.setDaysAgo(8);
         receiver.status = 422;
         const sending = deliver(ofTheDay);
         await until("a failure", () => receiver.requests.some(({ status }) => status === 422));
@@ -71,7 +61,7 @@ module.exports = (shared) => describe("history", { concurrency: false }, () => {
         // It is about noon in the customer's time zone, so no event falls on another day.
         const hoursEast = 12 - at.getUTCHours();
         day = at.toISOString().slice(0, 10);
-        setDaysAgo(0);
+        clock.setDaysAgo(0);
         await deliver(["today"]);
 
         user = await User.create(shared.browser, service, { timezoneId: `Etc/GMT${hoursEast > 0 ? "-" : "+"}${Math.abs(hoursEast)}` });

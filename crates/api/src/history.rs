@@ -13,3 +13,5 @@ pub(crate) mod queue;
 pub mod replays;
 pub(crate) mod sequence;
 pub(crate) mod stats;
+#[doc(hidden)]
+pub mod stored_events;

@@ -1,4 +1,4 @@
-//! The events of a webhook: attempts, waiting events and dropped ones.
+//! The events of a workspace, and those of a webhook: attempts, waiting events and dropped ones.
 
 pub(crate) mod attempt_summary;
 pub(crate) mod attempts;
@@ -6,6 +6,10 @@ pub(crate) mod contacts;
 pub(crate) mod dropped;
 pub(crate) mod event;
 pub(crate) mod event_log;
+pub(crate) mod found;
 pub(crate) mod queue;
+pub(crate) mod replay_progress;
 pub(crate) mod retries;
 mod views;
+pub(crate) mod workspace_event;
+pub(crate) mod workspace_events;

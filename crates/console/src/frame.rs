@@ -6,6 +6,7 @@ pub(crate) mod error_page;
 pub(crate) mod flash;
 pub(crate) mod home;
 pub(crate) mod language;
+pub(crate) mod look;
 pub(crate) mod middleware;
 pub(crate) mod page;
 pub(crate) mod problem;

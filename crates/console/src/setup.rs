@@ -8,6 +8,7 @@ mod condition_warnings;
 pub(crate) mod endpoint_form;
 pub(crate) mod exclusions;
 pub(crate) mod help;
+mod local_url;
 pub(crate) mod new_endpoint;
 mod pasted_headers;
 pub(crate) mod receiver_auth;

@@ -23,6 +23,7 @@ use crate::console::receiver::{Auth, Certificate, Signing};
 use crate::console::remarks;
 use crate::console::setup::{AfterLastAttempt, Exclusions, Help, Setup};
 use crate::console::webhook::{Check, Conditions, Confirm, EndpointForm, Secret, Settings, State, Test, Webhooks};
+use crate::console::workspace_events::WorkspaceEvents;
 use crate::explanation::sentences::Explanations;
 use crate::locale::Wording;
 use crate::{Locale, Mail, Text, Vocabulary, general};
@@ -70,6 +71,7 @@ texts! {
         quota: Quota,
         log: Log,
         event_list: EventList,
+        workspace_events: WorkspaceEvents,
         event_types: EventTypes,
         charts: Charts,
         event: Event,

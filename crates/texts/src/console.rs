@@ -19,3 +19,4 @@ pub mod receiver;
 pub mod remarks;
 pub mod setup;
 pub mod webhook;
+pub mod workspace_events;

@@ -36,6 +36,7 @@ macro_rules! replace {
 
 replace! {
     event_list.contact { en: "Subject", es: "Sujeto" }
+    workspace_events.field { en: "Event ID or subject ID", es: "ID de evento o de sujeto" }
     log.contact_id { en: "Subject ID", es: "ID del sujeto" }
     audit.action {
         en: |action| match action {
@@ -66,7 +67,10 @@ replace! {
              o dos pedidos, se envían a la vez y los de cada sujeto siguen en orden. Hasta {lanes_max}."
         ),
     }
-    endpoint_form.subject { en: |_| "Event types", es: |_| "Tipos de evento" }
+    endpoint_form.subject {
+        en: |prefix| if prefix.is_empty() { "Other" } else { prefix }.to_owned(),
+        es: |prefix| if prefix.is_empty() { "Otros" } else { prefix }.to_owned(),
+    }
     setup.example {
         en: "For example, only orders from Mexico or Colombia:",
         es: "Por ejemplo, solo pedidos de México o Colombia:",
@@ -111,9 +115,5 @@ replace! {
     search.search_logs {
         en: "Find events with this event ID or subject ID",
         es: "Buscar eventos con este ID de evento o de sujeto",
-    }
-    search.not_in_logs {
-        en: "No events with this event ID or subject ID",
-        es: "Ningún evento tiene este ID de evento o de sujeto",
     }
 }

@@ -62,10 +62,9 @@ texts! {
                 }
                 Occasion::QuotaWarning => {
                     en: "{failures} delivery attempts to this webhook in {workspace} failed within {window}. If there \
-                         are more than {limit}, we disable it. Its events then wait until you enable it again.",
+                         are more than {limit}, we disable it. Its events then wait until {enabled}.",
                     es: "En {window} fallaron {failures} intentos de entrega a este webhook de {workspace}. Si superan \
-                         los {limit}, lo deshabilitaremos y sus eventos quedarán en espera hasta que vuelvas a \
-                         habilitarlo.",
+                         los {limit}, lo deshabilitaremos y sus eventos quedarán en espera hasta que {enabled}.",
                 }
                 Occasion::Certificate => {
                     en: "The client certificate that we show the server of this webhook in {workspace} expires on \
@@ -113,11 +112,17 @@ texts! {
         }
         shared_quota_warning {
             en: "{failures} delivery attempts to the webhooks of {workspace} failed within {window}. If there are more \
-                 than {limit}, we disable the webhook that failed last. Its events then wait until you enable it \
-                 again.",
+                 than {limit}, we disable the webhook that failed last. Its events then wait until {enabled}.",
             es: "En {window} fallaron {failures} intentos de entrega a los webhooks de {workspace}. Si superan los \
                  {limit}, deshabilitaremos el último webhook que haya fallado y sus eventos quedarán en espera hasta \
-                 que vuelvas a habilitarlo.",
+                 que {enabled}.",
+        }
+        /// What ends the wait, at a webhook that is or is not enabled automatically.
+        enabled(recovers: bool) -> Text {
+            match recovers {
+                true => { en: "it works again or you enable it", es: "vuelva a funcionar o lo habilites" }
+                false => { en: "you enable it again", es: "vuelvas a habilitarlo" }
+            }
         }
         /// The first paragraph if the certificate has been removed since.
         certificate_removed {
@@ -179,10 +184,12 @@ texts! {
             en: "If your server can never accept the first event, skip that event before you enable the webhook.",
             es: "Si tu servidor nunca va a aceptar el primer evento, omítelo antes de habilitar el webhook.",
         }
+        /// In place of `then_enable`, if the webhook is enabled automatically.
         retried_at {
-            en: "We also try it again automatically, next on {retried_at}, and enable it when it works.",
-            es: "También lo probaremos de nuevo automáticamente, la próxima vez el {retried_at}, y lo habilitaremos \
-                 cuando funcione.",
+            en: "We try the webhook again automatically, next on {retried_at}, and enable it when it works. You can \
+                 enable it sooner yourself. The waiting events then arrive in order.",
+            es: "Probaremos el webhook de nuevo automáticamente, la próxima vez el {retried_at}, y lo habilitaremos \
+                 cuando funcione. También puedes habilitarlo antes. Entonces llegarán en orden los eventos en espera.",
         }
         resend_dropped {
             en: "Resend the dropped events that you need before they expire.",

@@ -133,7 +133,9 @@ pub const OPERATIONS: &[Operation] = &[
     ),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/test", WRITE, Some(TestSent)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/signatures", MATCH, None),
-    of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}", PAYLOAD, Some(PayloadRead)),
+    // The pages of an event show its payload only to those who may read it.
+    of("GET", "/console/workspaces/{workspace}/events/{event}", READ, Some(PayloadRead)),
+    of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}", READ, Some(PayloadRead)),
     of("GET", "/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/body", PAYLOAD, Some(PayloadRead)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/resend", WRITE, Some(EventsResent)),
     of("POST", "/console/workspaces/{workspace}/endpoints/{endpoint}/events/{event}/retry", WRITE, Some(EventRetried)),

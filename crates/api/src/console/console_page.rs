@@ -13,7 +13,7 @@ use crate::request::path::is_endpoint_id;
 const WORKSPACES: &str = "/console/workspaces/";
 
 /// The pages below that of a workspace.
-const WORKSPACE_PAGES: [&str; 5] = ["event-types", "notices", "audit", "erase", "endpoints/new"];
+const WORKSPACE_PAGES: [&str; 6] = ["events", "event-types", "notices", "audit", "erase", "endpoints/new"];
 
 /// The pages below that of an endpoint. Opening one changes nothing.
 const ENDPOINT_PAGES: [&str; 8] = ["enable", "attempts", "queue", "dropped", "settings", "edit", "signatures", "test"];
@@ -65,6 +65,7 @@ impl fmt::Display for ConsolePage {
 fn is_known(path: &str) -> bool {
     match path.splitn(5, '/').collect::<Vec<_>>()[..] {
         _ if WORKSPACE_PAGES.contains(&path) => true,
+        ["events", event] => is_event_segment(event),
         ["endpoints", id] => is_endpoint_id(id),
         ["endpoints", id, page] => is_endpoint_id(id) && ENDPOINT_PAGES.contains(&page),
         ["endpoints", id, "events", event] => is_endpoint_id(id) && is_event_segment(event),

@@ -27,11 +27,13 @@ use self::query::LogQuery;
 use super::attempt_summary::path_segment;
 use super::contacts;
 use super::event_log::{Column, EventLog, LoggedEvent, Position};
+use super::replay_progress::ReplayProgress;
 use super::views::Views;
 use crate::frame::page::{Page, show};
 use crate::texts::Texts;
 use crate::webhooks::endpoint_head::Tab;
 use crate::webhooks::endpoint_tab::EndpointTab;
+use crate::widgets::continuation::Continuation;
 use crate::widgets::list_page::PageLinks;
 use crate::widgets::panel::Panel;
 use crate::widgets::sort::Heading;
@@ -77,6 +79,9 @@ struct Attempts {
     is_incomplete: bool,
     /// The query of the part of the log that follows the last page.
     older: Option<String>,
+    /// The same part, if nothing has matched so far.
+    continuation: Option<Continuation>,
+    progress: ReplayProgress,
     /// The first and the last second of the period that can be resent, as values of a form.
     replay: Option<(String, String)>,
     /// The queries of other pages: the newest one without and with automatic updates, and the one that counts new attempts.
@@ -137,7 +142,9 @@ async fn list(
     });
     let count_new = query.to_url_query("after", &log.newest.to_string());
     let href = |cursor: &str| format!("{path}/attempts?{}", query.to_url_query("cursor", cursor));
-    let (count, totals) = ((texts.log.events)(log.count()), log.totals);
+    let is_part = service.has_archive() && log.older.is_some();
+    let count = if is_part { texts.log.events_in_part } else { texts.log.events };
+    let (count, totals) = (count(log.count()), log.totals);
     let Some(mut list) = log.page(&service, texts, &endpoint, path, (&seek, query.sort), PAGE_ROWS) else {
         return Ok(page.context.redirect_back(&href("")));
     };
@@ -167,6 +174,13 @@ async fn list(
         None => (texts.log.kept)(limits.log_attempts, limits.log_events, &duration(limits.log_age)),
     };
     let expired_ms = service.clock.unix_ms().saturating_sub(millis(limits.log_age));
+    let older = older.filter(|_| archive.is_some() && reach.oldest_ms.is_some() && list.is_last());
+    let continuation = match &older {
+        Some(older) if list.rows.is_empty() && query.has_filter() && !query.is_live && !is_incomplete => {
+            Some(Continuation::new(texts, format!("{path}/attempts?{older}"), &params))
+        }
+        _ => None,
+    };
     Ok(show(&Attempts {
         texts,
         views: Views::new(texts, path, &endpoint, totals, query.view()),
@@ -178,7 +192,9 @@ async fn list(
         cut_at: reach.cut_ms.filter(|cut_ms| *cut_ms > expired_ms && archive.is_none()).map(Timestamp),
         gap: archive.and_then(|archive| archive.gap).map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))),
         is_incomplete,
-        older: older.filter(|_| archive.is_some() && reach.oldest_ms.is_some() && list.is_last()),
+        older,
+        continuation,
+        progress: ReplayProgress::find(&service, &page, &at).await?,
         replay,
         newest: query.to_url_query("", ""),
         count_new,

@@ -7,7 +7,6 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
-use recadero_api::access::scopes::Scopes;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::{ContactHash, EventId};
@@ -57,7 +56,7 @@ pub async fn of_events(
     at: &EndpointPath,
     events: Vec<EventId>,
 ) -> Result<HashMap<EventId, String>, Problem> {
-    let events = if may_read(page) { locate(service, at, events).await? } else { Vec::new() };
+    let events = if page.may_read_payloads() { locate(service, at, events).await? } else { Vec::new() };
     Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
 }
 
@@ -75,7 +74,7 @@ pub async fn complete(
             row.latest.still_waits(page.texts, endpoint);
         }
     }
-    if !may_read(page) || rows.iter().all(|row| row.latest.contact.is_none()) {
+    if !page.may_read_payloads() || rows.iter().all(|row| row.latest.contact.is_none()) {
         return Ok(());
     }
     let kept = service.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
@@ -89,10 +88,6 @@ pub async fn complete(
         row.contact = row.latest.contact.and_then(|contact| names.get(&contact)?.clone());
     }
     Ok(())
-}
-
-fn may_read(page: &Page) -> bool {
-    page.context.session.as_ref().is_some_and(|session| session.access().has(Scopes::PAYLOADS_READ))
 }
 
 async fn locate(service: &Service, at: &EndpointPath, events: Vec<EventId>) -> Result<Vec<LocatedEvent>, Problem> {

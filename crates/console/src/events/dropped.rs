@@ -21,6 +21,7 @@ use recadero_core::store::seek::Seek;
 
 use super::attempt_summary::path_segment;
 use super::contacts;
+use super::replay_progress::ReplayProgress;
 use super::views::{View, Views};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Page, show_as};
@@ -36,7 +37,7 @@ mod filters;
 mod replay;
 
 use filters::{Filters, reason_name, reasons};
-use replay::{Progress, ReplayForm};
+use replay::ReplayForm;
 
 /// Events per page.
 const PAGE_ROWS: usize = 50;
@@ -61,8 +62,7 @@ struct DroppedEvents {
     links: PageLinks,
     panel: Panel,
     form: ReplayForm,
-    /// The last replay, if it is recent.
-    progress: Option<Progress>,
+    progress: ReplayProgress,
     /// Event types to filter by, with their names.
     event_types: Vec<(String, String)>,
     /// Whether events can be resent.
@@ -78,12 +78,6 @@ struct Row {
     reason: Text,
     contact: Option<String>,
     dropped: Timestamp,
-}
-
-impl DroppedEvents {
-    fn is_replaying(&self) -> bool {
-        self.progress.as_ref().is_some_and(|progress| progress.is_running)
-    }
 }
 
 pub fn routes() -> Router<Arc<Service>> {
@@ -143,7 +137,7 @@ async fn show_list(
         links,
         filters,
         form: sent.unwrap_or_else(ReplayForm::empty),
-        progress: Progress::find(service, &page, at).await?,
+        progress: ReplayProgress::find(service, &page, at).await?,
         event_types: event_names::options(texts, &service.event_types),
         may_resend: page.may_write() && !endpoint.paused,
         is_disabled: endpoint.disabled.is_some(),

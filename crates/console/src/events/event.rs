@@ -22,7 +22,7 @@ use self::event_state::EventState;
 use self::exchange::{AttemptDetails, Body};
 use self::place::QueuePlaceView;
 use self::unblock::event_path;
-use super::contacts;
+use super::{contacts, workspace_event};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::frame::problem;
@@ -34,9 +34,9 @@ use crate::widgets::webhook_name::WebhookName;
 
 pub mod batch;
 mod elsewhere;
-mod event_state;
+pub mod event_state;
 pub mod exchange;
-mod place;
+pub mod place;
 mod unblock;
 
 /// The number of attempts in the list: the most recent ones.
@@ -64,7 +64,7 @@ struct EventPage {
     /// Whether it has failed and is first in its lane, and the user may skip it.
     can_skip: bool,
     is_expired: bool,
-    /// `None` if it is no longer stored.
+    /// `None` if it is no longer stored, or the user may not read it.
     body: Option<Body>,
     attempts: Vec<AttemptDetails>,
     /// Whether the open attempt has failed. The attempts then come before the body.
@@ -74,6 +74,8 @@ struct EventPage {
     place: Option<QueuePlaceView>,
     /// Other webhooks that the event was sent to.
     elsewhere: Elsewhere,
+    /// The page of the event for all webhooks.
+    story_path: String,
     /// The query that selects the attempt.
     attempt_query: String,
     /// The size of the body, and the note if only a part is shown.
@@ -96,14 +98,12 @@ async fn event(
     params: Params,
 ) -> Result<Response, Problem> {
     let texts = page.texts;
+    if !page.may_read_payloads() {
+        audit::describe_void();
+    }
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let event = service.event(&at.workspace, &at.endpoint, &at.event).await?;
-    let not_found = || {
-        let archived_for = service.policy.archive.map(|archive| archive.retention).unwrap_or_default();
-        let kept_for = duration(service.policy.limits.log_age.max(archived_for));
-        problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
-    };
-    let (located, mut attempts) = event.ok_or_else(not_found)?;
+    let (located, mut attempts) = event.ok_or_else(|| not_found(&service))?;
     if located.is_none() {
         audit::describe_void();
     }
@@ -125,7 +125,8 @@ async fn event(
     // The attempt that a link names, or the most recent one.
     let number = params.get("attempt").and_then(|number| number.parse().ok());
     let selected = attempts.iter().position(|attempt| Some(attempt.number) == number).unwrap_or(0);
-    let body = stored.as_ref().map(|event| Body::of(event, params.get("body") == Some("raw")));
+    let readable = stored.as_ref().filter(|_| page.may_read_payloads());
+    let body = readable.map(|event| Body::of(event, params.get("body") == Some("raw")));
     let bytes = body.as_ref().map_or(0, |body| body.bytes);
     let has_more_attempts = attempts.len() > ATTEMPTS_MAX;
     // The selected attempt is shown even if it is older.
@@ -137,7 +138,7 @@ async fn event(
     let parent_path = format!("{}{}", page.base(), endpoint_path(&parent));
     let details = |attempt: Attempt| {
         let is_open = selected == Some(attempt.number);
-        AttemptDetails::new(&service, &page, &parent_path, &endpoint, stored.as_ref(), attempt, is_open)
+        AttemptDetails::new(&service, &page, &parent_path, &endpoint, readable, attempt, is_open)
     };
     let mut attempts: Vec<_> = attempts.into_iter().map(details).collect();
     if let Some(last) = attempts.first_mut().filter(|_| state.is_waiting()) {
@@ -158,7 +159,7 @@ async fn event(
         path: format!("{}{}", page.base(), event_path(&at)),
         endpoint_path: parent_path.clone(),
         name,
-        contact: stored.as_ref().and_then(contacts::name),
+        contact: readable.and_then(contacts::name),
         received,
         is_test,
         state: (state.class(), state.label(texts)),
@@ -173,12 +174,20 @@ async fn event(
         newest: (texts.event.newest)(ATTEMPTS_MAX),
         place,
         elsewhere,
+        story_path: format!("{}{}", page.base(), workspace_event::path(&at.workspace, &at.event)),
         attempt_query: selected.map_or(String::new(), |number| format!("attempt={number}")),
         bytes: (texts.event.bytes)(bytes),
         truncated: (texts.event.truncated)(bytes),
         event_id: at.event,
         page,
     }))
+}
+
+/// The error for an event of which there is no record.
+pub fn not_found(service: &Service) -> Problem {
+    let archived_for = service.policy.archive.map(|archive| archive.retention).unwrap_or_default();
+    let kept_for = duration(service.policy.limits.log_age.max(archived_for));
+    problem::new(Code::NotFound, ProblemReason::EventNotInLog { kept_for })
 }
 
 /// The store has only the last time that an event entered the queue, which a resend or a restore replaces.

@@ -51,6 +51,8 @@ pub struct Totals {
     pub all: u64,
     pub delivered: u64,
     pub failed: u64,
+    /// The time before which the log lacks attempts, if it lacks any.
+    pub since_ms: Option<u64>,
 }
 
 /// What the log can be sorted by.
@@ -163,7 +165,8 @@ impl EventLog {
         let newest = attempts.first().map_or(0, |attempt| attempt.number);
         let first_gap = attempts.windows(2).find(|pair| pair[0].number != pair[1].number + 1);
         let complete_from = first_gap.map_or(0, |pair| pair[0].number);
-        let older = first_gap.map(|pair| &pair[0]).or(attempts.last()).map(|it| it.number).filter(|number| *number > 1);
+        let after_gap = first_gap.map(|pair| &pair[0]).or(attempts.last()).filter(|attempt| attempt.number > 1);
+        let (older, since_ms) = after_gap.map(|attempt| (attempt.number, attempt.at_ms)).unzip();
         let mut events: Vec<Event> = Vec::new();
         let mut indices: HashMap<EventId, usize> = HashMap::new();
         for attempt in attempts {
@@ -179,7 +182,8 @@ impl EventLog {
             let filter = Filter { outcome, ..Filter::default() };
             events.iter().filter(|event| event.attempts.iter().any(|attempt| matches(&filter, attempt))).count() as u64
         };
-        let totals = Totals { all: count(None), delivered: count(Some("delivered")), failed: count(Some("failed")) };
+        let totals =
+            Totals { all: count(None), delivered: count(Some("delivered")), failed: count(Some("failed")), since_ms };
         events.retain(|event| event.matching.is_some());
         Self { events, newest, complete_from, totals, older, is_selection: false, is_incomplete: false }
     }

@@ -12,6 +12,7 @@ use recadero_core::store::records::Endpoint;
 
 use super::event_log::{EventLog, Totals};
 use crate::texts::{Text, Texts};
+use crate::widgets::timestamp::Timestamp;
 
 /// Which events the list shows.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -29,6 +30,8 @@ pub enum View {
 pub struct Views {
     texts: &'static Texts,
     links: [Link; 5],
+    /// The time before which the counts of the log lack events.
+    since: Option<Timestamp>,
 }
 
 /// The template escapes its values.
@@ -58,7 +61,7 @@ impl Views {
             count,
             is_current: view == current,
         };
-        Self { texts, links: links.map(link) }
+        Self { texts, links: links.map(link), since: totals.since_ms.map(Timestamp) }
     }
 
     /// The filters for a page that does not read the log itself.

@@ -12,7 +12,7 @@ use recadero_api::serve::admit::SessionCaller;
 use recadero_api::{ConsoleOptions, Problem, Service};
 
 use super::request_context::{LANGUAGE, RequestContext, SESSION};
-use super::{error_page, flash, language};
+use super::{error_page, flash, language, look};
 use crate::CONSOLE_PATH;
 
 /// Allows only the console's own files: no inline scripts or styles, and no forms to other sites. The logo and the sites
@@ -55,6 +55,11 @@ pub async fn receive(State(service): State<Arc<Service>>, mut request: Request, 
     }
     if let Some(language) = context.requested_language {
         context.set_cookie(&mut response, LANGUAGE, language, Some(language::LIFETIME));
+    }
+    if context.is_look_new {
+        let look = context.look.to_cookie();
+        let lifetime = if look.is_empty() { Duration::ZERO } else { language::LIFETIME };
+        context.set_cookie(&mut response, look::COOKIE, &look, Some(lifetime));
     }
     // A whole page has shown the message; a fragment has not.
     if context.flash.is_some() && !context.is_htmx && !context.sets_cookie(&response, flash::COOKIE) {

@@ -6,6 +6,7 @@ use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
+use recadero_api::access::scopes::Scopes;
 use recadero_api::console::console_session::Session;
 use recadero_api::{Caller, Problem, Service, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
@@ -76,6 +77,16 @@ impl Page {
         })
     }
 
+    /// The value of the attribute `data-theme`, unless the browser decides.
+    pub fn theme(&self) -> Option<&'static str> {
+        self.context.look.theme.unwrap_or(self.context.options.theme).attribute()
+    }
+
+    /// Whether the page around the frame has the header.
+    pub fn is_bare(&self) -> bool {
+        self.context.is_embedded && self.context.look.is_bare
+    }
+
     /// The path that all links begin with.
     pub fn base(&self) -> &str {
         &self.context.base
@@ -97,6 +108,10 @@ impl Page {
 
     pub fn may_write(&self) -> bool {
         self.context.session.as_ref().is_some_and(|session| session.access().may_write())
+    }
+
+    pub fn may_read_payloads(&self) -> bool {
+        self.context.session.as_ref().is_some_and(|session| session.access().has(Scopes::PAYLOADS_READ))
     }
 
     /// Refuses a page that only makes sense with write access.
@@ -164,6 +179,7 @@ impl Page {
         let texts = self.texts;
         let mut tabs = vec![
             ("", texts.terms.webhooks),
+            ("/events", texts.terms.events),
             ("/event-types", texts.event_types.title),
             ("/notices", texts.notices.title),
             ("/audit", texts.audit.title),

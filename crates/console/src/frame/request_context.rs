@@ -17,6 +17,7 @@ use url::Url;
 
 use super::accept_language::preferred_locale;
 use super::flash::{self, Flash};
+use super::look::{self, Look};
 use crate::CONSOLE_PATH;
 use crate::access::customer_view;
 
@@ -46,6 +47,10 @@ pub struct RequestContext {
     pub options: Arc<ConsoleOptions>,
     /// The language in the query of a link (`?lang=es`), which the browser has to remember.
     pub requested_language: Option<&'static str>,
+    /// What links have chosen.
+    pub look: Look,
+    /// Whether this request has changed it.
+    pub is_look_new: bool,
     /// The session that a demo opens for a visitor without one.
     pub demo_session: Option<NewSession>,
 }
@@ -91,7 +96,12 @@ impl RequestContext {
             is_embedded: is_frame && !service.console.embed_origins.is_empty(),
             options: Arc::clone(&service.console),
             requested_language: requested_language(request.uri()),
+            look: Look::default(),
+            is_look_new: false,
         };
+        let remembered = Look::of_cookie(&context.cookie(headers, look::COOKIE).unwrap_or_default());
+        context.look = remembered.after(request.uri());
+        context.is_look_new = context.look != remembered;
         if let Some(language) = context.cookie(headers, LANGUAGE) {
             context.locale = Locale::of(&language);
         }

@@ -1,7 +1,7 @@
 //! The search of administrators. It finds workspaces, webhooks and events. It goes straight to a workspace whose id was
 //! entered, and to a webhook or event that is the only result.
 //!
-//! Contacts are only found within a workspace, because each webhook's log hashes their ids with a key of its own.
+//! Only the store's memory of recent ids covers all workspaces. Older events and contacts are found within a workspace.
 
 use std::sync::Arc;
 
@@ -12,31 +12,26 @@ use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, stream};
 use recadero_api::access::auth::Staff;
-use recadero_api::history::attempts::Filter;
 use recadero_api::request::page::Params;
 use recadero_api::{Problem, Service};
-use recadero_core::attempts::batch::BatchId;
-use recadero_core::ids::{ContactHash, EventId, WorkspaceId};
+use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::parsing::search_text::SearchText;
 use recadero_core::store::damage::{Omissions, StorePart};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::search::{Found, Search};
 
 use super::workspace_link::{WorkspaceLink, readable_record};
-use crate::events::attempt_summary::path_segment;
+use crate::events::workspace_event;
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::Texts;
+use crate::widgets::timestamp::duration;
 use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 
 /// The number of results after which a page ends.
 const RESULTS_MAX: usize = 25;
 
-/// The number of workspaces that are searched for an event. Usually only one has it.
-const WORKSPACES_MAX: usize = 3;
-
-/// The number of a workspace's webhooks whose logs are searched, and of those that are searched at the same time.
-const ENDPOINTS_MAX: usize = 100;
+/// The number of workspaces that are read at the same time.
 const CONCURRENT_READS: usize = 8;
 
 #[derive(Template)]
@@ -49,28 +44,20 @@ struct Results {
     /// With their e-mail addresses.
     workspaces: Vec<(WorkspaceLink, String)>,
     webhooks: Vec<(Webhook, WorkspaceLink)>,
-    /// Which logs were searched, if not all of them.
-    searched: Option<String>,
+    /// The pages of the event with this id, in each workspace that has one.
+    events: Vec<(String, WorkspaceLink)>,
+    older_events: String,
     /// The URL of the next step, if there are workspaces left to search.
     further: Option<String>,
     /// Whether a part of the store was passed over.
     is_incomplete: bool,
 }
 
-/// What the logs of a workspace have on an id.
-#[derive(Default)]
-pub struct LogResults {
-    pub webhooks: Vec<Webhook>,
-    /// Which logs were searched, if not all of them.
-    pub searched: Option<String>,
-}
-
-/// A webhook, or a part of its log.
-pub struct Webhook {
-    pub name: WebhookName,
+struct Webhook {
+    name: WebhookName,
     workspace: WorkspaceId,
     /// Below the console's path.
-    pub path: String,
+    path: String,
 }
 
 impl Webhook {
@@ -105,16 +92,20 @@ async fn search(
         Some(text) => service.search(&Search { after, ..Search::new(text, RESULTS_MAX) }, &omissions).await?,
         None => Found::default(),
     };
-    let LogResults { mut webhooks, searched } =
-        if is_first_step { find_event(&service, texts, &query, &omissions).await? } else { LogResults::default() };
+    let mut events = Vec::new();
+    if let Some(event) = EventId::parse(&query).filter(|_| is_first_step) {
+        for workspace in service.workspaces_of_event(&event, &omissions).await?.into_iter().take(RESULTS_MAX) {
+            let link = WorkspaceLink::find(&service, &page, &workspace, &omissions).await;
+            events.push((workspace_event::path(&workspace, &event), link));
+        }
+    }
     let endpoints = service.readable_endpoints(&found.endpoints, &omissions).await;
-    webhooks.extend(endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)));
+    let webhooks: Vec<_> = endpoints.iter().map(|(workspace, endpoint)| Webhook::of(workspace, endpoint)).collect();
     if is_first_step && found.workspaces.is_empty() {
-        let path = match &*webhooks {
-            [] => path_within_workspace(&service, &query, &omissions).await,
-            [only] if searched.is_none() && found.next.is_none() && !omissions.is_incomplete() => {
-                Some(only.path.clone())
-            }
+        let is_whole = found.next.is_none() && !omissions.is_incomplete();
+        let path = match (&*webhooks, &*events) {
+            ([], []) => path_within_workspace(&service, &query, &omissions).await,
+            ([Webhook { path, .. }], []) | ([], [(path, _)]) if is_whole => Some(path.clone()),
             _ => None,
         };
         if let Some(path) = path {
@@ -141,27 +132,11 @@ async fn search(
         query,
         workspaces,
         webhooks,
-        searched,
+        events,
+        older_events: (texts.search.older_events)(&duration(service.policy.limits.dedupe_window)),
         further,
         is_incomplete: omissions.is_incomplete(),
     }))
-}
-
-/// The pages of an event at each webhook that has a record of it.
-async fn find_event(
-    service: &Service,
-    texts: &Texts,
-    query: &str,
-    omissions: &Omissions,
-) -> Result<LogResults, Problem> {
-    let mut found = LogResults::default();
-    let Some(event) = EventId::parse(query) else { return Ok(found) };
-    for workspace in service.workspaces_of_event(&event, omissions).await?.into_iter().take(WORKSPACES_MAX) {
-        let LogResults { webhooks, searched } = search_logs(service, texts, &workspace, query, omissions).await;
-        found.webhooks.extend(webhooks);
-        found.searched = found.searched.or(searched);
-    }
-    Ok(found)
 }
 
 /// The path of the search within a workspace, for a workspace's id that is followed by a space and another id.
@@ -169,67 +144,6 @@ async fn path_within_workspace(service: &Service, query: &str, omissions: &Omiss
     let (workspace, id) = query.split_once(' ')?;
     let workspace = WorkspaceId::parse(workspace)?;
     let query = url_query([("query", id.trim())]);
-    let state =
-        omissions.unless_failed(service.workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
-    state.is_set.then(|| format!("/workspaces/{workspace}?{query}"))
-}
-
-/// Searches the logs of a workspace for the id of an event or a contact.
-pub async fn find_in_logs(service: &Service, texts: &Texts, workspace: &WorkspaceId, id: &str) -> LogResults {
-    let omissions = service.omissions();
-    let mut results = search_logs(service, texts, workspace, id, &omissions).await;
-    if omissions.is_incomplete() {
-        results.searched = Some(texts.search.is_incomplete.to_owned());
-    }
-    results
-}
-
-async fn search_logs(
-    service: &Service,
-    texts: &Texts,
-    workspace: &WorkspaceId,
-    id: &str,
-    omissions: &Omissions,
-) -> LogResults {
-    let ids =
-        omissions.unless_failed(service.endpoint_ids(workspace).await, || StorePart::Workspace(workspace.clone()));
-    let Some(ids) = ids else { return LogResults::default() };
-    let count = ids.len();
-    let wanted: Vec<_> = ids.into_iter().take(ENDPOINTS_MAX).map(|id| (workspace.clone(), id)).collect();
-    let find = async |(_, endpoint): (WorkspaceId, Endpoint)| {
-        // The log has the cause of a problem.
-        let page =
-            find_in_log(service, workspace, &endpoint, id).await.inspect_err(|_| omissions.include(true)).ok()??;
-        let webhook = Webhook::of(workspace, &endpoint);
-        Some(Webhook { path: webhook.path.clone() + &page, ..webhook })
-    };
-    let endpoints = service.readable_endpoints(&wanted, omissions).await;
-    let found: Vec<_> = stream::iter(endpoints).map(find).buffered(CONCURRENT_READS).collect().await;
-    let searched = (count > ENDPOINTS_MAX).then(|| (texts.search.searched)(ENDPOINTS_MAX, count));
-    LogResults { webhooks: found.into_iter().flatten().collect(), searched }
-}
-
-/// The page of the event with this id, or the log of the batch or contact with it. The path is that below the webhook's.
-async fn find_in_log(
-    service: &Service,
-    workspace: &WorkspaceId,
-    endpoint: &Endpoint,
-    id: &str,
-) -> Result<Option<String>, Problem> {
-    if let Some(event) = EventId::parse(id)
-        && service.event(workspace, &endpoint.id, &event).await?.is_some()
-    {
-        return Ok(Some(format!("/events/{}", path_segment(&event))));
-    }
-    if BatchId::parse(id).is_some() {
-        let filter = Filter { batch: Some(id), ..Filter::default() };
-        if !service.attempts(workspace, &endpoint.id, &filter, None, 1).await?.is_empty() {
-            return Ok(Some(format!("/attempts?{}", url_query([("batch", id)]))));
-        }
-    }
-    let contact = ContactHash::of(id).keyed(endpoint.config.contact_key);
-    let filter = Filter { contact: Some(contact), ..Filter::default() };
-    let attempts = service.attempts(workspace, &endpoint.id, &filter, None, 1).await?;
-    let query = url_query([("contact_id", id)]);
-    Ok((!attempts.is_empty()).then(|| format!("/attempts?{query}")))
+    omissions.unless_failed(service.find_workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))??;
+    Some(format!("/workspaces/{workspace}/events?{query}"))
 }

@@ -8,12 +8,13 @@ use askama::Template;
 use axum::Router;
 use axum::extract::State;
 use axum::http::StatusCode;
-use axum::response::{IntoResponse, Response};
+use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::endpoints::create::Create;
 use recadero_api::request::conditional::IfMatch;
 use recadero_api::request::fields::LANES_MAX;
 use recadero_api::request::idempotency::IdempotencyKey;
+use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::{Errors, Problem, ProblemReason, Service};
 use recadero_core::ids::WorkspaceId;
@@ -28,16 +29,17 @@ use self::errors::FormErrors;
 use self::fields::Fields;
 use super::after_last_attempt::AfterLastAttempt;
 use super::client_certificate::CertificateFields;
+use super::local_url::LocalUrl;
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
-use crate::frame::page::{Breadcrumb, Page, show_as};
+use crate::frame::page::{Breadcrumb, Page, show, show_as};
 use crate::frame::problem::explain;
 use crate::texts::{Text, Texts};
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::event_names;
-use crate::widgets::event_names::Subject;
+use crate::widgets::event_names::{Choice, Subject};
 use crate::widgets::rate::RateFields;
 use crate::widgets::timestamp::duration;
 
@@ -69,6 +71,10 @@ struct Form {
     has_all_events: bool,
     other_events: Option<String>,
     subjects: Vec<Subject>,
+    is_long_catalogue: bool,
+    /// Where the options of a type are loaded from, if the catalogue is long.
+    options: String,
+    local: Option<LocalUrl>,
     /// The workspace's plan, which may lack some event types.
     plan: String,
     lanes_max: u16,
@@ -80,6 +86,31 @@ struct Form {
     /// Whether endpoints can be enabled automatically.
     can_recover: bool,
     recovers_by_default: bool,
+    errors: FormErrors,
+}
+
+impl Form {
+    /// Whether a type has a condition, so that the form must have its fields. A missing field removes a condition.
+    fn has_condition(&self, choice: &Choice) -> bool {
+        self.fields.conditions.get(&choice.event_type).is_some_and(|condition| !condition.is_empty())
+    }
+
+    /// Whether a subject has something that is selected or set.
+    fn is_in_use(&self, subject: &Subject) -> bool {
+        subject.wildcard.as_ref().is_some_and(|wildcard| self.fields.events.contains(wildcard))
+            || subject.choices.iter().any(|choice| choice.is_selected || self.has_condition(choice))
+    }
+}
+
+/// The options of one type of a long catalogue, as a part of the form.
+#[derive(Template)]
+#[template(path = "console/event_options.html")]
+struct TypeOptions {
+    page: Page,
+    texts: &'static Texts,
+    trial: String,
+    choice: Choice,
+    fields: Fields,
     errors: FormErrors,
 }
 
@@ -104,6 +135,7 @@ pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/new", get(show_empty).post(add))
         .route("/console/workspaces/{workspace}/endpoints/check", post(check_url))
+        .route("/console/workspaces/{workspace}/endpoints/options", get(show_options))
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/edit", get(show_current).post(edit))
 }
 
@@ -198,17 +230,39 @@ async fn edit(
 /// Validates the URL as the user types. Responds with a fragment for the space below the field.
 async fn check_url(
     page: Page,
-    WorkspacePath(_): WorkspacePath,
+    WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
     form: FormData,
-) -> Response {
+) -> Result<Response, Problem> {
     let url = form.get("url");
+    if let Some(local) = LocalUrl::find(&service, page.texts, &workspace, url).await? {
+        return Ok(show(&local));
+    }
     let (class, text) = match recadero_api::request::fields::url(&service.guard, url) {
         _ if url.is_empty() => ("hint", String::new()),
         Ok(_) => ("field-good", page.texts.endpoint_form.url_valid.to_owned()),
         Err(problem) => ("field-error", explain(page.texts, &problem).text),
     };
-    show_as(StatusCode::OK, &UrlCheck { class, text }).into_response()
+    Ok(show(&UrlCheck { class, text }))
+}
+
+async fn show_options(
+    page: Page,
+    WorkspacePath(workspace): WorkspacePath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    let (texts, types) = (page.texts, &service.event_types);
+    let mut choices = event_names::choices(texts, types, &[]).into_iter();
+    let choice = choices.find(|choice| Some(choice.event_type.as_str()) == params.get("event_type"));
+    Ok(show(&TypeOptions {
+        texts,
+        trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
+        choice: choice.ok_or_else(crate::page_not_found)?.with_sample(types),
+        fields: Fields { conditions: ConditionForm::of(types, &Conditions::default()), ..Fields::default() },
+        errors: FormErrors::default(),
+        page,
+    }))
 }
 
 #[derive(Template)]
@@ -266,6 +320,17 @@ async fn show_form(
         Some(seconds @ 1..) => Duration::from_secs(seconds.into()).min(longest),
         _ => service.policy.timeout,
     };
+    let types = &service.event_types;
+    let is_long_catalogue = event_names::is_long_catalogue(types);
+    let mut subjects = event_names::by_subject(texts, types, &fields.events);
+    let mut wildcards = Vec::new();
+    for subject in &mut subjects {
+        if is_long_catalogue {
+            wildcards.extend(subject.wildcard.as_deref());
+        } else {
+            subject.choices = subject.choices.drain(..).map(|choice| choice.with_sample(types)).collect();
+        }
+    }
     let form = Form {
         breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(title)]),
         texts,
@@ -280,8 +345,11 @@ async fn show_form(
         check: format!("{}/workspaces/{workspace}/endpoints/check", page.base()),
         trial: format!("{}/workspaces/{workspace}/endpoints/match", page.base()),
         has_all_events: fields.events.iter().any(|event| event == ALL_EVENTS),
-        other_events: fields.other_events(&service.event_types),
-        subjects: event_names::by_subject(texts, &service.event_types, &fields.events),
+        other_events: fields.other_events(types, &wildcards),
+        subjects,
+        is_long_catalogue,
+        options: format!("{}/workspaces/{workspace}/endpoints/options", page.base()),
+        local: LocalUrl::find(service, texts, workspace, &fields.url).await?,
         plan,
         lanes_max: LANES_MAX,
         headers_max: CUSTOM_HEADERS_MAX,

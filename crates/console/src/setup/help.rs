@@ -10,7 +10,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use recadero_api::Service;
-use recadero_core::settings::policy::OnExhausted;
+use recadero_core::settings::policy::{GoneRule, OnExhausted, QuotaScope};
 
 use super::secret::Snippets;
 use crate::frame::page::{Page, show};
@@ -27,6 +27,11 @@ struct Help {
     retries: Option<String>,
     after_last_attempt: Text,
     quota: String,
+    is_quota_shared: bool,
+    /// `None` if no webhook is enabled automatically.
+    recovery: Option<Text>,
+    /// Whether the status 410 disables a webhook.
+    disables_gone: bool,
     snippets: Snippets,
 }
 
@@ -47,6 +52,9 @@ async fn help(page: Page, State(service): State<Arc<Service>>) -> Response {
             OnExhausted::Hold => texts.help.then_held,
         },
         quota: (texts.help.quota)(policy.quota.limit, &duration(policy.quota.window)),
+        is_quota_shared: policy.quota.scope == QuotaScope::Workspace,
+        recovery: (!policy.recovery.is_empty()).then(|| (texts.help.recovery)(policy.recover_by_default)),
+        disables_gone: policy.gone == GoneRule::Disable,
         snippets: Snippets::new(texts, service.policy.signature.as_deref()),
         page,
     })

@@ -21,12 +21,13 @@ use super::figures::Undelivered;
 use super::questions::FROM_LIST_QUERY;
 use super::quota::Quota;
 use super::state::{State, StateWithCause};
+use crate::events::found::FoundEvents;
 use crate::frame::page::{Breadcrumb, Page, show};
-use crate::platform::search;
 use crate::texts::Texts;
 use crate::widgets::chart::SmallChart;
 use crate::widgets::list_page::{ListPage, PageLinks};
 use crate::widgets::sort::{Column as _, Heading};
+use crate::widgets::url_query::url_query;
 use crate::widgets::webhook_name::WebhookName;
 use crate::widgets::{chart, event_names, list_page};
 
@@ -57,9 +58,9 @@ struct Endpoints {
     headings: [Heading; 6],
     links: PageLinks,
     selection: Selection,
-    /// What the logs have on the text, which may be the id of an event or a contact.
-    found_in_logs: search::LogResults,
-    /// The page that searches the logs, unless this one does. It does so if no webhook matches the text.
+    /// The events of a text that no webhook matches. It may be the id of an event or a contact.
+    found: Option<FoundEvents>,
+    /// The page that searches for these events, unless this one does.
     log_search: Option<String>,
     /// How many webhooks there are, or match the filter.
     count: String,
@@ -130,13 +131,13 @@ async fn list(
     if selection.sort == Column::DEFAULT && total <= PAGE_ROWS {
         rows.sort_by_key(|row| !row.is_urgent);
     }
-    let (mut found_in_logs, mut log_search) = (search::LogResults::default(), None);
+    let (mut found, mut log_search) = (None, None);
     match selection.text.trim() {
         "" => {}
-        id if matches == 0 || params.get("logs").is_some() => {
-            found_in_logs = search::find_in_logs(&service, texts, &workspace, id).await;
+        id if matches == 0 => {
+            found = Some(FoundEvents::find(&service, &page, &workspace, id, &Params::default()).await?)
         }
-        _ => log_search = Some(href(selection.sort, "") + "&logs=1"),
+        id => log_search = Some(format!("{path}/events?{}", url_query([("query", id)]))),
     }
     let quota = if total == 0 { None } else { Quota::of_workspace(&service, &page, &workspace).await? };
     let (is_entitled, plan) =
@@ -154,7 +155,7 @@ async fn list(
         has_filters: total > UNFILTERED_MAX || selection.has_filter(),
         path,
         selection,
-        found_in_logs,
+        found,
         log_search,
         is_empty: total == 0,
         is_entitled,

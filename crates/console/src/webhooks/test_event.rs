@@ -131,7 +131,7 @@ async fn show_event(
 ) -> Result<Response, Problem> {
     let texts = page.texts;
     let mut samples = event_names::choices(texts, &service.event_types, std::slice::from_ref(&event.event_type));
-    samples.retain(|choice| !choice.sample.is_empty());
+    samples.retain(|choice| service.event_types.description(&choice.event_type).is_some());
     Ok(show(&TestPage {
         texts,
         tab: EndpointTab::find(service, &page, at, endpoint, Tab::Test).await?,

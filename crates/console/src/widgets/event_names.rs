@@ -5,7 +5,13 @@ use recadero_core::ids::EventType;
 use recadero_core::settings::subscription::ALL_EVENTS;
 
 use super::body::format_json;
-use crate::texts::{Text, Texts};
+use crate::texts::Texts;
+
+/// The number of types up to which pages show all of them with their samples.
+const SHORT_CATALOGUE_MAX: usize = 30;
+
+/// The number of types up to which a filter has a list of them. With more, the type is typed.
+const OPTIONS_MAX: usize = 300;
 
 /// An event type in a list to choose from.
 pub struct Choice {
@@ -14,7 +20,7 @@ pub struct Choice {
     pub name: String,
     /// What customers use it for. Can be empty.
     pub uses: String,
-    /// An event of this type, as it is delivered. Empty for a type without a description.
+    /// An event of this type, as it is delivered. Empty until [`Choice::with_sample`] has found one.
     pub sample: String,
     pub is_selected: bool,
     pub is_deprecated: bool,
@@ -23,6 +29,12 @@ pub struct Choice {
 }
 
 impl Choice {
+    /// Adds the sample, if the type has one. All samples of a catalogue can be megabytes.
+    pub fn with_sample(self, types: &EventTypes) -> Self {
+        let sample = types.description(&self.event_type).map(|description| format_json(&description.sample).text);
+        Self { sample: sample.unwrap_or_default(), ..self }
+    }
+
     /// The plans that include the type, if this one does not.
     pub fn plans_instead_of(&self, plan: &str) -> Option<String> {
         let is_included =
@@ -45,6 +57,11 @@ pub fn is_typed(types: &EventTypes, name: &str) -> bool {
     name != ALL_EVENTS && (name.contains('*') || types.accepts_unknown() && !types.contains(name))
 }
 
+/// Whether there are too many types to show each with its details.
+pub fn is_long_catalogue(types: &EventTypes) -> bool {
+    types.iter().count() > SHORT_CATALOGUE_MAX
+}
+
 /// Whether a subscription includes all event types.
 pub fn includes_all(events: &[EventType]) -> bool {
     events.iter().any(|event| event.as_str() == ALL_EVENTS)
@@ -57,7 +74,7 @@ pub fn choices(texts: &Texts, types: &EventTypes, selected: &[String]) -> Vec<Ch
         event_type: description.event_type.to_string(),
         name: description.names.get(texts.language).to_owned(),
         uses: description.uses.get(texts.language).to_owned(),
-        sample: format_json(&description.sample).text,
+        sample: String::new(),
         is_selected: is_selected(&description.event_type),
         is_deprecated: description.deprecated,
         plans: description.plans.clone(),
@@ -76,7 +93,9 @@ pub fn choices(texts: &Texts, types: &EventTypes, selected: &[String]) -> Vec<Ch
 
 /// Event types about the same thing, such as contacts.
 pub struct Subject {
-    pub name: Text,
+    pub name: String,
+    /// The subscription to all of them, such as `order.*`. `None` for the types whose names have only one part.
+    pub wildcard: Option<String>,
     pub choices: Vec<Choice>,
 }
 
@@ -84,17 +103,24 @@ pub struct Subject {
 pub fn by_subject(texts: &Texts, types: &EventTypes, selected: &[String]) -> Vec<Subject> {
     let mut subjects: Vec<Subject> = Vec::new();
     for choice in choices(texts, types, selected) {
-        let name = (texts.endpoint_form.subject)(choice.event_type.split('.').next().unwrap_or_default());
-        match subjects.iter_mut().find(|subject| subject.name == name) {
+        let prefix = choice.event_type.split_once('.').map(|(prefix, _)| prefix);
+        let wildcard = prefix.map(|prefix| format!("{prefix}.*"));
+        match subjects.iter_mut().rfind(|subject| subject.wildcard == wildcard) {
             Some(subject) => subject.choices.push(choice),
-            None => subjects.push(Subject { name, choices: vec![choice] }),
+            None => {
+                let name = (texts.endpoint_form.subject)(prefix.unwrap_or_default());
+                subjects.push(Subject { name, wildcard, choices: vec![choice] });
+            }
         }
     }
     subjects
 }
 
-/// All event types with their names, for a list to choose one from.
+/// All event types with their names, for a list to choose one from. Empty if there are too many.
 pub fn options(texts: &Texts, types: &EventTypes) -> Vec<(String, String)> {
+    if types.iter().count() > OPTIONS_MAX {
+        return Vec::new();
+    }
     let choices = choices(texts, types, &[]).into_iter();
     choices.map(|it| (it.event_type.clone(), if it.name.is_empty() { it.event_type } else { it.name })).collect()
 }

@@ -60,6 +60,9 @@ pub struct Policy {
     pub archive: Option<ArchivePolicy>,
     /// Where e-mails send people in the platform.
     pub menu_path: MenuPath,
+    /// The colour of links and buttons in e-mails, as `#rrggbb`. White text on it must be readable.
+    #[doc(hidden)]
+    pub mail_accent: Option<String>,
 }
 
 /// Where the users of a platform find its webhooks (`RECADERO_CONSOLE_MENU_PATH`).
@@ -255,6 +258,7 @@ impl Default for Policy {
             archive: None,
             recover_by_default: false,
             menu_path: MenuPath::default(),
+            mail_accent: None,
         }
     }
 }

@@ -24,6 +24,9 @@ const EXCERPT_LINES_MAX: usize = 6;
 /// The maximum length of a name, description or URL, in characters.
 const NAME_CHARS_MAX: usize = 120;
 
+/// The colour of links and buttons, unless the operator has one.
+const ACCENT: &str = "#3b3bd6";
+
 /// The text of an e-mail.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[allow(missing_docs, reason = "the names say it")]
@@ -68,6 +71,7 @@ struct Html<'a> {
 struct View {
     language: &'static str,
     texts: &'static Mail,
+    accent: String,
     platform: String,
     workspace: String,
     /// The name of the endpoint, or its id if it has been deleted since.
@@ -146,6 +150,7 @@ impl View {
         Self {
             language: Texts::of(locale).language,
             texts,
+            accent: policy.mail_accent.as_deref().unwrap_or(ACCENT).to_owned(),
             platform: short(&facts.platform),
             workspace: workspace_name(notice, facts),
             name: endpoint.map_or_else(|| notice.endpoint.to_string(), name),
@@ -184,7 +189,9 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
     let endpoint = facts.endpoint.as_ref();
     let time = |at_ms: Option<u64>| at_ms.map(|at_ms| locale.date_and_time(at_ms)).unwrap_or_default();
     let certificate = endpoint.and_then(|endpoint| endpoint.config.client_certificate.as_ref());
+    let recovers = !policy.recovery.is_empty() && endpoint.is_some_and(|endpoint| endpoint.config.recover);
     vec![
+        ("enabled", (Texts::of(locale).mail.enabled)(recovers).to_owned()),
         ("platform", short(&facts.platform)),
         ("menu_path", Texts::of(locale).menu_path(&policy.menu_path).unwrap_or_default().to_owned()),
         ("workspace", workspace_name(notice, facts)),
@@ -231,27 +238,24 @@ fn advice<'a>(
     let resend = has_dropped.then_some(texts.resend_dropped);
     let rest = resend.or(Some(if endpoint.dropped.gone > 0 { texts.fetch_gone } else { texts.nothing_to_do }));
     let with_dropped = has_dropped.then_some(texts.with_dropped);
+    let then_enable = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.then_enable });
     let sentences = match occasion {
         Occasion::Certificate => vec![Some(texts.replace_certificate)],
         Occasion::Recovered if is_disabled => vec![Some(texts.disabled_again)],
         Occasion::Recovered => vec![rest],
         Occasion::QuotaWarning => vec![repair, resend],
-        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, Some(texts.then_enable), with_dropped],
+        Occasion::Dropping | Occasion::Expiring if is_disabled => vec![action, then_enable, with_dropped],
         Occasion::Dropping | Occasion::Expiring if action.is_some() => vec![action, resend],
         Occasion::Dropping | Occasion::Expiring => vec![rest],
         Occasion::Behind | Occasion::Evicted => {
-            let remedy = if is_disabled { Some(texts.then_enable) } else { action.is_none().then_some(texts.catch_up) };
+            let remedy = if is_disabled { then_enable } else { action.is_none().then_some(texts.catch_up) };
             vec![action, remedy, (occasion == Occasion::Evicted).then_some(texts.fetch_gone)]
         }
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],
         Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
-        Occasion::Quota | Occasion::Exhausted | Occasion::Gone => vec![
-            repair,
-            Some(texts.then_enable),
-            with_dropped,
-            (occasion == Occasion::Exhausted).then_some(texts.or_skip),
-            endpoint.next_probe_ms.map(|_| texts.retried_at),
-        ],
+        Occasion::Quota | Occasion::Exhausted | Occasion::Gone => {
+            vec![repair, then_enable, with_dropped, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
+        }
     };
     sentences.into_iter().flatten().collect()
 }

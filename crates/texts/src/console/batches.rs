@@ -69,9 +69,9 @@ texts! {
         }
         duplicates {
             en: "Recognise repeats by the id of each event, not by webhook-id: an event can arrive again in another \
-                 batch.",
+                 batch. A batch with X-Webhook-Resend: true has only events that someone has asked for again.",
             es: "Reconoce los repetidos por el id de cada evento, no por webhook-id: un evento puede volver en otro \
-                 lote.",
+                 lote. Un lote con X-Webhook-Resend: true solo contiene eventos que alguien ha pedido de nuevo.",
         }
         headers -> [(Text, Text); 7] {
             en: [

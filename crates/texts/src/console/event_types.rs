@@ -14,6 +14,7 @@ texts! {
             es: "Aquí no se describe ningún tipo de evento. Suscribe un webhook a todos los eventos y su lista de eventos \
                  mostrará lo que llega.",
         }
+        no_matches { en: "No event types match.", es: "Ningún tipo de evento coincide." }
         others { en: "There can be events of other types, too.", es: "También puede haber eventos de otros tipos." }
         schema { en: "JSON Schema", es: "JSON Schema" }
         derived_schema {

@@ -10,6 +10,11 @@ texts! {
         close { en: "Close", es: "Cerrar" }
         copy { en: "Copy", es: "Copiar" }
         copied { en: "Copied", es: "Copiado" }
+        /// The browser has refused to copy a text.
+        copy_by_hand {
+            en: "Selected. Copy it with Ctrl+C or ⌘C.",
+            es: "Seleccionado. Cópialo con Ctrl+C o ⌘C.",
+        }
         delete { en: "Delete", es: "Eliminar" }
         disable { en: "Disable", es: "Deshabilitar" }
         edit { en: "Edit", es: "Editar" }

@@ -136,6 +136,11 @@ texts! {
         day { en: "Day", es: "Día" }
         find { en: "Find", es: "Buscar" }
         older { en: "Look further back", es: "Buscar más atrás" }
+        /// A search has stopped at a bound.
+        unfinished {
+            en: "The search has not reached the oldest entries yet.",
+            es: "La búsqueda aún no ha llegado a las entradas más antiguas.",
+        }
         resend_day { en: "Resend this day", es: "Reenviar este día" }
         resend_period { en: "Resend this period", es: "Reenviar este periodo" }
         time { en: "Time", es: "Hora" }
@@ -148,6 +153,16 @@ texts! {
         /// In place of what followed an attempt, if the log no longer has it.
         later_gone { en: "No longer in the log", es: "Ya no está en el registro" }
         events(count: usize) { en: En.events(count as u64), es: Es.events(count as u64) }
+        /// The same, if the log has older ones that were not read.
+        events_in_part(count: usize) {
+            en: format!("{} in this part of the log", En.events(count as u64)),
+            es: format!("{} en esta parte del registro", Es.events(count as u64)),
+        }
+        /// Followed by a time.
+        counted_since {
+            en: "These counts may lack events that were sent before",
+            es: "En estas cifras pueden faltar los eventos enviados antes del",
+        }
         /// How many earlier attempts an event has.
         earlier(count: usize) {
             en: crate::count(count as u64, "earlier attempt", "earlier attempts"),
@@ -215,6 +230,10 @@ texts! {
         expired {
             en: "The body is no longer stored, so the event cannot be resent.",
             es: "El cuerpo ya no se conserva, por lo que el evento no se puede reenviar.",
+        }
+        no_access {
+            en: "Your access does not include the bodies of events.",
+            es: "Tu acceso no incluye el cuerpo de los eventos.",
         }
         truncated(bytes: usize) {
             en: format!("Truncated. The full body has {bytes} bytes."),

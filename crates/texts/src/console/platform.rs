@@ -229,16 +229,18 @@ texts! {
             es: "No se han podido leer algunos datos, así que pueden faltar resultados. El registro del servicio \
                  indica cuáles.",
         }
-        /// Followed by webhooks.
+        /// The time for which an event is found without its workspace.
+        older_events(window: &str) {
+            en: format!("An event's ID alone finds it for {window}. For an older event, put the workspace ID first."),
+            es: format!("El ID de un evento basta durante {window}. Para uno anterior, pon delante el ID del espacio \
+                         de trabajo."),
+        }
+        /// Followed by events.
         in_logs { en: "Events with this event ID or contact ID", es: "Eventos con este ID de evento o de contacto" }
         /// The link that searches for these events.
         search_logs {
             en: "Find events with this event ID or contact ID",
             es: "Buscar eventos con este ID de evento o de contacto",
-        }
-        not_in_logs {
-            en: "No events with this event ID or contact ID",
-            es: "Ningún evento tiene este ID de evento o de contacto",
         }
         /// How many logs were searched, and how many there are.
         searched(searched: usize, total: usize) {

@@ -165,8 +165,11 @@ texts! {
             es: "Guarda el evento, responde y procésalo después. El siguiente evento espera tu respuesta.",
         }
         duplicates {
-            en: "An event can arrive twice. Ignore one whose webhook-id you have already handled.",
-            es: "Un evento puede llegar dos veces. Ignóralo si ya procesaste su webhook-id.",
+            en: "An event can arrive twice. Ignore one whose webhook-id you have already handled, unless it has the \
+                 header X-Webhook-Resend: true. Someone has then asked for it again, for example because data was lost.",
+            es: "Un evento puede llegar dos veces. Ignóralo si ya procesaste su webhook-id, salvo que lleve el \
+                 encabezado X-Webhook-Resend: true. En ese caso alguien lo ha pedido de nuevo, por ejemplo porque se \
+                 perdieron datos.",
         }
         failure_title { en: "When a delivery fails", es: "Si una entrega falla" }
         /// The waits between attempts.
@@ -194,6 +197,30 @@ texts! {
                          server, then select Enable to get the events that you missed."),
             es: format!("Con más de {limit} fallos en {window}, deshabilitamos el webhook y te avisamos. Corrige tu \
                          servidor y selecciona Habilitar para recibir los eventos que te faltan."),
+        }
+        shared_quota {
+            en: "The failures of all your webhooks count together.",
+            es: "Los fallos de todos tus webhooks se suman.",
+        }
+        gone {
+            en: "The status 410 disables the webhook at once.",
+            es: "El estado 410 deshabilita el webhook de inmediato.",
+        }
+        /// Whether new webhooks are enabled automatically, if the installation can do that.
+        recovery(is_default: bool) -> Text {
+            match is_default {
+                true => {
+                    en: "We also try such a webhook again from time to time, and enable it when it works. You can turn \
+                         that off in the advanced settings.",
+                    es: "Además, lo probamos de nuevo cada cierto tiempo y lo habilitamos cuando funciona. Puedes \
+                         desactivarlo en la configuración avanzada.",
+                }
+                false => {
+                    en: "In the advanced settings, you can have us try such a webhook again and enable it when it works.",
+                    es: "En la configuración avanzada puedes pedir que lo probemos de nuevo y lo habilitemos cuando \
+                         funcione.",
+                }
+            }
         }
         raw_body {
             en: "Verify the body exactly as it arrived, before you parse it. The secret is in the webhook's settings, \

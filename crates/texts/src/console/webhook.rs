@@ -3,7 +3,7 @@
 use recadero_core::settings::success::SuccessRule;
 
 use crate::Locale::En;
-use crate::{Text, count, plan_names};
+use crate::{count, plan_names};
 
 texts! {
     /// States of a webhook, and their causes.
@@ -223,14 +223,34 @@ texts! {
         }
         selected_events { en: "Only selected events", es: "Solo los eventos seleccionados" }
         /// What event types are about, by the first part of their names.
-        subject(subject: &str) -> Text {
+        subject(subject: &str) {
             match subject {
                 "conversation" => { en: "Conversations", es: "Conversaciones" }
                 "contact" => { en: "Contacts", es: "Contactos" }
                 "message" => { en: "Messages", es: "Mensajes" }
                 "comment" => { en: "Comments", es: "Comentarios" }
-                _ => { en: "Other", es: "Otros" }
+                "" => { en: "Other", es: "Otros" }
+                _ => { en: subject, es: subject }
             }
+        }
+        filter_types { en: "Filter event types", es: "Filtrar tipos de evento" }
+        /// Followed by a wildcard.
+        whole_subject { en: "All of these, and later ones:", es: "Todos estos y los futuros:" }
+        /// Loads the options of an event type.
+        type_options { en: "Condition and sample", es: "Condición y ejemplo" }
+        /// About a URL on the user's own computer. A command follows.
+        local_listen {
+            en: "We cannot reach your computer. To get events there while you develop, run this command with a token \
+                 of this workspace that can read payloads:",
+            es: "No podemos acceder a tu equipo. Para recibir eventos en él mientras desarrollas, ejecuta este comando \
+                 con un token de este espacio de trabajo que pueda leer el contenido de los eventos:",
+        }
+        /// The same, where that command cannot work.
+        local_tunnel {
+            en: "We cannot reach your computer. To get events there while you develop, give it a public https address \
+                 with a tunnel, such as ngrok or Cloudflare Tunnel, and enter that address.",
+            es: "No podemos acceder a tu equipo. Para recibir eventos en él mientras desarrollas, dale una dirección \
+                 https pública con un túnel, como ngrok o Cloudflare Tunnel, e introduce esa dirección.",
         }
         common_uses { en: "Common uses:", es: "Usos habituales:" }
         sample { en: "Sample event", es: "Evento de ejemplo" }

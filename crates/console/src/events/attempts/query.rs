@@ -87,7 +87,7 @@ impl LogQuery {
     /// Whether it asks for something that can be older than the recent attempts.
     pub fn looks_back(&self) -> bool {
         let has_period = self.day_ms.is_some() || self.since_ms.is_some() || self.until_ms.is_some();
-        has_period || self.before.is_some() || !self.event_id.is_empty()
+        has_period || self.before.is_some() || !self.event_id.is_empty() || !self.contact_id.is_empty()
     }
 
     /// Whether a replay can select the same events.

@@ -12,7 +12,7 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service, audit};
 use recadero_core::ids::ContactHash;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::ReplayFilter;
 use uuid::Uuid;
 
 use super::show_list;
@@ -20,14 +20,11 @@ use crate::access::form::FormData;
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page};
 use crate::frame::problem::explain;
+use crate::texts::{Text, Texts};
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::confirm::Question;
 use crate::widgets::time_field;
-use crate::widgets::timestamp::Timestamp;
 use crate::widgets::webhook_name::WebhookName;
-
-/// How long the result of a replay is shown.
-const RESULT_SHOWN_MS: u64 = 3_600_000;
 
 /// The values of the form, and what is wrong with them.
 #[derive(Default)]
@@ -91,35 +88,6 @@ impl ReplayForm {
     }
 }
 
-/// How far a replay has got.
-pub struct Progress {
-    pub text: String,
-    pub resent: u64,
-    pub matched: u64,
-    pub is_running: bool,
-    /// The times of which the archive may lack events.
-    pub gaps: Vec<(Timestamp, Timestamp)>,
-}
-
-impl Progress {
-    /// The progress of the last replay. `None` if it ended some time ago.
-    pub async fn find(service: &Service, page: &Page, at: &EndpointPath) -> Result<Option<Self>, Problem> {
-        let last = service.find_replay(&at.workspace, &at.endpoint).await?;
-        let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
-        let shown = last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay));
-        Ok(shown.map(|Replay { state, resent, matched, gaps, .. }| {
-            let texts = &page.texts.replay;
-            let text = match state {
-                ReplayState::Running => texts.running,
-                ReplayState::Done => texts.done,
-                ReplayState::Cancelled => texts.cancelled,
-            };
-            let gaps = gaps.iter().map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect();
-            Self { text: text(resent, matched), resent, matched, gaps, is_running: state == ReplayState::Running }
-        }))
-    }
-}
-
 pub fn routes() -> Router<Arc<Service>> {
     Router::new()
         .route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay", post(replay))
@@ -146,7 +114,7 @@ async fn replay(
             return refuse(page, problem.field().unwrap_or("state"), error).await;
         }
     };
-    let dropped = format!("{}/dropped", endpoint_path(&at));
+    let (list, list_name) = list_of(texts, &at, &filter);
     if !form.get("confirmed").is_empty() {
         // With the key, a form that is sent twice only starts one replay.
         let key = Uuid::parse_str(form.get("key")).unwrap_or_else(|_| Uuid::new_v4());
@@ -154,7 +122,7 @@ async fn replay(
         let replay = service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?;
         let started = (texts.replay.started)(replay.matched);
         let flash = if endpoint.disabled.is_some() { Flash::warning(started) } else { Flash::success(started) };
-        return Ok(flash.redirect(&page, &dropped));
+        return Ok(flash.redirect(&page, &list));
     }
     let (events, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
     if events == 0 {
@@ -171,17 +139,25 @@ async fn replay(
         fields: names.map(|name| (name, form.get(name).to_owned())).into_iter().chain(own).collect(),
         button: texts.actions.resend.to_owned(),
         action: format!("{}/replay", endpoint_path(&at)),
-        cancel: dropped.clone(),
+        cancel: list.clone(),
         ..Question::default()
     };
     let above = page.breadcrumbs(vec![
         Breadcrumb { name: WebhookName::of(&endpoint.config).text(), path: Some(endpoint_path(&at)) },
-        Breadcrumb { name: texts.terms.dropped_events.to_owned(), path: Some(dropped) },
+        Breadcrumb { name: list_name.to_owned(), path: Some(list) },
     ]);
     Ok(question.show(page, above))
 }
 
 async fn cancel(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
-    service.cancel_replay(&at.workspace, &at.endpoint).await?;
-    Ok(page.context.redirect(&format!("{}/dropped", endpoint_path(&at))))
+    let replay = service.cancel_replay(&at.workspace, &at.endpoint).await?;
+    Ok(page.context.redirect(&list_of(page.texts, &at, &replay.filter).0))
+}
+
+/// The path and the name of the list that has the events of a replay. Both lists show its progress.
+fn list_of(texts: &Texts, at: &EndpointPath, filter: &ReplayFilter) -> (String, Text) {
+    match filter.dropped {
+        Some(true) => (format!("{}/dropped", endpoint_path(at)), texts.terms.dropped_events),
+        _ => (format!("{}/attempts", endpoint_path(at)), texts.terms.events),
+    }
 }

@@ -1,6 +1,7 @@
 //! What has become of an event at an endpoint.
 
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::store::history;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::records::{Attempt, Endpoint};
 
@@ -35,6 +36,16 @@ impl EventState {
             (None, Some(_)) => Self::Queued,
             (Some(Outcome::Failed(_)), Some(_)) if endpoint.disabled.is_some() || endpoint.paused => Self::OnHold,
             (Some(Outcome::Failed(_)), Some(_)) => Self::Retrying,
+        }
+    }
+
+    /// The state as far as a history knows it.
+    pub fn of_history(state: history::EventState) -> Self {
+        match state {
+            history::EventState::Waiting => Self::Queued,
+            history::EventState::Delivered => Self::Delivered,
+            history::EventState::Skipped(_) => Self::Skipped,
+            history::EventState::Dropped(_) => Self::Dropped,
         }
     }
 

@@ -14,6 +14,7 @@ use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::body;
 use crate::widgets::json_colours::Coloured;
+use crate::widgets::shell::quote;
 use crate::widgets::timestamp::duration_ms;
 
 /// The longest body that is part of the command. A longer one is read from the downloaded file.
@@ -154,10 +155,6 @@ fn curl(url: &str, headers: &[String], body: &[u8]) -> (String, bool) {
     let data = text.map_or_else(|| "@event.json".to_owned(), quote);
     let option = if text.is_some() { "--data-raw" } else { "--data-binary" };
     (format!("{command} \\\n  {option} {data}"), text.is_none())
-}
-
-fn quote(text: &str) -> String {
-    format!("'{}'", text.replace('\'', r"'\''"))
 }
 
 #[cfg(test)]

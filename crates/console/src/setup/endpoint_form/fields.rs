@@ -102,9 +102,11 @@ impl Fields {
         .with_current_secrets(config)
     }
 
-    /// The value of the field for wildcards and unknown types. `None` if the form does not need the field.
-    pub fn other_events(&self, types: &EventTypes) -> Option<String> {
-        let typed: Vec<_> = self.events.iter().map(String::as_str).filter(|it| is_typed(types, it)).collect();
+    /// The value of the field for unknown types, and for wildcards other than those with a checkbox. `None` if the form
+    /// does not need the field.
+    pub fn other_events(&self, types: &EventTypes, checkboxes: &[&str]) -> Option<String> {
+        let events = self.events.iter().map(String::as_str);
+        let typed: Vec<_> = events.filter(|it| is_typed(types, it) && !checkboxes.contains(it)).collect();
         (types.accepts_unknown() || !typed.is_empty()).then(|| typed.join(", "))
     }
 

@@ -132,10 +132,6 @@ impl Selection {
         !self.text.is_empty() || self.state.is_some()
     }
 
-    pub fn has_text(&self) -> bool {
-        !self.text.trim().is_empty()
-    }
-
     pub fn is_selected(&self, state: &State) -> bool {
         self.state == Some(*state)
     }

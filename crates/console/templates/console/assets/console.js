@@ -69,6 +69,12 @@ document.addEventListener('submit', (event) => {
 // The browser may show the page again as it was left.
 addEventListener('pageshow', () => document.querySelectorAll('[aria-busy]').forEach((it) => it.removeAttribute('aria-busy')));
 
+// A page in a frame tells its host how high it is. Only the operator's sites can be that host.
+if (parent !== window) {
+  const tellHeight = () => parent.postMessage({ type: 'recadero:height', height: Math.ceil(root.getBoundingClientRect().height) }, '*');
+  document.addEventListener('DOMContentLoaded', () => new ResizeObserver(tellHeight).observe(root));
+}
+
 const COPIED_MS = 2000;
 
 /** Says for a moment that a button has copied its text. The label of an icon is for screen readers only. */
@@ -84,19 +90,31 @@ function confirmCopy(button) {
   }, COPIED_MS);
 }
 
+/** Copies the text of an element, and returns whether the browser has allowed it. If not, the text stays selected. */
+async function copy(source) {
+  try {
+    await navigator.clipboard.writeText(source.textContent);
+    return true;
+  } catch {
+    // Without https, or in a frame without the permission clipboard-write, there is only the old way.
+    getSelection().selectAllChildren(source);
+    return document.execCommand('copy');
+  }
+}
+
+function askToCopyByHand(button) {
+  document.getElementById('copy-hint')?.remove();
+  const hint = Object.assign(document.createElement('span'), { id: 'copy-hint', className: 'cause', role: 'alert' });
+  hint.textContent = document.querySelector('meta[name=copy-hint]').content;
+  button.after(hint);
+}
+
 // Buttons with data-copy copy the text of the element with that id.
 document.addEventListener('click', async (event) => {
   const button = event.target.closest('[data-copy]');
   if (button) {
-    const source = document.getElementById(button.dataset.copy);
-    if (navigator.clipboard) {
-      await navigator.clipboard.writeText(source.textContent);
-    } else {
-      // Without https, there is only the old way.
-      getSelection().selectAllChildren(source);
-      document.execCommand('copy');
-    }
-    confirmCopy(button);
+    if (await copy(document.getElementById(button.dataset.copy))) confirmCopy(button);
+    else askToCopyByHand(button);
   }
   for (const menu of document.querySelectorAll('.menu[open]')) if (!menu.contains(event.target)) menu.open = false;
 });
@@ -109,6 +127,38 @@ document.addEventListener('keydown', (event) => {
   } else if (document.querySelector('#panel:not([hidden])')) {
     leavePanel();
   }
+});
+
+// A long catalogue of event types can be filtered. The options of a type are loaded when someone asks for them.
+const OPENED_TYPES_MAX = 100;
+
+function filterTypes(filter) {
+  const words = filter.value.toLowerCase().split(/\s+/).filter(Boolean);
+  const matches = (type) => words.every((word) => type.firstElementChild.textContent.toLowerCase().includes(word));
+  for (const type of document.querySelectorAll('.catalogue .event-type')) type.hidden = !matches(type);
+  const count = document.querySelectorAll('.catalogue .event-type:not([hidden])').length;
+  for (const group of document.querySelectorAll('.catalogue > details')) {
+    group.hidden = !group.querySelector('.event-type:not([hidden])');
+    group.open = words.length ? count <= OPENED_TYPES_MAX : Boolean(group.querySelector(':checked, .is-set'));
+  }
+  const status = document.getElementById('no-types');
+  status.textContent = count ? '' : status.dataset.text;
+}
+document.addEventListener('input', (event) => event.target.id === 'type-filter' && filterTypes(event.target));
+// Enter would save the form.
+document.addEventListener('keydown', (event) => event.target.id === 'type-filter' && event.key === 'Enter' && event.preventDefault());
+document.addEventListener('toggle', ({ target }) => {
+  if (!target.matches('.catalogue > [open]')) return;
+  const button = document.getElementById('load-options').content;
+  for (const type of target.querySelectorAll('.event-type:not(:has(.options))')) type.append(button.cloneNode(true));
+}, true);
+document.addEventListener('click', async ({ target }) => {
+  if (!target.dataset.options) return;
+  const type = target.closest('.event-type');
+  const url = `${target.dataset.options}?event_type=${encodeURIComponent(type.querySelector('input').value)}`;
+  await htmx.ajax('get', url, { source: target, target: target.parentNode, select: '.options', swap: 'outerHTML' });
+  type.querySelector('summary')?.click();
+  type.querySelector('summary')?.focus();
 });
 
 // On wide screens, an event opens in a panel next to the list. The list's URL then names the event, so a copied link and a

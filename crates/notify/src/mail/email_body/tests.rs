@@ -330,7 +330,11 @@ fn a_refused_signature_is_explained_and_so_is_an_automatic_retry() {
         let disabled = email(&notice(NoticeKind::Disabled, "quota"), &facts);
         let page = "https://hooks.acme.example/base/console/workspaces/acme/endpoints/ep_a/signatures";
         assert!(disabled.text.contains(&format!("{explained}:\n\n  {page}\n")), "{}", disabled.text);
-        assert!(disabled.html.contains(&format!("<a href=\"{page}\">{explained}</a>")), "{}", disabled.html);
+        assert!(
+            disabled.html.contains(&format!("<a href=\"{page}\" style=\"color:#3b3bd6\">{explained}</a>")),
+            "{}",
+            disabled.html
+        );
         assert!(disabled.text.contains(retried) && disabled.html.contains(retried), "{}", disabled.text);
         let warning = email(&notice(NoticeKind::Warning, "quota"), &facts);
         assert!(warning.text.contains(page) && !warning.text.contains(retried), "{}", warning.text);
@@ -453,4 +457,20 @@ fn an_owner_learns_how_to_catch_up_before_and_after_an_eviction() {
     }
     let text = email(&evicted, &facts("en", "Acme", "")).text;
     assert!(text.contains("until you enable it") && !text.contains("catch up"), "{text}");
+}
+
+#[test]
+fn an_endpoint_that_recovers_automatically_is_not_said_to_wait_for_its_owner() {
+    let mut facts = facts("en", "Acme", "");
+    let endpoint = facts.endpoint.as_mut().expect("an endpoint");
+    (endpoint.config.recover, endpoint.next_probe_ms) = (true, Some(1_800_000_300_000));
+    let policy = Policy { recovery: vec![Duration::from_secs(300)], ..Policy::default() };
+    for (kind, reason, expected) in [
+        (NoticeKind::Disabled, "quota", "We try the webhook again automatically, next on 2027-01-15 at 08:05 UTC"),
+        (NoticeKind::Warning, "dropped", "We try the webhook again automatically"),
+        (NoticeKind::Warning, "quota", "wait until it works again or you enable it."),
+    ] {
+        let text = EmailBody::of(&notice(kind, reason), &facts, &policy, None).text;
+        assert!(text.contains(expected) && !text.contains("until you enable it"), "{text}");
+    }
 }

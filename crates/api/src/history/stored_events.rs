@@ -1,0 +1,237 @@
+//! Searches what the store has of a workspace's events, for installations without an archive and for what the archive
+//! lacks: test events, batches, and events from before it was turned on.
+//!
+//! The store keeps events per endpoint and has no index, so the search reads each endpoint's queue, dropped events and
+//! attempts. Its result says how far it has looked.
+
+use std::cmp::Reverse;
+use std::collections::HashMap;
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, future, stream};
+use recadero_core::attempts::batch::BatchId;
+use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::records::Endpoint;
+
+use crate::history::dropped::DroppedFilter;
+use crate::{Problem, Service};
+
+/// The number of a workspace's endpoints that are searched, and of the reads at the same time.
+const ENDPOINTS_MAX: usize = 100;
+const CONCURRENT_READS: usize = 8;
+
+/// The number of waiting events whose contact is looked up, and the time after which no further one is. Each lookup reads
+/// the queue up to its event.
+const WAITING_EVENTS_MAX: usize = 500;
+const LOOKUP_TIME_MAX: Duration = Duration::from_secs(3);
+
+/// What a search looks for. An event is found if one of these is its own.
+#[derive(Default)]
+pub struct Wanted {
+    pub event: Option<EventId>,
+    pub contact: Option<ContactHash>,
+    /// A batch that it was sent in.
+    pub batch: Option<BatchId>,
+}
+
+impl Wanted {
+    /// Everything that a text can be the id of.
+    pub fn any(id: &str) -> Self {
+        Self { event: EventId::parse(id), contact: Some(ContactHash::of(id)), batch: BatchId::parse(id) }
+    }
+}
+
+/// An event, and what has become of it at each endpoint that has a record of it.
+pub struct StoredEvent {
+    pub id: EventId,
+    pub event_type: EventType,
+    /// The earliest time at which an endpoint has a record of it, in Unix milliseconds.
+    pub at_ms: u64,
+    pub deliveries: Vec<(EndpointId, EventState)>,
+}
+
+/// The result of a search.
+#[derive(Default)]
+pub struct StoredEvents {
+    /// Newest first.
+    pub events: Vec<StoredEvent>,
+    /// How many endpoints were searched and how many there are, if these differ.
+    pub endpoints: Option<(usize, usize)>,
+    /// How many waiting events were not searched for the contact.
+    pub waiting_left: u64,
+    /// The time before which some log lacks attempts, in Unix milliseconds.
+    pub complete_since_ms: Option<u64>,
+    /// Whether an endpoint could not be read.
+    pub is_incomplete: bool,
+}
+
+/// What an endpoint has of the wanted events. Of several records of an event, the first one counts.
+#[derive(Default)]
+struct Records {
+    events: Vec<PastEvent>,
+    complete_since_ms: Option<u64>,
+}
+
+impl Service {
+    /// Finds events in the store.
+    pub async fn stored_events(&self, workspace: &WorkspaceId, wanted: &Wanted) -> Result<StoredEvents, Problem> {
+        let ids = self.endpoint_ids(workspace).await?;
+        let searched: Vec<_> = ids.iter().take(ENDPOINTS_MAX).map(|id| (workspace.clone(), id.clone())).collect();
+        let omissions = self.omissions();
+        let endpoints = self.readable_endpoints(&searched, &omissions).await;
+        let mut found = StoredEvents {
+            endpoints: (ids.len() > ENDPOINTS_MAX).then_some((ENDPOINTS_MAX, ids.len())),
+            is_incomplete: omissions.is_incomplete(),
+            ..StoredEvents::default()
+        };
+        // The queues come first: an event that leaves one meanwhile is then in the log.
+        let mut contacts = Contacts { known: HashMap::new(), deadline: self.clock.monotonic() + LOOKUP_TIME_MAX };
+        let mut with_waiting = Vec::new();
+        for (_, endpoint) in endpoints {
+            match self.waiting_of_contact(workspace, &endpoint, wanted, &mut contacts).await {
+                Ok((waiting, left)) => {
+                    found.waiting_left += left;
+                    with_waiting.push((endpoint, waiting));
+                }
+                // The log has the cause.
+                Err(_) => found.is_incomplete = true,
+            }
+        }
+        let read = async |(endpoint, waiting): (Endpoint, Vec<PastEvent>)| {
+            let records = self.records_of(workspace, &endpoint, wanted, waiting).await;
+            (endpoint.id, records)
+        };
+        let all: Vec<_> = stream::iter(with_waiting).map(read).buffered(CONCURRENT_READS).collect().await;
+        let mut events: HashMap<EventId, StoredEvent> = HashMap::new();
+        for (endpoint, records) in all {
+            let Ok(records) = records else {
+                found.is_incomplete = true;
+                continue;
+            };
+            found.complete_since_ms = found.complete_since_ms.max(records.complete_since_ms);
+            for PastEvent { id, event_type, state, at_ms, .. } in records.events {
+                let new = StoredEvent { id: id.clone(), event_type, at_ms, deliveries: Vec::new() };
+                let event = events.entry(id).or_insert(new);
+                event.at_ms = event.at_ms.min(at_ms);
+                if event.deliveries.last().is_none_or(|(last, _)| *last != endpoint) {
+                    event.deliveries.push((endpoint.clone(), state));
+                }
+            }
+        }
+        found.events = events.into_values().collect();
+        found.events.sort_by_key(|event| Reverse((event.at_ms, event.id.clone())));
+        Ok(found)
+    }
+
+    /// The waiting events of the wanted contact, and the number of those that were not looked at.
+    async fn waiting_of_contact(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        wanted: &Wanted,
+        contacts: &mut Contacts,
+    ) -> Result<(Vec<PastEvent>, u64), Problem> {
+        if wanted.contact.is_none() || endpoint.backlog_events == 0 {
+            return Ok((Vec::new(), 0));
+        }
+        let (mut waiting, mut after) = (Vec::new(), Some(0));
+        // Apart from the waiting events, the history is bounded.
+        while let Some(seq) = after.filter(|_| waiting.len() < WAITING_EVENTS_MAX) {
+            let part = self.store.history(workspace, &endpoint.id, seq, PAGE_ROWS_MAX).await?;
+            waiting.extend(part.events.into_iter().filter(|event| event.state == EventState::Waiting));
+            after = part.next;
+        }
+        let total = if after.is_some() { endpoint.backlog_events } else { waiting.len() as u64 };
+        let unknown = waiting.iter().map(|event| event.id.clone()).filter(|id| !contacts.known.contains_key(id));
+        let unknown: Vec<_> = unknown.take(WAITING_EVENTS_MAX - contacts.known.len()).collect();
+        let deadline = contacts.deadline;
+        let in_time = stream::iter(unknown).take_while(|_| future::ready(self.clock.monotonic() < deadline));
+        let look_up = async |id: EventId| {
+            let located = self.locate_event(workspace, &endpoint.id, &id).await?;
+            Ok::<_, Problem>((id, located.and_then(|located| located.event.contact)))
+        };
+        let looked_up: Vec<_> = in_time.map(look_up).buffered(CONCURRENT_READS).try_collect().await?;
+        contacts.known.extend(looked_up);
+        waiting.retain(|event| contacts.known.contains_key(&event.id));
+        let left = total.saturating_sub(waiting.len() as u64);
+        waiting.retain(|event| contacts.known[&event.id] == wanted.contact);
+        Ok((waiting, left))
+    }
+
+    /// Adds the dropped and the attempted events to those that are known to wait.
+    async fn records_of(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &Endpoint,
+        wanted: &Wanted,
+        waiting: Vec<PastEvent>,
+    ) -> Result<Records, Problem> {
+        let mut records = Records { events: waiting, complete_since_ms: None };
+        let is_wanted = |id: &EventId| wanted.event.as_ref() == Some(id);
+        if let Some(id) = &wanted.event
+            && let Some(located) = self.locate_event(workspace, &endpoint.id, id).await?
+            && located.place.is_some()
+        {
+            let (event_type, at_ms) = (located.event.event_type, located.event.at_ms);
+            records.events.push(PastEvent { seq: 0, id: id.clone(), event_type, state: EventState::Waiting, at_ms });
+        }
+        if endpoint.dropped.events > 0 {
+            let all =
+                DroppedFilter { reason: None, event_type: None, event_id: None, contact: None, span_ms: 0..u64::MAX };
+            for event in self.dropped(workspace, &endpoint.id, &all, 0, usize::MAX).await? {
+                let is_of_contact = wanted.contact.is_some() && event.contact == wanted.contact;
+                if let Some((reason, _)) = event.dropped.filter(|_| is_of_contact || is_wanted(&event.id)) {
+                    let (state, at_ms) = (EventState::Dropped(reason), event.received_ms);
+                    records.events.push(PastEvent {
+                        seq: event.seq,
+                        id: event.id,
+                        event_type: event.event_type,
+                        state,
+                        at_ms,
+                    });
+                }
+            }
+        }
+        let contact = wanted.contact.map(|contact| contact.keyed(endpoint.config.contact_key));
+        // The number and the time of the last row that was read.
+        let mut last: Option<(u64, u64)> = None;
+        // The log is bounded, so the loop ends.
+        loop {
+            let rows =
+                self.store.attempts(workspace, &endpoint.id, last.map(|(number, _)| number), PAGE_ROWS_MAX).await?;
+            for attempt in &rows {
+                let gap = last.filter(|(number, _)| *number != attempt.number + 1);
+                records.complete_since_ms = records.complete_since_ms.or(gap.map(|(_, at_ms)| at_ms));
+                last = Some((attempt.number, attempt.at_ms));
+                let row = &attempt.row;
+                let is_of_contact = contact.is_some() && row.contact == contact && !attempt.is_test();
+                let is_of_batch = row.batch.is_some_and(|batch| wanted.batch == Some(batch.id));
+                if is_of_contact || is_of_batch || is_wanted(&row.event_id) {
+                    let state = match PastEvent::of_attempt(attempt) {
+                        Some(finished) => finished.state,
+                        None if attempt.next_attempt_ms.is_some() || row.is_split() => EventState::Waiting,
+                        None => EventState::Dropped(DropReason::Retries),
+                    };
+                    let (id, event_type) = (row.event_id.clone(), row.event_type.clone());
+                    records.events.push(PastEvent { seq: attempt.seq, id, event_type, state, at_ms: attempt.at_ms });
+                }
+            }
+            if rows.len() < PAGE_ROWS_MAX {
+                break;
+            }
+        }
+        let lost_start = last.filter(|(number, _)| *number > 1);
+        records.complete_since_ms = records.complete_since_ms.or(lost_start.map(|(_, at_ms)| at_ms));
+        Ok(records)
+    }
+}
+
+/// The contacts of waiting events. Several endpoints usually wait for the same events.
+struct Contacts {
+    known: HashMap<EventId, Option<ContactHash>>,
+    /// When lookups end, on the monotonic clock.
+    deadline: Duration,
+}

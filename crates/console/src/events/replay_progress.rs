@@ -1,0 +1,73 @@
+//! How far the last replay of an endpoint has got. It refreshes while the replay runs.
+
+use std::sync::Arc;
+
+use askama::Template;
+use askama::filters::HtmlSafe;
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use recadero_api::request::path::EndpointPath;
+use recadero_api::{Problem, Service};
+use recadero_core::store::replays::{Replay, ReplayState};
+
+use crate::frame::page::{Page, show};
+use crate::webhooks::questions::endpoint_path;
+use crate::widgets::timestamp::Timestamp;
+
+/// How long the result of a replay is shown.
+const RESULT_SHOWN_MS: u64 = 3_600_000;
+
+#[derive(Template)]
+#[template(path = "console/replay_progress.html")]
+pub struct ReplayProgress {
+    page: Page,
+    /// The path of the endpoint's page.
+    path: String,
+    /// `None` if the last one ended some time ago.
+    replay: Option<Replay>,
+}
+
+/// The template escapes its values.
+impl HtmlSafe for ReplayProgress {}
+
+pub fn routes() -> Router<Arc<Service>> {
+    Router::new().route("/console/workspaces/{workspace}/endpoints/{endpoint}/replay/progress", get(refresh))
+}
+
+impl ReplayProgress {
+    pub async fn find(service: &Service, page: &Page, at: &EndpointPath) -> Result<Self, Problem> {
+        let last = service.find_replay(&at.workspace, &at.endpoint).await?;
+        let is_recent = |replay: &Replay| service.now_ms() < replay.created_ms.saturating_add(RESULT_SHOWN_MS);
+        Ok(Self {
+            page: page.clone(),
+            path: format!("{}{}", page.base(), endpoint_path(at)),
+            replay: last.filter(|replay| replay.state == ReplayState::Running || is_recent(replay)),
+        })
+    }
+
+    pub fn is_running(&self) -> bool {
+        self.replay.as_ref().is_some_and(|replay| replay.state == ReplayState::Running)
+    }
+
+    fn text(&self, replay: &Replay) -> String {
+        let texts = &self.page.texts.replay;
+        let text = match replay.state {
+            ReplayState::Running => texts.running,
+            ReplayState::Done => texts.done,
+            ReplayState::Cancelled => texts.cancelled,
+        };
+        text(replay.resent, replay.matched)
+    }
+
+    /// The times of which the archive may lack events.
+    fn gaps(&self) -> Vec<(Timestamp, Timestamp)> {
+        let gaps = self.replay.iter().flat_map(|replay| &replay.gaps);
+        gaps.map(|gap| (Timestamp(gap.since_ms), Timestamp(gap.until_ms))).collect()
+    }
+}
+
+async fn refresh(page: Page, at: EndpointPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+    Ok(show(&ReplayProgress::find(&service, &page, &at).await?))
+}

@@ -1,0 +1,53 @@
+//! The events of a workspace, with one field that finds an event by its id or by that of its contact.
+
+use std::sync::Arc;
+
+use askama::Template;
+use axum::Router;
+use axum::extract::State;
+use axum::response::Response;
+use axum::routing::get;
+use recadero_api::request::page::Params;
+use recadero_api::request::path::WorkspacePath;
+use recadero_api::{Problem, Service};
+
+use super::found::FoundEvents;
+use crate::frame::page::{Breadcrumb, Page, show};
+use crate::texts::Texts;
+
+#[derive(Template)]
+#[template(path = "console/workspace_events.html")]
+struct WorkspaceEvents {
+    page: Page,
+    breadcrumbs: Vec<Breadcrumb>,
+    texts: &'static Texts,
+    path: String,
+    query: String,
+    found: FoundEvents,
+}
+
+pub fn routes() -> Router<Arc<Service>> {
+    Router::new().route("/console/workspaces/{workspace}/events", get(list))
+}
+
+async fn list(
+    page: Page,
+    WorkspacePath(workspace): WorkspacePath,
+    State(service): State<Arc<Service>>,
+    params: Params,
+) -> Result<Response, Problem> {
+    let page = page.in_workspace(&service, &workspace).await?;
+    let query = params.get("query").unwrap_or_default();
+    let found = FoundEvents::find(&service, &page, &workspace, query, &params).await?;
+    if let Some(path) = found.only_path(query) {
+        return Ok(page.context.redirect_back(path));
+    }
+    Ok(show(&WorkspaceEvents {
+        breadcrumbs: page.breadcrumbs(vec![Breadcrumb::current(page.texts.terms.events)]),
+        texts: page.texts,
+        path: format!("{}/workspaces/{workspace}/events", page.base()),
+        query: query.to_owned(),
+        found,
+        page,
+    }))
+}
