@@ -228,6 +228,15 @@ async fn a_search_goes_straight_to_failures_and_contacts_and_otherwise_says_that
         assert_eq!([&first["data"], &first["stopped_early"]], [&json!([]), &json!(true)], "{list}");
         assert!(first["next_cursor"].is_string() && it.all(&path).await.is_empty(), "{list}");
     }
+
+    // The console continues such a search for a while, and says "no match" only at its end.
+    let mut browser = Browser::of(&it, "acme", true).await;
+    let filter = format!("{}?event_type=order.placed&since=2026-01-01T00:00", attempts.replace("/v1", "/console"));
+    let says = |page: &str| ["hx-trigger=\"load\"", "No attempts match"].map(|text| page.contains(text));
+    let first = browser.get(&filter).await.text;
+    assert_eq!(says(&first), [true, false], "{first}");
+    assert_eq!(says(&browser.get(&link(&first, "Look further back").unwrap()).await.text), [false, true]);
+    assert_eq!(says(&browser.get(&format!("{filter}&step=50")).await.text), [false, false]);
 }
 
 #[tokio::test]

@@ -32,7 +32,9 @@ async fn the_form_groups_types_by_prefix_and_has_fields_only_for_conditions_that
     let mut browser = browser(&service).await;
     let new = format!("{WEBHOOKS}/endpoints/new");
     let form = browser.get(&new).await;
-    assert!(form.text.contains("<summary>subject07 <small>(20)</small>") && form.text.contains("value=\"subject07.*\""));
+    assert!(
+        form.text.contains("<summary>subject07 <small>(20)</small>") && form.text.contains("value=\"subject07.*\"")
+    );
     assert!(!form.text.contains("name=\"condition/") && !form.text.contains("filler"));
 
     let pattern = "condition/subject07.action03/pattern";

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use recadero::api::{ConsoleOptions, Spanish, Theme};
 use recadero::config::ServeOptions;
 use recadero::notify::mail::EmailWriter;
-use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::reporting::notice::{Notice, NoticeKind};
 
-use crate::service::{HttpResponse, PARTITIONS, Service, StoreKind, TOKEN, send_request};
+use crate::service::{HttpResponse, Service, StoreKind, TOKEN, lane, send_request};
 
 promises!(
     the_configured_sites_can_embed_the_console,
@@ -149,9 +149,18 @@ async fn e_mails_have_the_configured_colour() {
         public_url: service.api.public_url.clone(),
         platform: "Acme".to_owned(),
     };
-    service.post(&format!("{endpoint}/disable"), "").await;
-    let partition = Partition::of(&WorkspaceId::trusted("acme"), PARTITIONS);
-    let leased = service.store.lease_notices(partition, 1).await.unwrap();
-    let html = writer.write_body(&leased[0].notice).await.unwrap().html;
+    let lane = lane(&endpoint, 0);
+    let notice = Notice {
+        id: "n1".to_owned(),
+        kind: NoticeKind::Enabled,
+        at_ms: 0,
+        workspace: lane.workspace,
+        endpoint: lane.endpoint,
+        event: None,
+        reason: String::new(),
+        count: None,
+        audit: None,
+    };
+    let html = writer.write_body(&notice).await.unwrap().html;
     assert!(html.contains("background:#00695c") && !html.contains("#3b3bd6"), "{html}");
 }

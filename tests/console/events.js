@@ -46,7 +46,7 @@ module.exports = (shared) => describe("events", { concurrency: false }, () => {
             ["acme", "/console/workspaces/acme"],
             [endpointPath.split("/").at(-1), endpointPath],
             ["hooks.example.com/oth", /endpoints\/ep_/],
-            ["m-2", `${endpointPath}/events/m-2`],
+            ["m-2", "/console/workspaces/acme/events/m-2"],
         ]) {
             await search(query);
             await page.waitForURL((url) => (typeof path === "string" ? url.pathname === path : path.test(url.pathname)));

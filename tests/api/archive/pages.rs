@@ -92,23 +92,6 @@ async fn right_after_a_burst_the_body_is_there_and_a_replay_is_counted_and_shown
 }
 
 #[tokio::test]
-async fn a_search_that_has_stopped_early_is_continued_and_does_not_say_no_match() {
-    let it = Archived::start(StoreKind::Memory).await;
-    let endpoint = it.endpoint().await;
-    it.deliver_new(&endpoint, names("e", 0..20_010)).await;
-    it.after(8 * DAY).await;
-    let mut browser = staff(&it).await;
-    let filter =
-        format!("{}/attempts?event_type=contact.created&since=2026-01-01T00:00", endpoint.replace("/v1", "/console"));
-    let first = browser.get(&filter).await.text;
-    assert!(first.contains("step=1\" hx-trigger=\"load\"") && !first.contains("No attempts match"), "{first}");
-    let last = browser.get(&link(&first, "Look further back").unwrap()).await.text;
-    assert!(last.contains("No attempts match") && !last.contains("hx-trigger=\"load\""), "{last}");
-    let tired = browser.get(&format!("{filter}&step=50")).await.text;
-    assert!(tired.contains("Look further back") && !tired.contains("hx-trigger=\"load\""), "{tired}");
-}
-
-#[tokio::test]
 async fn a_local_url_leads_to_the_command_that_forwards_events_if_payloads_are_kept() {
     let it = Archived::start(StoreKind::Memory).await;
     let mut browser = Browser::of(&it, "acme", false).await;
