@@ -51,6 +51,7 @@ module.exports = (shared) => describe("support", { concurrency: false }, () => {
         service = await Service.serve({
             RECADERO_ARCHIVE_URL: pathToFileURL(path.join(folder, "archive")).href,
             RECADERO_ARCHIVE_EVENTS: "all",
+            RECADERO_ARCHIVE_INTERVAL: "15s",
             RECADERO_EXTRA_EVENT_TYPES: "order.paid,order.refunded,order.viewed",
             RECADERO_RETRY_DELAYS: "1h",
             // Nothing expires for an hour after a jump of the clock, so these limits make Redis forget.
@@ -67,11 +68,11 @@ module.exports = (shared) => describe("support", { concurrency: false }, () => {
         await add("Accounting", accounting, "order.refunded");
         await deliver(1234);
         await until("the delivery to be recorded", () => isDelivered(1234));
-        clock.setDaysAgo(0);
         await until("the old order to be archived", async () => {
             const { data, reach } = await service.api("GET", `${workspace}/endpoints/${id}/attempts?limit=1`);
             return reach.archive.until > data[0].at;
-        }, 120_000);
+        });
+        clock.setDaysAgo(0);
         await publish("order.refunded", 1999);
         await publish("order.refunded", 2000);
         await publish("order.viewed", 3000);

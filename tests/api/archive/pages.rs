@@ -47,10 +47,10 @@ async fn a_contact_is_found_after_the_store_has_forgotten_its_events(kind: Store
 async fn the_log_is_listed_in_pages_with_the_newest_event_first(kind: StoreKind) {
     let it = Archived::start(kind).await;
     let endpoint = it.endpoint().await;
-    let mut browser = staff(&it).await;
-    assert!(browser.get(EVENTS).await.text.contains("No events yet."));
+    assert!(staff(&it).await.get(EVENTS).await.text.contains("No events yet."));
     it.deliver_new(&endpoint, names("e", 0..20)).await;
     it.after(DAY).await.deliver_new(&endpoint, names("e", 20..30)).await;
+    let mut browser = staff(&it).await;
     let first = browser.get(EVENTS).await.text;
     let second = browser.get(&link(&first, "Older events").unwrap()).await.text;
     let expected: Vec<_> = names("e", 0..30).iter().rev().map(|id| format!("{id} Delivered")).collect();
