@@ -4,15 +4,18 @@ mod adopt;
 mod archive;
 mod asyncapi;
 mod bench;
+mod client;
 mod completions;
 mod doctor;
 mod endpoints;
+mod events;
 mod health;
 mod keys;
 mod listen;
 mod man;
 mod migrate;
 mod openapi;
+mod output;
 mod progress;
 pub mod publish;
 mod rejected;
@@ -29,6 +32,7 @@ use recadero_api::document::swagger_ui;
 use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;
+pub(crate) use self::endpoints::apply_endpoints;
 use crate::config::ConfigError;
 use crate::{command, dev};
 
@@ -56,6 +60,7 @@ enum Command {
     Health(health::Options),
     Doctor(doctor::Options),
     Endpoints(endpoints::Options),
+    Events(events::Options),
     Archive(archive::Options),
     Keys(keys::Options),
     Migrate(migrate::Options),
@@ -72,13 +77,14 @@ enum Command {
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Try it out", &["dev", "publish", "listen"]),
     ("Run the service", &["serve", "doctor", "health", "topology", "migrate", "adopt"]),
-    ("Manage and measure it", &["endpoints", "rejected", "archive", "keys", "bench"]),
+    ("Manage and measure it", &["endpoints", "events", "rejected", "archive", "keys", "bench"]),
     ("Generate documents", &["openapi", "asyncapi", "scripts", "completions", "man"]),
 ];
 
 const EXAMPLES: &str = "\
 Examples:
   recadero dev                                     Run a demo on this machine
+  recadero dev --empty                             Run the service without servers, for your own events
   recadero listen --secret whsec_…                 Receive webhooks and verify their signatures
   recadero publish --workspace acme                Publish sample events
   recadero doctor                                  Check the configuration and all servers
@@ -116,6 +122,7 @@ pub fn main() -> ExitCode {
         Command::Health(options) => health::run(options),
         Command::Doctor(options) => doctor::run(options),
         Command::Endpoints(options) => endpoints::run(options),
+        Command::Events(options) => events::run(options),
         Command::Archive(options) => archive::run(options),
         Command::Keys(options) => keys::run(options),
         Command::Migrate(options) => migrate::run(options),

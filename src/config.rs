@@ -8,6 +8,7 @@
 mod archive;
 mod check;
 mod credentials;
+mod dev;
 mod event_rules;
 mod event_types_file;
 mod options;
@@ -25,6 +26,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 pub(crate) use archive::{StoredDataOptions, open_archive};
+pub(crate) use dev::DevOptions;
 pub use event_rules::{EventRuleOptions, EventRules};
 use event_types_file::EventTypesFile;
 use humantime::format_duration;

@@ -1,17 +1,19 @@
 //! `recadero dev`: a demo of the whole service in one process, without RabbitMQ and Redis.
 //!
 //! It runs the same code as `serve` with an in-memory store and broker. It adds a demo workspace, sample events,
-//! receivers, and a report of what happens on the terminal.
+//! receivers, and a report of what happens on the terminal. With `--empty`, it adds none of these.
 
 mod console;
 mod curl;
 mod emails;
+mod empty;
 mod origin_guard;
 mod receivers;
 mod terminal;
 mod traffic;
 
 use std::net::SocketAddr;
+use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -51,10 +53,14 @@ use self::receivers::{CONNECTED, Receivers};
 use self::terminal::TerminalSink;
 use crate::app::{self, Components};
 use crate::command::{UsageError, stop_on_signals};
+use crate::config::DevOptions;
 use crate::public_port;
 
 /// The id of the demo's workspace.
 const WORKSPACE: &str = "demo";
+
+/// The address of the API and the console, unless another one is given.
+const DEFAULT_ADDRESS: &str = "127.0.0.1:8080";
 
 /// The maximum size of an event.
 const EVENT_BYTES_MAX: usize = 256 << 10;
@@ -66,7 +72,9 @@ const EXAMPLES: &str = "\
 Examples:
   recadero dev                              Run the demo; its console is at http://127.0.0.1:8080/console
   recadero dev --fast                       See retries, drops and a disabled endpoint within a minute
-  recadero dev --http-addr 127.0.0.1:8090   Use another port";
+  recadero dev --http-addr 127.0.0.1:8090   Use another port
+  recadero dev --empty --preset general --endpoints endpoints.yaml
+                                            Run the service for your own events and endpoints";
 
 /// Run a demo of the whole service, without other servers
 ///
@@ -74,18 +82,34 @@ Examples:
 /// terminal shows what happens and suggests what to try next.
 ///
 /// The demo listens on loopback only, and its data is lost when it ends.
+///
+/// With --empty, it is the service for your own application and its tests: without samples, and with the options and
+/// variables of `serve` that need no server.
 #[derive(clap::Args, Clone, Debug)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
-    /// Loopback address of the API and the console
-    #[arg(long, default_value = "127.0.0.1:8080", value_parser = crate::input::flags::address)]
-    http_addr: SocketAddr,
+    /// Start without sample data, and take the options of serve
+    ///
+    /// Requests need a token; without --admin-tokens, one is printed. Receivers on this machine are allowed, also over
+    /// http://. E-mails are printed, and the archive has all events.
+    #[arg(long)]
+    empty: bool,
+    /// File of workspaces and endpoints to begin with, as for `recadero endpoints apply`; requires --empty
+    #[arg(long, value_name = "FILE", requires = "empty")]
+    endpoints: Option<PathBuf>,
+    /// Address of the API and the console, by default 127.0.0.1:8080
+    ///
+    /// It must be a loopback address, except with --empty and --admin-tokens. With --empty, RECADERO_HTTP_ADDR sets it too.
+    #[arg(long, value_name = "ADDR", value_parser = crate::input::flags::address)]
+    http_addr: Option<SocketAddr>,
     /// Shorten all timeouts and delays, so that the endpoint of a broken receiver is disabled within a minute
     #[arg(long)]
     fast: bool,
     /// Require new URLs to answer a challenge before they get events, as RECADERO_VERIFY_URLS does
     #[arg(long)]
     verify_urls: bool,
+    #[command(flatten)]
+    serve: DevOptions,
 }
 
 struct Timing {
@@ -96,10 +120,7 @@ struct Timing {
 
 impl Timing {
     fn new(fast: bool) -> Self {
-        // The files are in memory, where more of them cost nothing.
-        let mut archive = ArchivePolicy::default();
-        archive.interval = Duration::from_secs(2);
-        let mut policy = Policy { archive: Some(archive), ..Policy::default() };
+        let mut policy = Policy { archive: Some(archive_policy()), ..Policy::default() };
         if !fast {
             return Self { policy, slow_delay: Duration::from_secs(2), event_interval: Duration::from_secs(3) };
         }
@@ -112,18 +133,32 @@ impl Timing {
 
 /// Runs the command. `explorer` serves the page `/docs`, where people can try the API.
 pub fn run(options: Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
-    if !options.http_addr.ip().is_loopback() {
+    let ignored = options.serve.ignored_variables(options.empty).join(", ");
+    if options.empty {
+        if !ignored.is_empty() {
+            eprintln!("warning: these variables have no effect without servers: {ignored}");
+        }
+        return empty::run(&options, explorer);
+    }
+    if let Some(flag) = options.serve.given().first() {
+        bail!(UsageError { option: "empty", problem: format!("is missing; the plain demo does not take --{flag}") });
+    }
+    let address = options.http_addr.unwrap_or(DEFAULT_ADDRESS.parse()?);
+    if !address.ip().is_loopback() {
         bail!(address_error("must be a loopback address: the demo requires no token"));
     }
+    if !ignored.is_empty() {
+        eprintln!("warning: the demo ignores {ignored}; `recadero dev --empty` takes the options that need no server");
+    }
     log::init(&log::Log { filter: "warn".to_owned(), format: LogFormat::Text })?;
-    tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(demo(&options, explorer))
+    tokio::runtime::Builder::new_multi_thread().enable_all().build()?.block_on(demo(&options, address, explorer))
 }
 
-async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
+async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
     let mut timing = Timing::new(options.fast);
     timing.policy.verify_urls = options.verify_urls;
     let stop = stop_on_signals()?;
-    let listener = listen(options.http_addr).await.map_err(address_error)?;
+    let listener = listen(address).await.map_err(address_error)?;
     let receivers = Receivers::start(timing.slow_delay).await.context("cannot start the demo's receivers")?;
 
     let clock = Clock::system();
@@ -186,17 +221,7 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
         clock: clock.clone(),
         telemetry: telemetry.clone(),
     });
-    let archive = Arc::new(Archive::new(Parts {
-        storage: Storage::in_memory(),
-        store: store.clone(),
-        partitions: PARTITIONS,
-        policy: timing.policy.archive.unwrap_or_default(),
-        limits: timing.policy.limits.clone(),
-        cipher: None,
-        clock: clock.clone(),
-        telemetry: telemetry.clone(),
-        seed: rand::random(),
-    }));
+    let archive = archive_in_memory(store.clone(), &timing.policy, &clock, &telemetry);
     let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()))
         .layer(axum::middleware::from_fn(origin_guard::guard));
     let components = Components {
@@ -215,6 +240,27 @@ async fn demo(options: &Options, explorer: Router<Arc<Api>>) -> anyhow::Result<(
     tokio::spawn(async move { printer.run(workspace, &policy, store, curl, Clock::system()).await });
     app::run_with_archive(app_options(&timing), components, Some(archive), stop).await;
     Ok(())
+}
+
+fn archive_policy() -> ArchivePolicy {
+    let mut policy = ArchivePolicy::default();
+    // The files are in memory, where more of them cost nothing.
+    policy.interval = Duration::from_secs(2);
+    policy
+}
+
+fn archive_in_memory(store: Arc<dyn Store>, policy: &Policy, clock: &Clock, telemetry: &Telemetry) -> Arc<Archive> {
+    Arc::new(Archive::new(Parts {
+        storage: Storage::in_memory(),
+        store,
+        partitions: PARTITIONS,
+        policy: policy.archive.unwrap_or_default(),
+        limits: policy.limits.clone(),
+        cipher: None,
+        clock: clock.clone(),
+        telemetry: telemetry.clone(),
+        seed: rand::random(),
+    }))
 }
 
 fn address_error(problem: impl ToString) -> UsageError {

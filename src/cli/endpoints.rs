@@ -1,4 +1,5 @@
-//! `recadero endpoints`: manages workspaces and endpoints as a YAML file, which can be kept under version control.
+//! `recadero endpoints`: the daily work on endpoints, and workspaces and endpoints as a YAML file, which can be kept under
+//! version control.
 //!
 //! The command uses the HTTP API, so a file is validated like any other request. Rejected: writing to the store, which
 //! would need access to Redis and the service's rules wherever the command runs.
@@ -7,23 +8,28 @@ mod allow_recovery;
 mod check;
 mod client;
 mod file;
+mod list;
 mod plan;
 mod progress;
+mod replay;
 mod response;
+mod show;
+mod switch;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, anyhow, bail};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use reqwest::Method;
 use serde_json::{Value, json};
 use url::Url;
 
 use self::check::Checked;
-use self::client::Client;
 use self::file::{Fault, File};
 use self::plan::PlannedStep;
+use super::client::{Api, Client, endpoint_path};
 use crate::input;
-use crate::input::flags::{self, ApiToken};
+use crate::input::flags::{self, ApiToken, Cleaned};
 use crate::input::yaml::Document;
 
 /// The maximum size of a file.
@@ -35,7 +41,7 @@ const FAULTS_SHOWN_MAX: usize = 50;
 /// The fields whose values can have any character.
 const SECRET_FIELDS: [&str; 5] = ["secret", "previous_secret", "password", "client_secret", "headers"];
 
-/// Manage workspaces and endpoints as a YAML file
+/// List, enable and replay endpoints, or manage them as a YAML file
 #[derive(clap::Args, Clone)]
 pub struct Options {
     #[command(subcommand)]
@@ -44,6 +50,11 @@ pub struct Options {
 
 #[derive(clap::Subcommand, Clone)]
 enum Command {
+    List(list::Options),
+    Show(show::Options),
+    Enable(switch::Enable),
+    Disable(switch::Disable),
+    Replay(replay::Options),
     Apply(Apply),
     Export(Export),
     AllowRecovery(allow_recovery::Options),
@@ -69,6 +80,12 @@ const FORMAT: &str = concat!(
 struct Apply {
     #[command(flatten)]
     api: Api,
+    #[command(flatten)]
+    run: Run,
+}
+
+#[derive(clap::Args, Clone)]
+struct Run {
     /// File to apply; `-` reads stdin
     #[arg(short, long, value_name = "FILE")]
     file: PathBuf,
@@ -93,26 +110,36 @@ struct Export {
     with_secrets: bool,
 }
 
+/// The options of a command for one endpoint.
 #[derive(clap::Args, Clone)]
-struct Api {
-    /// URL of the API
-    #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
-    #[arg(default_value = "http://127.0.0.1:8080", value_parser = flags::url)]
-    api_url: Url,
-    /// Admin token
-    #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true)]
-    api_token: String,
+struct Target {
+    /// Workspace of the endpoint
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    workspace: WorkspaceId,
+    /// Id of the endpoint
+    #[arg(value_parser = Cleaned(flags::endpoint))]
+    endpoint: EndpointId,
+    /// Print the API's response as one line of JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
 }
 
-impl Api {
-    fn client(self) -> anyhow::Result<Client> {
-        Client::new(self.api_url, ApiToken::parse(&self.api_token)?)
+impl Target {
+    fn path(&self) -> String {
+        endpoint_path(&self.workspace, &self.endpoint)
     }
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
     match options.command {
-        Command::Apply(options) => super::block_on(apply(options)),
+        Command::List(options) => super::block_on(list::run(options)),
+        Command::Show(options) => super::block_on(show::run(options)),
+        Command::Enable(options) => super::block_on(switch::enable(options)),
+        Command::Disable(options) => super::block_on(switch::disable(options)),
+        Command::Replay(options) => super::block_on(replay::run(options)),
+        Command::Apply(options) => super::block_on(async { apply(&options.api.client()?, &options.run).await }),
         Command::AllowRecovery(options) => super::block_on(allow_recovery::run(options)),
         Command::Export(options) => super::block_on(async {
             let workspaces = options.api.client()?.workspaces(options.with_secrets).await?;
@@ -122,13 +149,19 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     }
 }
 
-async fn apply(options: Apply) -> anyhow::Result<()> {
+/// Applies a file to an API in this process.
+pub async fn apply_endpoints(file: &Path, api: Url, token: &str) -> anyhow::Result<()> {
+    let client = Client::direct(api, ApiToken::parse(token)?)?;
+    apply(&client, &Run { file: file.to_owned(), dry_run: false, json: false }).await
+}
+
+async fn apply(client: &Client, options: &Run) -> anyhow::Result<()> {
     let name = options.file.display().to_string();
     let text = match name.as_str() {
         "-" => input::text_of(std::io::stdin(), FILE_BYTES_MAX),
         _ => input::read_text(&options.file, FILE_BYTES_MAX),
     };
-    let text = text.map_err(|problem| anyhow!("--file {name} {problem}"))?;
+    let text = text.map_err(|problem| anyhow!("the file {name} {problem}"))?;
     let document = Document::parse(&text).with_context(|| name.clone())?;
     let mut file: File = document.read().with_context(|| name.clone())?;
     refuse_faults(&name, &document, file.check())?;
@@ -137,13 +170,12 @@ async fn apply(options: Apply) -> anyhow::Result<()> {
             "warning: {name}: line {line}: the value ends before #, which begins a comment; put it in single quotes"
         );
     }
-    let client = options.api.client()?;
-    let Checked { steps, faults } = check::check(&client, &file).await?;
+    let Checked { steps, faults } = check::check(client, &file).await?;
     refuse_faults(&name, &document, faults)?;
     for step in &steps {
         let created = match options.dry_run {
             true => None,
-            false => execute(&client, step).await.with_context(|| step.to_string())?,
+            false => execute(client, step).await.with_context(|| step.to_string())?,
         };
         let created = created.as_ref();
         // Each line at once: if a later step fails, the secrets of new endpoints must not be lost.

@@ -1,6 +1,8 @@
 //! `recadero listen`: a receiver for development that verifies signatures, prints events and passes them on.
+//! With `--workspace`, it takes the events from the service instead.
 
 mod batch;
+mod follow;
 mod forward;
 mod output;
 
@@ -17,6 +19,7 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use recadero_core::clock::Clock;
 use recadero_core::credentials::custom_signature::CustomSignature;
+use recadero_core::ids::WorkspaceId;
 use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose_with};
 use recadero_core::webhook::{challenge, sign};
 use tokio::net::TcpListener;
@@ -24,9 +27,10 @@ use url::Url;
 
 use self::forward::Forwarder;
 use self::output::{Format, Received};
+use super::client::Client;
 use crate::command::{Style, UsageError};
 use crate::config::{parse_duration, parse_signature};
-use crate::input::flags::{self, Cleaned};
+use crate::input::flags::{self, ApiToken, Cleaned};
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`, in the envelope of a batch.
 const BODY_BYTES_MAX: usize = (16 << 20) + 4096;
@@ -36,6 +40,8 @@ Examples:
   recadero listen --secret whsec_…                    Verify signatures and print events
   recadero listen --secret whsec_… --forward http://127.0.0.1:8000/webhooks
                                                       Pass verified events on to your own receiver
+  recadero listen --workspace acme --forward http://localhost:8000/webhooks
+                                                      Get a workspace's events without an open port
   recadero listen --json | jq .body                   Print events for another program
   recadero listen --status 500                        Fail every attempt, to watch the retries
   recadero listen --delay 6s                          Answer too late, to watch the timeouts";
@@ -44,6 +50,9 @@ Examples:
 ///
 /// If a signature is invalid, the output says which mistake explains it. Answers 200 at once unless an option says
 /// otherwise, and confirms the URL if the service asks for it. Ctrl-C stops it.
+///
+/// With --workspace, it opens no port. It follows the workspace's events through the API, and posts each to --forward like a
+/// delivery, signed with --secret or with a secret that it prints.
 #[derive(clap::Args, Clone, Debug)]
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
@@ -80,8 +89,22 @@ pub struct Options {
     /// Time to wait before the response, such as 6s
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = delay, help_heading = ANSWERS)]
     delay: Duration,
+    /// Workspace whose events to follow from now on, instead of listening on a port; the service must have an archive
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace), help_heading = FOLLOWING)]
+    #[arg(requires = "api_token", conflicts_with_all = ["addr", "status", "delay", "reject_invalid"])]
+    workspace: Option<WorkspaceId>,
+    /// URL of the API
+    // It is parsed later: without --workspace, its variable must not matter.
+    #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
+    #[arg(default_value = "http://127.0.0.1:8080", help_heading = FOLLOWING)]
+    api_url: String,
+    /// Token with the scopes endpoints:read and payloads:read
+    #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN")]
+    #[arg(hide_env_values = true, help_heading = FOLLOWING)]
+    api_token: Option<String>,
 }
 
+const FOLLOWING: &str = "Events of a workspace";
 const SIGNATURES: &str = "Signatures";
 const ANSWERS: &str = "Answers";
 
@@ -126,6 +149,11 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         format: if options.json { Format::Json } else { Format::Text(Style::of_stdout()) },
         clock: Clock::system(),
     };
+    if let (Some(workspace), Some(token)) = (options.workspace, options.api_token) {
+        let url = flags::url(&options.api_url)
+            .map_err(|problem| UsageError { option: "api-url", problem: problem.into() })?;
+        return super::block_on(follow::run(Client::new(url, ApiToken::parse(&token)?)?, workspace, listener));
+    }
     super::block_on(async {
         let socket = TcpListener::bind(options.addr).await.with_context(|| format!("--addr {}", options.addr))?;
         eprintln!("listening on http://{} ({mode}); press Ctrl-C to stop", socket.local_addr()?);
@@ -174,6 +202,7 @@ async fn receive(
         headers: &headers,
         body: &body,
         diagnosis: diagnosis.as_ref(),
+        is_from_log: false,
         signature: listener.signature.as_deref(),
         secrets: listener.secrets.len(),
         // The usual answer is not worth a mention.

@@ -3,6 +3,7 @@
 mod check;
 mod destination;
 mod mapped;
+mod samples;
 mod source;
 mod splitter;
 
@@ -10,10 +11,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use recadero_core::clock::Clock;
-use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
 use recadero_core::events::sources::Sources;
-use recadero_core::ids::{EventType, WorkspaceId};
-use recadero_core::parsing::input::typed::choice;
+use recadero_core::ids::WorkspaceId;
 use tokio::time::interval;
 use url::Url;
 
@@ -48,11 +47,14 @@ Examples:
 #[command(after_long_help = EXAMPLES)]
 pub struct Options {
     /// Workspace to publish as
-    #[arg(long, default_value = "demo", value_parser = Cleaned(workspace), help_heading = EVENTS)]
+    #[arg(long, default_value = "demo", value_parser = Cleaned(flags::workspace), help_heading = EVENTS)]
     workspace: WorkspaceId,
-    /// Event type of the samples; without it, all standard types take turns
-    #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", value_parser = known_type, help_heading = EVENTS)]
-    event_type: Option<EventType>,
+    /// Event type of the samples; without it, all types with a sample take turns
+    ///
+    /// It can be a standard type, one of --event-types-file, or with --api-url one that the service knows.
+    #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", help_heading = EVENTS)]
+    #[arg(value_parser = Cleaned(clap::builder::StringValueParser::new()))]
+    event_type: Option<String>,
     /// File with events: JSON objects with an `event_type`, one after another (NDJSON) or in an array; `-` reads stdin
     #[arg(long, help_heading = EVENTS)]
     file: Option<PathBuf>,
@@ -156,18 +158,6 @@ async fn publish_all(options: &Options, destination: &Destination) -> anyhow::Re
 
 fn batch_size(rate: u32) -> usize {
     usize::try_from(rate / BATCHES_PER_SECOND).unwrap_or(BATCH_EVENTS_MAX).clamp(1, BATCH_EVENTS_MAX)
-}
-
-fn workspace(text: &str) -> Result<WorkspaceId, String> {
-    WorkspaceId::parse(text).ok_or_else(|| "expected 1 to 128 characters of A-Z a-z 0-9 . _ - : @ | + =".to_owned())
-}
-
-fn known_type(text: &str) -> Result<EventType, String> {
-    let known = choice(&flags::cleaned(text), KNOWN_EVENT_TYPES, |known| known.event_type);
-    known.map(|known| EventType::trusted(known.event_type)).ok_or_else(|| {
-        let names: Vec<_> = KNOWN_EVENT_TYPES.iter().map(|known| known.event_type).collect();
-        format!("expected one of {}", names.join(", "))
-    })
 }
 
 /// The number of confirmed events, printed on stderr.

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use anyhow::bail;
 use recadero_amqp::{AmqpPublisher, AmqpRejectedMessages};
-use recadero_core::parsing::text::escape_invisible;
 use recadero_core::rejects::{LIST_MAX, RejectedMessages, Summary, replay_all};
 
+use super::output::printable;
 use crate::config::{Amqp, AmqpOptions};
 use crate::input::flags::Cleaned;
 
@@ -87,9 +87,4 @@ fn with_rejects(
         publisher.close().await;
         result
     })
-}
-
-/// Removes control sequences, which a publisher's text can contain and a terminal would execute.
-fn printable(text: &str) -> String {
-    escape_invisible(&text.replace(char::is_control, " ")).into_owned()
 }

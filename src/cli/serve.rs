@@ -1,7 +1,7 @@
 //! `recadero serve`: runs the service with RabbitMQ and Redis.
 
 mod api_threads;
-pub(super) mod startup;
+pub(crate) mod startup;
 
 use std::io::IsTerminal;
 use std::net::SocketAddr;
@@ -15,11 +15,15 @@ use recadero_api::library::Api;
 use recadero_api::serve::{OPS_CONNECTIONS_MAX, TrustedProxies, listen, serve};
 use recadero_api::{AdminTokens, WorkspaceTokens, serve};
 use recadero_core::backoff::Backoff;
+use recadero_core::broker::Broker;
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
+use recadero_core::publisher::Publisher;
+use recadero_core::rejects::RejectedMessages;
 use recadero_core::security::renewal::Renewal;
 use recadero_core::settings::policy::{OnExhausted, Policy};
 use recadero_core::store::MembershipStore;
+use recadero_core::store::Store;
 use recadero_core::store::StoreError;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_HOLDING};
 use recadero_core::webhook::Sender;
@@ -203,27 +207,8 @@ async fn serve_components(
         archive = Some(Arc::new(open_archive(location, store, &settings.store, &settings.policy, telemetry)?));
     }
     tracing::info!("recadero started");
-    let api = Arc::new(Api {
-        store: components.store.clone(),
-        sender: judged(components.sender.clone(), components.store.clone(), components.clock.clone(), &settings.policy),
-        publisher: components.publisher.clone(),
-        rejected_messages: Arc::new(
-            AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone())
-                .with_sources(settings.sources.clone()),
-        ),
-        exchange: settings.amqp.topology.exchange.clone(),
-        policy: settings.policy.clone(),
-        event_types: settings.event_types.clone(),
-        event_bytes_max: settings.event_bytes_max,
-        guard: settings.egress.guard.clone(),
-        admin_tokens: AdminTokens::new(&settings.admin_tokens),
-        tokens: WorkspaceTokens::new(&settings.token_keys),
-        public_url: settings.public_url.clone(),
-        console: Arc::new(settings.console.clone()),
-        demo: None,
-        clock: components.clock.clone(),
-        telemetry: components.telemetry.clone(),
-    });
+    let rejected = AmqpRejectedMessages::new(&settings.amqp.url, components.publisher.clone());
+    let api = api(settings, &components, Arc::new(rejected.with_sources(settings.sources.clone())));
     let routes = public_port::routes_with_archive(api, swagger_ui::routes(), archive.clone());
     let options =
         serve::Options { proxies: TrustedProxies::new(settings.trusted_proxies.clone()), ..serve::Options::default() };
@@ -247,8 +232,34 @@ async fn serve_components(
     Ok(())
 }
 
+/// The parts of the API and the console.
+pub(crate) fn api(
+    settings: &Settings,
+    components: &Components,
+    rejected_messages: Arc<dyn RejectedMessages>,
+) -> Arc<Api> {
+    Arc::new(Api {
+        store: components.store.clone(),
+        sender: judged(components.sender.clone(), components.store.clone(), components.clock.clone(), &settings.policy),
+        publisher: components.publisher.clone(),
+        rejected_messages,
+        exchange: settings.amqp.topology.exchange.clone(),
+        policy: settings.policy.clone(),
+        event_types: settings.event_types.clone(),
+        event_bytes_max: settings.event_bytes_max,
+        guard: settings.egress.guard.clone(),
+        admin_tokens: AdminTokens::new(&settings.admin_tokens),
+        tokens: WorkspaceTokens::new(&settings.token_keys),
+        public_url: settings.public_url.clone(),
+        console: Arc::new(settings.console.clone()),
+        demo: None,
+        clock: components.clock.clone(),
+        telemetry: components.telemetry.clone(),
+    })
+}
+
 /// Listens on an address. An error names the option that the address comes from.
-async fn listen_at(address: SocketAddr, option: &str) -> Result<TcpListener, ConfigError> {
+pub(crate) async fn listen_at(address: SocketAddr, option: &str) -> Result<TcpListener, ConfigError> {
     listen(address).await.map_err(|error| ConfigError::new(option, error))
 }
 
@@ -344,7 +355,18 @@ fn build_components(
         settings.declare,
         publisher.clone(),
     );
+    components(options, settings, store, Arc::new(broker), publisher, telemetry)
+}
 
+/// Adds the sender and the channels of notices to a store and a broker.
+pub(crate) fn components(
+    options: &ServeOptions,
+    settings: &Settings,
+    store: Arc<dyn Store>,
+    broker: Arc<dyn Broker>,
+    publisher: Arc<dyn Publisher>,
+    telemetry: Telemetry,
+) -> anyhow::Result<Components> {
     let egress = &settings.egress;
     let roots = options.renewal_of_roots();
     let options = HttpOptions {
@@ -357,18 +379,22 @@ fn build_components(
     let sender = HttpSender::renewing(&options, roots, Arc::new(egress.guard.clone()), Arc::new(lookup), clock.clone())
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
-    let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
-    let writer = EmailWriter { store: store.clone(), policy, public_url, platform: settings.console.name.clone() };
+    let writer = email_writer(settings, store.clone());
     let notice_sender = judged(sender.clone(), store.clone(), clock.clone(), &settings.policy);
     let notice_urls = UrlChannel::all(&writer, &notice_sender, &clock);
     let mail = settings
         .mail
         .clone()
         .map(|Mail { relay, from }| Arc::new(EmailChannel { writer, relay, from }) as Arc<dyn NotificationChannel>);
-    Ok(Components { store, broker: Arc::new(broker), publisher, mail, notice_urls, sender, clock, telemetry })
+    Ok(Components { store, broker, publisher, mail, notice_urls, sender, clock, telemetry })
 }
 
-fn app_options(settings: &Settings, name: String) -> app::Options {
+pub(crate) fn email_writer(settings: &Settings, store: Arc<dyn Store>) -> EmailWriter {
+    let (policy, public_url) = (Arc::new(settings.policy.clone()), settings.public_url.clone());
+    EmailWriter { store, policy, public_url, platform: settings.console.name.clone() }
+}
+
+pub(crate) fn app_options(settings: &Settings, name: String) -> app::Options {
     app::Options {
         router: settings.roles.router,
         deliverer: settings.roles.deliverer,

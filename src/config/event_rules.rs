@@ -55,7 +55,7 @@ impl FromArgMatches for EventRuleOptions {
 impl Args for EventRuleOptions {
     fn augment_args(command: Command) -> Command {
         let flags = arguments::<Rules>().into_iter().filter(has_flag);
-        command.args(flags.map(|flag| flag.help_heading("Messages of sources")))
+        command.args(flags.map(|flag| flag.help_heading("Event types")))
     }
 
     fn augment_args_for_update(command: Command) -> Command {

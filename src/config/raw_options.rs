@@ -232,7 +232,7 @@ pub(super) fn arguments<T: Args>() -> Vec<Arg> {
     arguments
 }
 
-fn flag(argument: &Arg) -> &str {
+pub(super) fn flag(argument: &Arg) -> &str {
     argument.get_long().expect("every option has a flag")
 }
 
@@ -240,7 +240,7 @@ fn file_flag(name: &str) -> String {
     format!("{name}-file")
 }
 
-fn variable(argument: &Arg) -> &str {
+pub(super) fn variable(argument: &Arg) -> &str {
     argument.get_env().and_then(OsStr::to_str).expect("every option has a variable")
 }
 

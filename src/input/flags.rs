@@ -4,6 +4,8 @@ use std::ffi::OsStr;
 
 use clap::builder::{PossibleValue, TypedValueParser};
 use clap::{Arg, Command};
+use recadero_core::clock::{Clock, millis};
+use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed::{choice, clean, trim, unquoted};
 use url::Url;
 
@@ -40,6 +42,27 @@ pub fn url(text: &str) -> Result<Url, &'static str> {
 /// Parses an address to listen on.
 pub fn address(text: &str) -> Result<std::net::SocketAddr, &'static str> {
     cleaned(text).parse().map_err(|_| "expected an IP address and port such as 127.0.0.1:8080")
+}
+
+/// Parses the id of a workspace.
+pub fn workspace(text: &str) -> Result<WorkspaceId, &'static str> {
+    WorkspaceId::parse(text).ok_or("expected 1 to 128 characters of A-Z a-z 0-9 . _ - : @ | + =")
+}
+
+/// Parses the id of an endpoint.
+pub fn endpoint(text: &str) -> Result<EndpointId, &'static str> {
+    let is_valid = text.starts_with("ep_") && text.bytes().all(|byte| byte.is_ascii_graphic());
+    is_valid
+        .then(|| EndpointId::trusted(text))
+        .ok_or("expected an id such as ep_…, as `recadero endpoints list` shows it")
+}
+
+/// Parses a time into Unix milliseconds. A duration stands for that long ago.
+pub fn time(text: &str) -> Result<u64, String> {
+    let text = cleaned(text);
+    let age = crate::config::parse_duration(&text).map(|age| Clock::system().unix_ms().saturating_sub(millis(age)));
+    recadero_api::request::time::parse(&text)
+        .or_else(|sentence| age.ok_or(format!("{sentence}, or as an age such as 24h")))
 }
 
 /// A token for the API, as a person has given it.

@@ -16,7 +16,7 @@ use crate::rig::receiver::Receiver;
 use crate::rig::until;
 use crate::service::{Service, TIMEOUT};
 
-const COMMANDS: [&str; 14] = [
+const COMMANDS: [&str; 15] = [
     "serve",
     "dev",
     "publish",
@@ -26,6 +26,7 @@ const COMMANDS: [&str; 14] = [
     "health",
     "doctor",
     "endpoints",
+    "events",
     "keys",
     "openapi",
     "asyncapi",
@@ -88,6 +89,14 @@ async fn usage_errors_and_failures_have_different_exit_statuses() {
         (1, &["endpoints", "export", "--api-url", &closed_url, "--api-token", "sw0rdfish"]),
         (1, &["endpoints", "apply", "--api-token", "sw0rdfish", "-f", "/nonexistent/endpoints.yaml"]),
         (2, &["endpoints", "apply", "--api-token", "sw0rdfish"]),
+        (2, &["endpoints", "enable", "--api-token", "sw0rdfish", "--workspace", "acme"]),
+        (2, &["endpoints", "enable", "--api-token", "sw0rdfish", "ep_1"]),
+        (2, &["endpoints", "enable", "--api-token", "sw0rdfish", "--disabled-since", "lately"]),
+        (1, &["endpoints", "list", "--api-url", &closed_url, "--api-token", "sw0rdfish"]),
+        (2, &["events", "list", "--api-token", "sw0rdfish"]),
+        (1, &["events", "list", "--workspace", "acme", "--api-url", &closed_url, "--api-token", "sw0rdfish"]),
+        (2, &["listen", "--workspace", "acme"]),
+        (1, &["listen", "--workspace", "acme", "--api-url", &closed_url, "--api-token", "sw0rdfish"]),
         (2, &["completions", "cobol"]),
         (2, &["man", "nothing"]),
     ];

@@ -1,5 +1,7 @@
 //! `recadero listen` in front of another receiver.
 
+mod following;
+
 use recadero::clock::Clock;
 use recadero::webhook::sign::Secret;
 use serde_json::{Value, json};

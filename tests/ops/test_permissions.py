@@ -83,6 +83,7 @@ class Permissions(unittest.TestCase):
         file.write_text(run("endpoints", "export", **api))
         run("endpoints", "apply", "--file", str(file), **api)
         until("the archive", lambda: "over-http" in run("archive", "export"))
+        self.assertIn("over-http", run("events", "list", "--workspace", "demo", **api))
         run("archive", "clean")
         run("health")
         run("doctor")

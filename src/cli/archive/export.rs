@@ -4,7 +4,6 @@ use std::io::{self, BufWriter, Write};
 
 use anyhow::bail;
 use recadero_api::history::attempts::AttemptView;
-use recadero_api::request::time;
 use recadero_archive::{Error, Exported, Selection};
 use recadero_core::clock::{Clock, millis, rfc3339};
 use recadero_core::ids::WorkspaceId;
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 use crate::cli::block_on;
 use crate::cli::progress::Progress;
 use crate::command::UsageError;
-use crate::config::{StoredDataOptions, parse_duration};
+use crate::config::StoredDataOptions;
 use crate::input::flags;
 
 const EXAMPLES: &str = "\
@@ -32,22 +31,16 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub struct Options {
     /// Only what happened at or after this time: 2026-01-27T08:00:00Z, a day in UTC, or an age such as 24h
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
     since: Option<u64>,
     /// Only what happened before this time
-    #[arg(long, value_name = "TIME", value_parser = parse_time)]
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
     until: Option<u64>,
     /// Only this workspace
     #[arg(long, value_name = "ID", value_parser = parse_workspace)]
     workspace: Option<WorkspaceId>,
     #[command(flatten)]
     data: StoredDataOptions,
-}
-
-fn parse_time(text: &str) -> Result<u64, String> {
-    let text = flags::cleaned(text);
-    let age = parse_duration(&text).map(|age| Clock::system().unix_ms().saturating_sub(millis(age)));
-    time::parse(&text).or_else(|sentence| age.ok_or(format!("{sentence}, or as an age such as 24h")))
 }
 
 fn parse_workspace(text: &str) -> Result<WorkspaceId, &'static str> {

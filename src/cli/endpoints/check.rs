@@ -9,10 +9,11 @@ use recadero_api::request::body::BODY_BYTES_MAX;
 use reqwest::Method;
 use serde_json::{Value, json};
 
-use super::client::{Client, WORKSPACES_AT_ONCE};
+use super::client::WORKSPACES_AT_ONCE;
 use super::file::{Fault, File, Workspace};
 use super::plan::{PlannedStep, ignored_statuses, plan};
 use super::progress::Progress;
+use crate::cli::client::Client;
 
 /// The size of the endpoints in one request, which leaves room for the settings of the workspace.
 const PART_BYTES_MAX: usize = BODY_BYTES_MAX / 2;

@@ -1,43 +1,19 @@
-//! A client of the HTTP API for these commands.
+//! Reads workspaces and endpoints from the API, as the file has them.
 
-use std::time::Duration;
-
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, bail};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use reqwest::Method;
+use reqwest::{Method, StatusCode};
 use serde_json::Value;
-use url::Url;
 
 use super::file::{Endpoint, Workspace};
 use super::progress::Progress;
 use super::response;
-use crate::cli::unreachable::unreachable;
-use crate::input::flags::ApiToken;
-
-/// The timeout of a request. It is longer than the API's own, so the API's error arrives first.
-const TIMEOUT: Duration = Duration::from_secs(30);
-
-/// The number of items per page of a list.
-const PAGE_SIZE: usize = 200;
+use crate::cli::client::{Client, OTHER_RELEASE, PAGE_SIZE, Refusal};
 
 /// The number of workspaces that are read at the same time.
 pub const WORKSPACES_AT_ONCE: usize = 8;
 
-const OTHER_RELEASE: &str = "unexpected response; the API may be of another release";
-
-/// A client of the HTTP API.
-pub struct Client {
-    http: reqwest::Client,
-    base: Url,
-    token: ApiToken,
-}
-
 impl Client {
-    /// Creates a client for the API at `base`.
-    pub fn new(base: Url, token: ApiToken) -> anyhow::Result<Self> {
-        Ok(Self { http: reqwest::Client::builder().timeout(TIMEOUT).build()?, base, token })
-    }
-
     /// Sends a request, and returns the body of the response, or `null`. Every status other than 2xx is an error.
     pub async fn request(&self, method: Method, path: &str, body: Option<&Value>) -> anyhow::Result<Value> {
         match self.request_optional(method.clone(), path, body).await? {
@@ -53,25 +29,10 @@ impl Client {
         path: &str,
         body: Option<&Value>,
     ) -> anyhow::Result<Option<Value>> {
-        // A workspace's id can have these, which some proxies refuse or change.
-        let encoded = path.replace('|', "%7C").replace('+', "%2B");
-        let url = format!("{}{encoded}", self.base.as_str().trim_end_matches('/'));
-        let mut request = self.http.request(method.clone(), url).bearer_auth(self.token.as_str());
-        if let Some(body) = body {
-            request = request.header("content-type", "application/json").body(body.to_string());
-        }
-        let response = request.send().await.map_err(|error| anyhow!("{}", unreachable(&self.base, &error)))?;
-        let status = response.status();
-        let bytes = response.bytes().await.with_context(|| format!("{method} {path}"))?;
-        let body = response::body(&bytes).unwrap_or_default();
-        match status.as_u16() {
-            200..300 => Ok(Some(body)),
-            404 => Ok(None),
-            code => bail!(
-                "{method} {path}: {status}: {}{}",
-                body["detail"].as_str().unwrap_or("no detail"),
-                self.token.advice(code)
-            ),
+        match self.send(method, path, body).await {
+            Ok(bytes) => Ok(Some(response::body(&bytes).unwrap_or_default())),
+            Err(error) if Refusal::has_status(&error, StatusCode::NOT_FOUND) => Ok(None),
+            Err(error) => Err(error),
         }
     }
 

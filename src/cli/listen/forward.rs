@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use axum::body::{Body, Bytes};
 use axum::http::header::{CONNECTION, CONTENT_LENGTH, EXPECT, HOST, TE, TRAILER, TRANSFER_ENCODING, UPGRADE};
-use axum::http::{HeaderMap, HeaderName, Method};
+use axum::http::{HeaderMap, HeaderName, Method, StatusCode};
 use axum::response::Response;
 use reqwest::redirect::Policy;
 use url::Url;
@@ -29,6 +29,17 @@ impl Forwarder {
     pub fn new(url: Url) -> anyhow::Result<Self> {
         let http = reqwest::Client::builder().no_proxy().redirect(Policy::none()).timeout(TIMEOUT).build()?;
         Ok(Self { http, url })
+    }
+
+    pub fn url(&self) -> &Url {
+        &self.url
+    }
+
+    /// Posts an event, and returns the status of the answer. Each has its own connection, because a receiver in
+    /// development is often restarted.
+    pub async fn post(&self, headers: HeaderMap, body: Bytes) -> reqwest::Result<StatusCode> {
+        let request = self.http.post(self.url.clone()).headers(headers).header(CONNECTION, "close").body(body);
+        Ok(request.send().await?.status())
     }
 
     /// Sends the request and returns the answer.

@@ -35,6 +35,8 @@ pub struct Received<'a> {
     pub body: &'a [u8],
     /// `None` if signatures are not verified.
     pub diagnosis: Option<&'a Diagnosis>,
+    /// Whether the request was made here, of an event in a workspace's log.
+    pub is_from_log: bool,
     /// The custom signature, whose headers can name the event.
     pub signature: Option<&'a CustomSignature>,
     /// The number of known secrets.
@@ -97,9 +99,13 @@ impl Received<'_> {
         let [id, event_type, attempt] =
             [self.event_id(), event_type, self.header(X_WEBHOOK_ATTEMPT)].map(|value| value.unwrap_or("-"));
         let (time, id) = (style.time_of_day(&rfc3339(self.at_ms())), style.paint(Colour::Bold, id));
-        let mut text = format!("{time}{id}  {event_type}  attempt {attempt}  ");
+        let mut text = format!("{time}{id}  {event_type}");
+        if !self.is_from_log {
+            text += &format!("  attempt {attempt}  ");
+        }
         let mut mistakes = String::new();
         match self.diagnosis {
+            None if self.is_from_log => {}
             None => text += "not verified",
             Some(diagnosis) => {
                 let mut schemes: Vec<_> = diagnosis.verdicts().collect();
@@ -200,8 +206,18 @@ mod tests {
         let headers = [(WEBHOOK_ID, "e1"), (X_WEBHOOK_EVENT, "message.sent"), (X_WEBHOOK_ATTEMPT, "2")];
         let headers = headers.map(|(name, value)| (name, HeaderValue::from_static(value))).into_iter().collect();
         let (at, answer) = (Duration::from_secs(1_769_850_000), Some(StatusCode::OK));
-        Received { at, headers: &headers, body, diagnosis, signature: None, secrets: 1, answer, problem: None }
-            .write(format)
+        Received {
+            at,
+            headers: &headers,
+            body,
+            diagnosis,
+            is_from_log: false,
+            signature: None,
+            secrets: 1,
+            answer,
+            problem: None,
+        }
+        .write(format)
     }
 
     #[test]

@@ -5,7 +5,7 @@ use std::path::Path;
 use anyhow::{Context, bail};
 use bytes::Bytes;
 use recadero_core::events::event::reject_non_object;
-use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+use recadero_core::events::event_types::Description;
 use recadero_core::ids::{EventId, EventType};
 use recadero_core::json;
 use recadero_core::json::Field;
@@ -34,7 +34,7 @@ pub struct Source {
 }
 
 enum SourceKind {
-    Samples { types: Vec<usize>, next: usize },
+    Samples { types: Vec<Description>, next: usize },
     File(Box<File>),
 }
 
@@ -42,10 +42,7 @@ impl Source {
     /// Opens the file, or selects the samples.
     pub async fn open(options: &Options) -> anyhow::Result<Self> {
         let Some(file) = &options.file else {
-            let is_selected = |name: &str| options.event_type.as_ref().is_none_or(|selected| selected.as_str() == name);
-            let types: Vec<_> = (0..KNOWN_EVENT_TYPES.len())
-                .filter(|index| is_selected(KNOWN_EVENT_TYPES[*index].event_type))
-                .collect();
+            let types = super::samples::select(options).await?;
             let remaining = options.count.unwrap_or(types.len() as u64);
             return Ok(Self { kind: SourceKind::Samples { types, next: 0 }, remaining });
         };
@@ -95,11 +92,11 @@ impl Source {
         self.remaining -= 1;
         match &mut self.kind {
             SourceKind::Samples { types, next } => {
-                let known = &KNOWN_EVENT_TYPES[types[*next]];
+                let description = &types[*next];
                 *next = (*next + 1) % types.len();
                 let id = fresh_id();
-                let body = Bytes::from(known.with_id(&id));
-                Ok(Some(Event { event_type: EventType::trusted(known.event_type), id, body }))
+                let body = Bytes::from(description.sample_with_id(&id));
+                Ok(Some(Event { event_type: description.event_type.clone(), id, body }))
             }
             SourceKind::File(file) => file.next().await,
         }

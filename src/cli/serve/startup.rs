@@ -92,15 +92,20 @@ pub fn log(options: &ServeOptions, settings: &Settings, limit: DescriptorLimit) 
     if let Some(shortage) = limit.shortage(settings) {
         tracing::warn!("{shortage}");
     }
+    warn_of_mistakes(options);
+    if settings.public_url.is_none() && (settings.roles.api || settings.mail.is_some()) {
+        tracing::warn!(
+            "RECADERO_PUBLIC_URL is not set: console_url is relative, e-mails have no links, cookies are not secure"
+        );
+    }
+}
+
+/// Warns of unknown variables and doubtful values.
+pub fn warn_of_mistakes(options: &ServeOptions) {
     for UnknownVariable { name, nearest } in unknown_variables() {
         tracing::warn!(variable = name, nearest, "unknown environment variable; it has no effect");
     }
     for ConfigError { option, problem } in options.warnings() {
         tracing::warn!(option, detail = problem, "doubtful value of an option");
-    }
-    if settings.public_url.is_none() && (settings.roles.api || settings.mail.is_some()) {
-        tracing::warn!(
-            "RECADERO_PUBLIC_URL is not set: console_url is relative, e-mails have no links, cookies are not secure"
-        );
     }
 }

@@ -1,0 +1,128 @@
+//! `recadero endpoints replay`: starts, follows or cancels the replay of an endpoint.
+
+use std::time::Duration;
+
+use anyhow::bail;
+use recadero_core::clock::rfc3339;
+use serde_json::{Value, json};
+
+use super::Target;
+use crate::cli::client::{Client, Record};
+use crate::cli::output;
+use crate::cli::progress::Progress;
+use crate::input::flags;
+
+/// How often `--wait` asks for the progress.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+
+const EXAMPLES: &str = "\
+Examples:
+  recadero endpoints replay --workspace acme ep_… --state dropped --dry-run   Count the dropped events
+  recadero endpoints replay --workspace acme ep_… --archive --since 24h       Send the last day again";
+
+/// Send events to an endpoint again
+///
+/// Without a filter, these are all its dropped events, and the delivered ones whose payload is kept. The replay continues in
+/// the service, and `recadero endpoints show` has its progress.
+#[derive(clap::Args, Clone)]
+#[command(after_long_help = EXAMPLES)]
+pub struct Options {
+    #[command(flatten)]
+    target: Target,
+    #[command(flatten)]
+    selection: Selection,
+    /// Only count the events
+    #[arg(long, conflicts_with = "wait")]
+    dry_run: bool,
+    /// Show the progress until all events have joined their lanes
+    #[arg(long)]
+    wait: bool,
+    /// Cancel the running replay instead
+    #[arg(long, conflicts_with_all = ["Selection", "dry_run", "wait"])]
+    cancel: bool,
+}
+
+#[derive(clap::Args, Clone)]
+struct Selection {
+    /// Events received since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    since: Option<u64>,
+    /// Events received before then
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    until: Option<u64>,
+    /// Events of these types, comma-separated
+    #[arg(long = "type", visible_alias = "event-type", value_name = "LIST", value_delimiter = ',')]
+    event_types: Vec<String>,
+    /// Events of this contact
+    #[arg(long, visible_alias = "contact", value_name = "ID")]
+    contact_id: Option<String>,
+    /// Events in this state
+    #[arg(long, value_parser = ["dropped", "delivered"])]
+    state: Option<String>,
+    /// Events that were dropped for this reason, such as retries
+    #[arg(long)]
+    reason: Option<String>,
+    /// Take the events from the archive; requires --since
+    #[arg(long, requires = "since")]
+    archive: bool,
+    /// Send the events that the endpoint would get today, and did not get then; requires --archive
+    #[arg(long, requires = "archive")]
+    missed: bool,
+}
+
+pub async fn run(options: Options) -> anyhow::Result<()> {
+    let client = options.target.api.client()?;
+    let path = format!("{}/replay", options.target.path());
+    let mut replay = match options.cancel {
+        true => client.post(&format!("{path}/cancel"), &json!({})).await?,
+        false => client.post(&path, &request(&options.selection, options.dry_run)).await?,
+    };
+    if options.wait {
+        replay = wait(&client, &path, replay).await?;
+    }
+    output::warn_of_gaps(&replay);
+    output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
+    if options.wait && replay.text("state") == "cancelled" {
+        bail!("the replay was cancelled");
+    }
+    Ok(())
+}
+
+/// The state of a replay in a few words.
+pub fn describe(replay: &Record) -> String {
+    let (resent, matched) = (replay.value("resent"), replay.value("matched"));
+    match replay.text("state").as_str() {
+        "" => format!("{matched} to resend (dry run)"),
+        state => format!("{state}, {resent} of {matched} resent"),
+    }
+}
+
+fn request(selection: &Selection, dry_run: bool) -> Value {
+    let filter = json!({
+        "since": selection.since.map(rfc3339),
+        "until": selection.until.map(rfc3339),
+        "event_types": (!selection.event_types.is_empty()).then_some(&selection.event_types),
+        "contact_id": selection.contact_id,
+        "state": selection.state,
+        "reason": selection.reason,
+    });
+    let mut request = json!({"filter": filter, "archive": selection.archive, "dry_run": dry_run});
+    // An earlier release refuses the field.
+    if selection.missed {
+        request["missed"] = true.into();
+    }
+    request
+}
+
+async fn wait(client: &Client, path: &str, mut replay: Record) -> anyhow::Result<Record> {
+    let (id, progress) = (replay.text("id"), Progress::default());
+    while replay.text("state") == "running" {
+        progress.report(|| describe(&replay));
+        tokio::time::sleep(POLL_INTERVAL).await;
+        replay = client.get(path).await?;
+        if replay.text("id") != id {
+            bail!("the replay has ended, and somebody has started another one");
+        }
+    }
+    Ok(replay)
+}

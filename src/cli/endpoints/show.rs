@@ -1,0 +1,61 @@
+//! `recadero endpoints show`: what support needs to know about one endpoint.
+
+use reqwest::StatusCode;
+use serde_json::Value;
+
+use super::{Target, list, replay};
+use crate::cli::client::{Record, Refusal};
+use crate::cli::output::{self, text};
+
+/// The number of attempts that are shown.
+const ATTEMPTS_SHOWN: usize = 10;
+
+/// Show an endpoint with its last attempts
+#[derive(clap::Args, Clone)]
+pub struct Options {
+    #[command(flatten)]
+    target: Target,
+}
+
+pub async fn run(Options { target }: Options) -> anyhow::Result<()> {
+    let (client, path) = (target.api.client()?, target.path());
+    let endpoint = client.get(&path).await?.with("workspace", target.workspace.as_str());
+    if target.json {
+        return output::print(&output::json_lines([&endpoint]));
+    }
+    let replay = match client.get(&format!("{path}/replay")).await {
+        Ok(replay) => replay::describe(&replay),
+        Err(error) if Refusal::has_status(&error, StatusCode::NOT_FOUND) => String::new(),
+        Err(error) => return Err(error),
+    };
+    output::print(&describe(&endpoint, replay))?;
+    let page = client.page(&format!("{path}/attempts?limit={ATTEMPTS_SHOWN}")).await?;
+    let attempts: Vec<_> = page.records.iter().map(Record::to_value).collect();
+    match attempts.is_empty() {
+        true => output::print("\nno attempts\n"),
+        false => output::print(&format!("\n{}", output::attempts(&attempts))),
+    }
+}
+
+fn describe(endpoint: &Record, replay: String) -> String {
+    let events = |summary: Value| match summary["oldest_at"].as_str() {
+        Some(oldest) => format!("{} since {oldest}", summary["events"]),
+        None => text(&summary["events"]),
+    };
+    let conditions = endpoint.raw("conditions").filter(|json| *json != "{}").unwrap_or_default();
+    output::fields([
+        ("id", endpoint.text("id")),
+        ("external id", endpoint.text("external_id")),
+        ("url", endpoint.text("url")),
+        ("description", endpoint.text("description")),
+        ("events", text(&endpoint.value("events"))),
+        ("conditions", conditions.to_owned()),
+        ("lanes", text(&endpoint.value("lanes"))),
+        ("status", list::status(endpoint)),
+        ("disabled at", text(&endpoint.value("disabled")["at"])),
+        ("health", output::first_of(&endpoint.value("health"), "detail", "state")),
+        ("waiting", events(endpoint.value("backlog"))),
+        ("dropped", events(endpoint.value("dropped"))),
+        ("last replay", replay),
+    ])
+}

@@ -1,0 +1,175 @@
+//! `recadero endpoints enable` and `disable`.
+//!
+//! To find what was disabled automatically, `enable` reads every workspace. Rejected: `GET /v1/endpoints`, which has at
+//! most 500, and an outage can disable more.
+
+use std::io::IsTerminal;
+
+use anyhow::{Context, bail};
+use recadero_api::request::time;
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{EndpointId, WorkspaceId};
+use reqwest::StatusCode;
+use serde_json::json;
+
+use super::{Target, list};
+use crate::cli::client::{Api, Client, Record, Refusal, endpoint_path};
+use crate::cli::output::{self, count, text};
+use crate::command::UsageError;
+use crate::input::flags::{self, Cleaned};
+
+/// The reasons for which the service disables an endpoint by itself.
+const AUTOMATIC_REASONS: [&str; 3] = ["quota", "exhausted", "gone"];
+
+const EXAMPLES: &str = "\
+Examples:
+  recadero endpoints enable --workspace acme ep_… --backlog all   Enable one, and restore its dropped events
+  recadero endpoints enable --disabled-since 2h --backlog all     Enable all that an outage has disabled";
+
+/// Enable an endpoint, or all that were disabled automatically since a time
+#[derive(clap::Args, Clone)]
+#[command(after_long_help = EXAMPLES)]
+pub struct Enable {
+    /// Workspace of the endpoint; with --disabled-since, the default is all workspaces
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    workspace: Option<WorkspaceId>,
+    /// Id of the endpoint
+    #[arg(value_parser = Cleaned(flags::endpoint), requires = "workspace", required_unless_present = "disabled_since")]
+    endpoint: Option<EndpointId>,
+    /// Enable all that were disabled automatically since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    ///
+    /// It shows them first, and asks. Endpoints that a person has disabled stay disabled.
+    #[arg(long, visible_alias = "since", value_name = "TIME", value_parser = flags::time, conflicts_with = "endpoint")]
+    disabled_since: Option<u64>,
+    /// What becomes of the waiting events: deliver them, also restore the dropped ones (all), or discard them
+    #[arg(long, default_value = "deliver", value_parser = ["deliver", "all", "discard"])]
+    backlog: String,
+    /// Do not ask
+    #[arg(short, long)]
+    yes: bool,
+    /// Print one line of JSON for each endpoint that is enabled
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+/// Disable an endpoint; its events wait until it is enabled
+#[derive(clap::Args, Clone)]
+pub struct Disable {
+    #[command(flatten)]
+    target: Target,
+}
+
+pub async fn disable(Disable { target }: Disable) -> anyhow::Result<()> {
+    let endpoint = target.api.client()?.post(&format!("{}/disable", target.path()), &json!({})).await?;
+    report(endpoint, &target.workspace, target.json)
+}
+
+pub async fn enable(options: Enable) -> anyhow::Result<()> {
+    let client = options.api.client()?;
+    if let Some(since_ms) = options.disabled_since {
+        return enable_all(&client, &options, since_ms).await;
+    }
+    let (workspace, endpoint) = options.workspace.as_ref().zip(options.endpoint.as_ref()).context("no endpoint")?;
+    let path = format!("{}/enable", endpoint_path(workspace, endpoint));
+    report(client.post(&path, &json!({"backlog": options.backlog})).await?, workspace, options.json)
+}
+
+async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow::Result<()> {
+    let is_wanted = |endpoint: &Record| is_disabled_automatically(endpoint, since_ms);
+    let found = list::select(client, options.workspace.as_ref(), is_wanted).await?;
+    if found.endpoints.is_empty() {
+        eprintln!("no endpoint was disabled automatically since {}", rfc3339(since_ms));
+        return found.require_complete();
+    }
+    match options.json {
+        true => eprint!("{}", list::table(&found.endpoints)),
+        false => output::print(&list::table(&found.endpoints))?,
+    }
+    if !options.yes {
+        confirm(&format!("Enable {} with --backlog {}?", count(found.endpoints.len(), "endpoint"), options.backlog))?;
+    }
+    let (mut enabled, mut failed) = (0, 0);
+    for listed in &found.endpoints {
+        let (workspace, id) = (WorkspaceId::trusted(listed.text("workspace")), EndpointId::trusted(listed.text("id")));
+        match enable_unless_changed(client, &endpoint_path(&workspace, &id), &options.backlog, since_ms).await {
+            Ok(Some(endpoint)) => {
+                enabled += 1;
+                report(endpoint, &workspace, options.json)?;
+            }
+            Ok(None) => eprintln!("{workspace}/{id}: left as it is, because it has changed since it was listed"),
+            Err(error) if concerns_all(&error) => {
+                let done = count(enabled, "endpoint");
+                return Err(error.context(format!("stopped after {done}; run the command again for the rest")));
+            }
+            Err(error) => {
+                failed += 1;
+                eprintln!("{workspace}/{id}: {error}");
+            }
+        }
+    }
+    eprintln!("{} enabled", count(enabled, "endpoint"));
+    if failed > 0 {
+        bail!("{} could not be enabled; run the command again for the rest", count(failed, "endpoint"));
+    }
+    found.require_complete()
+}
+
+/// Minutes can pass between the list and an endpoint's turn, in which its owner may disable or delete it.
+async fn enable_unless_changed(
+    client: &Client,
+    path: &str,
+    backlog: &str,
+    since_ms: u64,
+) -> anyhow::Result<Option<Record>> {
+    match client.get(path).await {
+        Ok(endpoint) if is_disabled_automatically(&endpoint, since_ms) => {
+            client.post(&format!("{path}/enable"), &json!({"backlog": backlog})).await.map(Some)
+        }
+        Err(error) if !Refusal::has_status(&error, StatusCode::NOT_FOUND) => Err(error),
+        _ => Ok(None),
+    }
+}
+
+/// Whether the next endpoint would fail in the same way: the API is away, or the token is not good enough.
+fn concerns_all(error: &anyhow::Error) -> bool {
+    error.downcast_ref::<Refusal>().is_none_or(|refusal| ["unauthorized", "forbidden"].contains(&refusal.code.as_str()))
+}
+
+fn is_disabled_automatically(endpoint: &Record, since_ms: u64) -> bool {
+    let disabled = endpoint.value("disabled");
+    let is_automatic = AUTOMATIC_REASONS.iter().any(|reason| disabled["reason"] == *reason);
+    let is_recent = time::parse(&text(&disabled["at"])).is_ok_and(|at_ms| at_ms >= since_ms);
+    endpoint.text("status") == "disabled" && is_automatic && is_recent
+}
+
+/// Fails unless a person agrees.
+fn confirm(question: &str) -> anyhow::Result<()> {
+    if !std::io::stdin().is_terminal() {
+        let problem = "is missing, and there is no terminal to ask on; nothing was changed".to_owned();
+        bail!(UsageError { option: "yes", problem });
+    }
+    eprint!("{question} [y/N] ");
+    let mut answer = String::new();
+    std::io::stdin().read_line(&mut answer)?;
+    if !["y", "yes"].contains(&answer.trim().to_lowercase().as_str()) {
+        bail!("nothing was changed");
+    }
+    Ok(())
+}
+
+/// Prints an endpoint after its change.
+fn report(endpoint: Record, workspace: &WorkspaceId, json: bool) -> anyhow::Result<()> {
+    if json {
+        return output::print(&output::json_lines([&endpoint.with("workspace", workspace.as_str())]));
+    }
+    let waiting = text(&endpoint.value("backlog")["events"]);
+    let mut line = format!("{workspace}/{}: {}, {waiting} waiting", endpoint.text("id"), list::status(&endpoint));
+    for (name, meaning) in [("restored", "restored"), ("left", "still dropped"), ("gone", "no longer stored")] {
+        if let Some(number @ 1..) = endpoint.value(name).as_u64() {
+            line += &format!(", {number} {meaning}");
+        }
+    }
+    output::print(&(line + "\n"))
+}

@@ -1,0 +1,261 @@
+//! `recadero events`: finds the events of a workspace, and sends one again.
+
+use std::collections::BTreeMap;
+
+use anyhow::bail;
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
+use reqwest::StatusCode;
+use serde_json::{Value, json};
+
+use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
+use super::output::{self, count, text};
+use super::progress::Progress;
+use crate::input::flags::{self, Cleaned};
+
+const EXAMPLES: &str = "\
+Examples:
+  recadero events list --workspace acme --contact-id 1234 --since 24h   Find the events about an order
+  recadero events show --workspace acme evt-1                           See who got one, and its payload
+  recadero events resend --workspace acme evt-1 --endpoint ep_…         Send it to one endpoint again";
+
+/// Find the events of a workspace, and send one again
+#[derive(clap::Args, Clone)]
+#[command(after_long_help = EXAMPLES)]
+pub struct Options {
+    #[command(subcommand)]
+    command: Command,
+}
+
+#[derive(clap::Subcommand, Clone)]
+enum Command {
+    List(List),
+    /// Show an event, and what became of it at each endpoint
+    ///
+    /// The payload needs the scope payloads:read. With --endpoint, it shows the attempts there, which needs that scope and
+    /// no archive.
+    Show(Target),
+    /// Send an event again, to all endpoints that got it
+    ///
+    /// With --endpoint, only that one gets it, which needs no archive.
+    Resend(Target),
+}
+
+/// List the events of a workspace, newest first
+///
+/// The service must have an archive.
+#[derive(clap::Args, Clone)]
+struct List {
+    /// Workspace of the events
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    workspace: WorkspaceId,
+    /// Only events of this type
+    #[arg(long = "type", visible_alias = "event-type", value_name = "TYPE")]
+    event_type: Option<String>,
+    /// Only events of this contact
+    #[arg(long, visible_alias = "contact", value_name = "ID")]
+    contact_id: Option<String>,
+    /// Only events received since then: a time such as 2026-01-31T08:00:00Z, or 2h for two hours ago
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    since: Option<u64>,
+    /// Only events received before then
+    #[arg(long, value_name = "TIME", value_parser = flags::time)]
+    until: Option<u64>,
+    /// Maximum number of events
+    #[arg(long, default_value = "50", value_parser = Cleaned(clap::value_parser!(u32).range(1..)))]
+    limit: u32,
+    /// Print one line of JSON for each event
+    #[arg(long)]
+    json: bool,
+    /// Add the payloads to the JSON; requires the scope payloads:read
+    #[arg(long, requires = "json")]
+    payloads: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+/// The options of a command for one event.
+#[derive(clap::Args, Clone)]
+struct Target {
+    /// Workspace of the event
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::workspace))]
+    workspace: WorkspaceId,
+    /// Id of the event
+    #[arg(value_parser = event_id)]
+    event: EventId,
+    /// Only at this endpoint
+    #[arg(long, value_name = "ID", value_parser = Cleaned(flags::endpoint))]
+    endpoint: Option<EndpointId>,
+    /// Print the API's responses as lines of JSON
+    #[arg(long)]
+    json: bool,
+    #[command(flatten)]
+    api: Api,
+}
+
+impl Target {
+    /// The path of the event at an endpoint, or in the log of its workspace.
+    fn path(&self, endpoint: Option<&EndpointId>) -> String {
+        let owner = endpoint.map_or_else(|| workspace_path(&self.workspace), |id| endpoint_path(&self.workspace, id));
+        format!("{owner}/events/{}", encoded(self.event.as_str()))
+    }
+
+    /// Reads the event from the log of its workspace.
+    async fn logged(&self, client: &Client) -> anyhow::Result<Record> {
+        client.get(&self.path(None)).await.map_err(|error| match Refusal::has_status(&error, StatusCode::CONFLICT) {
+            true => error.context("without an archive, name the endpoint with --endpoint"),
+            false => error,
+        })
+    }
+}
+
+fn event_id(text: &str) -> Result<EventId, &'static str> {
+    EventId::parse(text.trim()).ok_or("expected 1 to 128 visible ASCII characters")
+}
+
+pub fn run(options: Options) -> anyhow::Result<()> {
+    match options.command {
+        Command::List(options) => super::block_on(list(&options)),
+        Command::Show(target) => super::block_on(show(&target)),
+        Command::Resend(target) => super::block_on(resend(&target)),
+    }
+}
+
+async fn list(options: &List) -> anyhow::Result<()> {
+    let (client, progress) = (options.api.client()?, Progress::default());
+    let path = format!("{}/events", workspace_path(&options.workspace));
+    let (mut rows, mut cursor) = (Vec::new(), None);
+    let (mut left, mut is_incomplete) = (options.limit as usize, false);
+    // A page can be empty although older events match.
+    let last = loop {
+        let parameters = [
+            ("limit", Some(left.min(PAGE_SIZE).to_string())),
+            ("cursor", cursor),
+            ("event_type", options.event_type.clone()),
+            ("contact_id", options.contact_id.clone()),
+            ("since", options.since.map(rfc3339)),
+            ("until", options.until.map(rfc3339)),
+            ("payloads", options.payloads.then(|| "true".to_owned())),
+        ];
+        let page = client.page(&with_query(&path, &parameters)).await?;
+        match options.json {
+            true => output::print(&output::json_lines(&page.records))?,
+            false => rows.extend(page.records.iter().map(row)),
+        }
+        output::warn_of_gaps(&page.rest);
+        is_incomplete |= page.is_incomplete();
+        left = left.saturating_sub(page.records.len());
+        if left == 0 || page.next_cursor.is_none() {
+            break page;
+        }
+        progress.report(|| format!("searching; {} so far", count(options.limit as usize - left, "event")));
+        cursor = page.next_cursor;
+    };
+    if !rows.is_empty() {
+        output::print(&output::table(["RECEIVED", "ID", "TYPE", "DELIVERIES"], rows))?;
+    }
+    if last.next_cursor.is_some() {
+        eprintln!("there may be older events; raise --limit, or use --until");
+    } else if left == options.limit as usize {
+        eprintln!("no events; the log reaches back to {}", last.rest.text("kept_since"));
+    }
+    if last.rest.value("keeps_unrouted") == false {
+        eprintln!("note: {}", last.rest.text("note"));
+    }
+    if is_incomplete {
+        bail!("the list may lack events, because the archive cannot be read or has a gap");
+    }
+    Ok(())
+}
+
+fn row(event: &Record) -> [String; 4] {
+    let mut states = BTreeMap::<String, usize>::new();
+    for delivery in deliveries(event) {
+        *states.entry(state(&delivery)).or_default() += 1;
+    }
+    let mut parts: Vec<_> = states.iter().map(|(state, number)| format!("{number} {state}")).collect();
+    if parts.is_empty() {
+        parts.push(UNWANTED.to_owned());
+    }
+    if event.value("has_more_deliveries") == true {
+        parts.push("and more".to_owned());
+    }
+    [event.text("received_at"), event.text("event_id"), event.text("event_type"), parts.join(", ")]
+}
+
+const UNWANTED: &str = "no endpoint wanted it";
+
+fn deliveries(event: &Record) -> Vec<Value> {
+    event.value("deliveries").as_array().cloned().unwrap_or_default()
+}
+
+fn state(delivery: &Value) -> String {
+    delivery["state"].as_str().unwrap_or("unknown").to_owned()
+}
+
+async fn show(target: &Target) -> anyhow::Result<()> {
+    let client = target.api.client()?;
+    let event = match &target.endpoint {
+        Some(endpoint) => client.get(&target.path(Some(endpoint))).await?,
+        None => target.logged(&client).await?,
+    };
+    if target.json {
+        return output::print(&output::json_lines([&event]));
+    }
+    let head = output::fields([
+        ("id", event.text("event_id")),
+        ("type", event.text("event_type")),
+        ("received", event.text("received_at")),
+    ]);
+    let row = |delivery: &Value| {
+        let [endpoint, sequence, reason, at] =
+            ["endpoint", "sequence", "reason", "at"].map(|name| text(&delivery[name]));
+        [endpoint, sequence, state(delivery), reason, at]
+    };
+    let history = match (event.value("attempts"), deliveries(&event)) {
+        (Value::Array(attempts), _) => output::attempts(&attempts),
+        (_, deliveries) if deliveries.is_empty() => format!("{UNWANTED}\n"),
+        (_, deliveries) => output::table(["ENDPOINT", "SEQUENCE", "STATE", "REASON", "AT"], deliveries.iter().map(row)),
+    };
+    let payload = match event.raw("payload") {
+        Some(payload) => output::printable(payload),
+        None if event.has("payload") => "the payload is not kept".to_owned(),
+        None => "the payload needs the scope payloads:read".to_owned(),
+    };
+    output::print(&format!("{head}\n{history}\n{payload}\n"))
+}
+
+async fn resend(target: &Target) -> anyhow::Result<()> {
+    let client = target.api.client()?;
+    let mut endpoints = Vec::from_iter(target.endpoint.clone());
+    if endpoints.is_empty() {
+        let deliveries = deliveries(&target.logged(&client).await?);
+        endpoints.extend(deliveries.iter().map(|delivery| EndpointId::trusted(text(&delivery["endpoint"]))));
+        endpoints.sort();
+        endpoints.dedup();
+    }
+    if endpoints.is_empty() {
+        bail!("no endpoint got this event; `recadero endpoints replay --archive --missed` sends such events");
+    }
+    let mut failed = 0;
+    for endpoint in &endpoints {
+        match client.post(&format!("{}/resend", target.path(Some(endpoint))), &json!({})).await {
+            Ok(resent) if target.json => {
+                output::print(&output::json_lines([&resent.with("endpoint", endpoint.as_str())]))?
+            }
+            Ok(_) => output::print(&format!("{endpoint}: resent\n"))?,
+            Err(error) if endpoints.len() == 1 => return Err(error),
+            Err(error) => {
+                failed += 1;
+                eprintln!("{endpoint}: {error}");
+            }
+        }
+    }
+    if failed > 0 {
+        bail!(
+            "the event was not resent to {failed} of {} endpoints; to try one again, use --endpoint",
+            endpoints.len()
+        );
+    }
+    Ok(())
+}
