@@ -1,4 +1,4 @@
-"""Pastes the commands of the README, the API guide and the guide to publishing into one shell, on private servers."""
+"""Pastes the commands of the README and the guides into a shell, on private servers or without any."""
 
 import re
 import shlex
@@ -25,10 +25,43 @@ def first_commands() -> list[str]:
     return blocks(read("README.md").split("\n## Deliver your first event\n")[1])[0].splitlines()
 
 
-class Guides(unittest.TestCase):
-    def test_five_commands_reach_a_delivery(self):
-        self.assertEqual(len(first_commands()), 5)
+def prepare(site: Site) -> list[str]:
+    """Returns the first lines of a script. Its programs in the background end with the shell, even if it is killed."""
+    for name, program in {"recadero": BINARY, "python3": sys.executable}.items():
+        (site.etc / name).write_text(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {shlex.quote(program)} "$@"\n')
+        (site.etc / name).chmod(0o755)
+    return ["set -euo pipefail", f"cd {shlex.quote(str(site.etc))}", "PATH=$PWD:$PATH", PATIENCE]
 
+
+class WithoutServers(unittest.TestCase):
+    def paste(self, commands, *expected):
+        """Runs the commands on other ports, until they have printed the expected patterns."""
+        site = Site(watched=False)
+        self.addCleanup(site.__exit__)
+        for default, name in (("8080", "api"), ("3000", "receiver"), ("8000", "prometheus")):
+            commands = commands.replace(f"127.0.0.1:{default}", f"127.0.0.1:{site.ports[name]}")
+        (site.etc / "commands.sh").write_text("\n".join([*prepare(site), commands, "wait"]))
+        environment = {"RECADERO_HTTP_ADDR": f"127.0.0.1:{site.ports['api']}"}
+        shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
+        try:
+            until("the output", lambda: all(re.search(pattern, shell.printed()) for pattern in expected))
+        except BaseException:
+            site.print_logs()
+            raise
+
+    def test_five_commands_of_the_readme_reach_a_delivery(self):
+        commands = first_commands()
+        self.assertEqual(len(commands), 5)
+        commands.insert(3, "until (: </dev/tcp/127.0.0.1/$port) 2>/dev/null; do sleep 0.1; done")
+        commands.insert(0, "address=127.0.0.1:3000; port=${address#*:}")
+        self.paste("\n".join(commands), r'order.paid  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n.*"id":1234')
+
+    def test_the_guide_to_development_works(self):
+        commands = "".join(blocks(read("docs/guides/development.md")))
+        self.paste(commands, "1 events published", r"acme +ep_\w+ +enabled", "listening to the events of acme")
+
+
+class Guides(unittest.TestCase):
     def test_no_command_of_the_guides_is_left_out(self):
         for guide in ("api", "publishing"):
             fences = re.findall(r"^```(\w*)$", read(f"docs/guides/{guide}.md"), re.M)
@@ -45,10 +78,6 @@ class Guides(unittest.TestCase):
         # Only the addresses differ from a reader's machine.
         addresses = ("RECADERO_AMQP_URL", "RECADERO_REDIS_URL", "RECADERO_HTTP_ADDR", "RECADERO_OPS_ADDR")
         environment = {name: site.environment()[name] for name in addresses} | {"RECADERO_API_URL": site.url("api")}
-        # Programs in the background end with the shell, even if it is killed.
-        for name, program in {"recadero": BINARY, "python3": sys.executable}.items():
-            (site.etc / name).write_text(f'#!/bin/sh\nexec setpriv --pdeathsig KILL {shlex.quote(program)} "$@"\n')
-            (site.etc / name).chmod(0o755)
         (site.etc / "docs").symlink_to(TOP / "docs")
         port, output = site.ports["receiver"], site.etc / "listener.log"
         wait = {
@@ -61,9 +90,9 @@ class Guides(unittest.TestCase):
             "--file events.ndjson --workspace": f'until grep -q "file-1  " {output}; do sleep 0.1; done',
             "$publisher": f'until grep -q "http-1  " {output}; do sleep 0.1; done',
         }
-        script = ["set -euo pipefail", f"cd {shlex.quote(str(site.etc))}", "PATH=$PWD:$PATH", PATIENCE]
+        script = prepare(site)
         guides = blocks(read("docs/guides/api.md")) + blocks(read("docs/guides/publishing.md"))
-        for command in first_commands() + "".join(guides).replace("\\\n", "").splitlines():
+        for command in "".join(guides).replace("\\\n", "").splitlines():
             command = command.replace("127.0.0.1:3000", f"127.0.0.1:{port}")
             command = command.replace("127.0.0.1:3001", f"127.0.0.1:{site.ports['prometheus']}")
             script.append(re.sub(r"^(recadero listen .*) &$", rf"\1 >>{output} &", command))

@@ -77,6 +77,7 @@ class Incident(unittest.TestCase):
         site = Site(watched=False)
         # Endpoints that fail are disabled within seconds.
         site.changed = {"RECADERO_QUOTA_LIMIT": "2", "RECADERO_RETRY_DELAYS": "1s,1s,1s"}
+        site.changed |= {"RECADERO_ARCHIVE_URL": (site.etc / "archive").as_uri(), "RECADERO_ARCHIVE_EVENTS": "all"}
         cls.site = cls.enterClassContext(site)
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda number: cls.create(f"healthy-{number}", *["ok"] * 10), range(WORKSPACES)))
@@ -103,17 +104,20 @@ class Incident(unittest.TestCase):
         """Runs the commands of a step of the runbook for a customer, prints the time, and returns the output. With `url`, it
         runs only the search for a URL."""
         blocks = commands()
-        functions = blocks["Commands used here"].split("redis=")[1].split("\n", 1)[1] + blocks["One customer gets nothing"]
-        chosen = blocks[step].replace("workspace=acme endpoint=ep_…\n", "").replace("customer acme", f"customer {workspace}")
-        chosen = f"find_url {url}" if url else re.sub(r"^find_url .*", "", chosen, flags=re.M)
+        functions = blocks["Commands used here"].split("redis=")[1].split("\n", 1)[1]
+        chosen = blocks[step].replace("workspace=acme endpoint=ep_…\n", "").replace("--workspace acme", f"--workspace {workspace}")
+        if url:
+            chosen = chosen.splitlines()[0].replace("hooks.acme.example", url)
+        else:
+            chosen = re.sub(r"^.* --query .*", "", chosen, flags=re.M)
         variables = {
             "BINARY": BINARY, "LOG": self.site.processes["recadero"].log.name, "RECADERO_API_URL": self.site.url("api"),
-            "api": self.site.url("api"), "token": TOKEN, "app": "deployment/x", "workspace": workspace, "endpoint": endpoint,
+            "RECADERO_API_TOKEN": TOKEN, "app": "deployment/x", "workspace": workspace, "endpoint": endpoint,
         }
         start = time.monotonic()
         done = subprocess.run(
             ["bash", "-euo", "pipefail", "-c", KUBECTL + functions + chosen],
-            env={**os.environ, **variables}, capture_output=True, text=True,
+            env={**os.environ, **self.site.environment(), **variables}, capture_output=True, text=True,
         )
         print(f"\n{step}, for {url or workspace}: {time.monotonic() - start:.1f} s", flush=True)
         self.assertEqual((done.returncode, done.stderr), (0, ""), done.stdout)
@@ -141,11 +145,11 @@ class Incident(unittest.TestCase):
         self.publish("acme", 40)
         until("the disabled endpoint", lambda: self.state("acme")["status"] == "disabled")
         found = self.follow("Step 1: look at the endpoints", url="/broken")
-        self.assertRegex(found, rf"^acme {self.disabled} http://127.0.0.1:\d+/broken\n$")
+        self.assertRegex(found, rf"^WORKSPACE .*\nacme +{self.disabled} .* http://127.0.0.1:\d+/broken\n$")
         first = self.follow("Step 1: look at the endpoints", workspace="acme")
-        self.assertRegex(first, rf"(?m)^{self.disabled}\tdisabled\tquota\t\d+ waiting since \d.*failed 500")
+        self.assertRegex(first, rf"{self.disabled} +disabled \(quota\) +\d+ +\d.*failed 500")
         second = self.follow("Step 2: see why attempts fail or take long", workspace="acme", endpoint=self.disabled)
-        self.assertRegex(second, r"\tfailed\t500\t\d+\t.*out of disk space")
+        self.assertRegex(second, r" failed +500 +\d+ .*out of disk space")
         for line in ('"message":"attempt failed"', '"message":"endpoint disabled"'):
             self.assertIn(line, second)
 
@@ -153,17 +157,20 @@ class Incident(unittest.TestCase):
         self.publish("globex", 200)
         until("a slow delivery", lambda: self.state("globex")["last_attempt"])
         first = self.follow("Step 1: look at the endpoints", workspace="globex")
-        self.assertRegex(first, rf"(?m)^{self.slow}\tenabled\t-\t[1-9]\d* waiting since .* delivered 200 in 1[5-9]\d\d ms$")
+        self.assertRegex(first, rf"{self.slow} +enabled +[1-9]\d* +\d.* delivered 200 in 1[5-9]\d\d ms ")
         second = self.follow("Step 2: see why attempts fail or take long", workspace="globex", endpoint=self.slow)
-        self.assertRegex(second, r"\tdelivered\t200\t1[5-9]\d\d\t")
+        self.assertRegex(second, r" delivered +200 +1[5-9]\d\d ")
 
     def test_rejected_events(self):
         self.publish("initech", 1, event_type="message.sennt", event_id="misspelt")
         until("the rejected message", lambda: "misspelt" in str(self.site.api("GET", "/v1/rejected")))
         first = self.follow("Step 1: look at the endpoints", workspace="initech")
-        self.assertRegex(first, rf"(?m)^{self.rejected}\tenabled\t-\t0 waiting since -\tno attempt$")
+        self.assertRegex(first, rf"{self.rejected} +enabled +0 +- +- +http")
+        self.publish("initech", 1, event_id="well-spelt")
+        until("the delivery", lambda: self.state("initech")["last_attempt"])
         third = self.follow("Step 3: see where the events are", workspace="initech", endpoint=self.rejected)
-        self.assertIn('"reason":"unknown_event_type"', third)
+        self.assertIn("\tunknown_event_type\t", third)
+        self.assertRegex(third, r"well-spelt +message.sent +1 delivered")
 
     @unittest.skipUnless((PROGRAMS / "logcli").exists(), "logcli is not installed")
     def test_the_dashboard_for_a_workspace_finds_the_same_causes_in_the_log(self):
