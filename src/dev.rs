@@ -30,7 +30,7 @@ use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::{Sink, Telemetry};
 use recadero_core::publisher::DEFAULT_EXCHANGE;
 use recadero_core::sensitive::Sensitive;
-use recadero_core::settings::policy::{ArchivePolicy, Policy};
+use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
 use recadero_core::store::Store;
 use recadero_core::store::records::{Config, PutResult, Workspace};
 use recadero_core::webhook::Sender;
@@ -221,7 +221,7 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
         clock: clock.clone(),
         telemetry: telemetry.clone(),
     });
-    let archive = archive_in_memory(store.clone(), &timing.policy, &clock, &telemetry);
+    let archive = archive_in_memory(&api);
     let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()))
         .layer(axum::middleware::from_fn(origin_guard::guard));
     let components = Components {
@@ -246,21 +246,23 @@ fn archive_policy() -> ArchivePolicy {
     let mut policy = ArchivePolicy::default();
     // The files are in memory, where more of them cost nothing.
     policy.interval = Duration::from_secs(2);
+    policy.events = ArchivedEvents::All;
     policy
 }
 
-fn archive_in_memory(store: Arc<dyn Store>, policy: &Policy, clock: &Clock, telemetry: &Telemetry) -> Arc<Archive> {
-    Arc::new(Archive::new(Parts {
+fn archive_in_memory(api: &Api) -> Arc<Archive> {
+    let archive = Archive::new(Parts {
         storage: Storage::in_memory(),
-        store,
+        store: api.store.clone(),
         partitions: PARTITIONS,
-        policy: policy.archive.unwrap_or_default(),
-        limits: policy.limits.clone(),
+        policy: api.policy.archive.unwrap_or_default(),
+        limits: api.policy.limits.clone(),
         cipher: None,
-        clock: clock.clone(),
-        telemetry: telemetry.clone(),
+        clock: api.clock.clone(),
+        telemetry: api.telemetry.clone(),
         seed: rand::random(),
-    }))
+    });
+    Arc::new(archive.with_routing(&api.event_types, &api.policy.plans))
 }
 
 fn address_error(problem: impl ToString) -> UsageError {

@@ -125,9 +125,10 @@ async fn run_service(
     let broker = Arc::new(LocalBroker::new(&settings.amqp.topology.exchange));
     let mut components =
         components(raw, &settings, store.clone(), broker.clone(), broker.clone(), Telemetry::new(sinks))?;
-    components.mail = Some(Arc::new(EmailPrinter(email_writer(&settings, store.clone()))));
-    let archive = archive_in_memory(store, &settings.policy, &components.clock, &components.telemetry);
-    let routes = public_port::routes_with_archive(api(&settings, &components, broker), explorer, Some(archive.clone()));
+    components.mail = Some(Arc::new(EmailPrinter(email_writer(&settings, store))));
+    let api = api(&settings, &components, broker);
+    let archive = archive_in_memory(&api);
+    let routes = public_port::routes_with_archive(api, explorer, Some(archive.clone()));
 
     // Requests wait until the file is applied, so whoever gets a response finds its endpoints.
     let token = settings.admin_tokens.first().context("there is no admin token")?;
