@@ -17,7 +17,7 @@ use recadero_api::library::Api;
 use recadero_api::serve;
 use recadero_api::serve::{TrustedProxies, listen, serve};
 use recadero_core::clock::Clock;
-use recadero_core::observe::telemetry::{Sink, Telemetry};
+use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::parsing::text::escape_invisible;
 use recadero_core::reporting::notice::Notice;
 use recadero_core::sensitive::Sensitive;
@@ -117,7 +117,7 @@ async fn run_service(
     }
 
     let (metrics, health) = (Arc::new(Metrics::new(&settings.event_types)), Arc::new(Health::new(settings.roles)));
-    let mut sinks: Vec<Arc<dyn Sink>> = vec![metrics.clone(), health.clone(), Arc::new(LogSink::default())];
+    let mut sinks: Vec<Arc<dyn Sink>> = vec![metrics.clone(), health.clone(), Arc::new(LogWithoutServers::default())];
     if let Some(checks) = SchemaChecks::start(&settings.event_types, Telemetry::new(sinks.clone()))? {
         sinks.push(Arc::new(checks));
     }
@@ -167,6 +167,18 @@ fn print_introduction(address: SocketAddr, token: Option<&Sensitive>) {
          Console:     http://{address}/console\n\
          Admin token: {token}\n"
     );
+}
+
+/// The log of `serve`, without the lines that would report connections to RabbitMQ and Redis.
+#[derive(Default)]
+struct LogWithoutServers(LogSink);
+
+impl Sink for LogWithoutServers {
+    fn record(&self, event: &TelemetryEvent<'_>) {
+        if !matches!(event, TelemetryEvent::Broker { .. } | TelemetryEvent::Store { .. }) {
+            self.0.record(event);
+        }
+    }
 }
 
 /// Prints the e-mails that `serve` would send.

@@ -92,7 +92,7 @@ async fn dev_empty_has_no_samples_and_takes_the_options_of_serve_but_no_url_of_a
     for (name, _) in variables {
         assert_eq!(warning.contains(name), name.ends_with("_URL") || name.ends_with("_PROXY"), "{name}: {warning}");
     }
-    assert!(!log.contains(ADMIN_TOKEN), "{log}");
+    assert!(!log.contains(ADMIN_TOKEN) && !log.contains("Redis connected"), "{log}");
 }
 
 #[tokio::test]
