@@ -204,6 +204,9 @@ fn event_schema(description: &Description) -> Value {
     let mut schema = description.schema_or_shape();
     relocate_references(&mut schema, &format!("#/components/schemas/{}", description.event_type));
     schema["title"] = description.names.en.as_str().into();
+    if !description.has_type_and_id() {
+        return schema;
+    }
     // The schema of the catalogue describes delivered events. Publishers may leave these fields out.
     if let Some(required) = schema.get_mut("required").and_then(Value::as_array_mut) {
         required.retain(|field| field != "event_type" && field != "event_id");

@@ -37,6 +37,7 @@ use recadero_api::{ConsoleOptions, Vocabulary};
 use recadero_archive::Location;
 use recadero_core::events::event_types::{Description, EventTypes, UnknownEventTypes};
 use recadero_core::events::sources::Sources;
+use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 use recadero_core::roles::Roles;
 use recadero_core::sensitive::Sensitive;
 use recadero_core::settings::policy::{Limits, MenuPath, Plans, Policy, Quota};
@@ -180,9 +181,9 @@ impl ServeOptions {
             None => MenuPath::Integrations,
         };
         let shows_plans = !is_general || !plans(&options.rules).are_all_entitled();
+        let sources = sources_file::read(options.intake.sources.sources_file.as_deref(), &amqp.topology)?;
         let settings = Settings {
             roles,
-            sources: sources_file::read(options.intake.sources.sources_file.as_deref(), &amqp.topology)?,
             amqp,
             declare: options.intake.declare,
             prefetch: options.intake.amqp_prefetch,
@@ -192,7 +193,8 @@ impl ServeOptions {
             trusted_proxies: options.api.trusted_proxies,
             admin_tokens: options.api.admin_tokens,
             token_keys: options.api.token_keys,
-            event_types: event_types(&options.rules)?,
+            event_types: event_types(&options.rules, Some(&sources))?,
+            sources,
             event_bytes_max: options.rules.max_event_bytes as usize,
             inflight_max: options.limits.max_inflight,
             slow_max: options.limits.max_slow,
@@ -331,29 +333,46 @@ impl StoreOptions {
 }
 
 /// The options of commands that print a document, not yet validated.
-pub type CatalogueOptions = RawOptions<options::Catalogue>;
+pub type CatalogueOptions = RawOptions<options::Documents>;
 
 impl CatalogueOptions {
     /// Validates the options.
     pub fn check(&self) -> Result<EventTypes, ConfigError> {
-        let types = catalogue(&self.parse()?).with_extra([]);
+        let options = self.parse()?;
+        let topology = Topology { exchange: DEFAULT_EXCHANGE.to_owned(), queues: 1 };
+        let sources =
+            options.sources.sources_file.map(|path| sources_file::read(Some(&path), &topology)).transpose()?;
+        let types = catalogue(&options.catalogue, sources.as_ref())?.with_extra([]);
         // An installation without any type only starts if it accepts unknown ones, or has types without a description.
         Ok(if types.descriptions().is_empty() { types.with_unknown(UnknownEventTypes::Accept) } else { types })
     }
 }
 
-fn catalogue(options: &options::Catalogue) -> EventTypesFile {
+/// The option with the server of the OpenAPI document, not yet validated.
+pub(crate) type DocumentServerOptions = RawOptions<options::DocumentServer>;
+
+impl DocumentServerOptions {
+    pub(crate) fn check(&self) -> Result<Option<Url>, ConfigError> {
+        Ok(self.parse()?.public_url)
+    }
+}
+
+/// A command that does not know the sources accepts the samples of both kinds.
+fn catalogue(options: &options::Catalogue, sources: Option<&Sources>) -> Result<EventTypesFile, ConfigError> {
     let mut file = options.event_types_file.clone().unwrap_or_default();
     file.built_in.get_or_insert(options.built_in_event_types);
-    file
+    match sources {
+        Some(sources) => file.with_sources(sources).map_err(|problem| ConfigError::new("event-types-file", problem)),
+        None => Ok(file),
+    }
 }
 
 fn plans(rules: &options::Rules) -> Plans {
     Plans { entitled: rules.entitled_plans.clone(), default: rules.default_plan.clone() }
 }
 
-fn event_types(rules: &options::Rules) -> Result<EventTypes, ConfigError> {
-    let file = catalogue(&rules.catalogue);
+fn event_types(rules: &options::Rules, sources: Option<&Sources>) -> Result<EventTypes, ConfigError> {
+    let file = catalogue(&rules.catalogue, sources)?;
     let entitled = plans(rules);
     for Description { event_type, plans, .. } in &file.descriptions {
         if let Some(plan) = plans.iter().find(|plan| !entitled.includes_webhooks(Some(plan))) {

@@ -33,7 +33,7 @@ impl EventRuleOptions {
     /// Validates the options.
     pub fn check(&self) -> Result<EventRules, ConfigError> {
         let rules = self.0.parse()?;
-        Ok(EventRules { types: super::event_types(&rules)?, event_bytes_max: rules.max_event_bytes as usize })
+        Ok(EventRules { types: super::event_types(&rules, None)?, event_bytes_max: rules.max_event_bytes as usize })
     }
 }
 

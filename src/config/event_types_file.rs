@@ -1,6 +1,9 @@
 //! The file with descriptions of event types (`RECADERO_EVENT_TYPES_FILE`), in YAML or JSON. Its fields have the names
 //! that they have in responses of the API. `crates/core/events/platform.yaml` is an example.
 //!
+//! A sample has the shape of a delivery. Recadero adds `event_type` and `event_id` to its own events, and nothing to the
+//! payload of a source. Unless an entry says which of the two it describes, the sources decide.
+//!
 //! An error names the file, the event type and the reason.
 
 use std::collections::BTreeSet;
@@ -9,6 +12,7 @@ use std::fmt;
 use recadero_core::events::event;
 use recadero_core::events::event::{Header, PublishedMessage};
 use recadero_core::events::event_types::{Description, EventTypes, KNOWN_EVENT_TYPES, Translations};
+use recadero_core::events::sources::Sources;
 use recadero_core::ids::EventType;
 use recadero_core::parsing::input::json;
 use recadero_core::parsing::input::typed::clean;
@@ -21,14 +25,24 @@ use serde_json::Value;
 use super::check;
 use crate::input::{self, yaml};
 
-/// The maximum size of the file. A ConfigMap of Kubernetes cannot be larger.
-const FILE_BYTES_MAX: u64 = 1 << 20;
+/// The maximum size of the file.
+const FILE_BYTES_MAX: u64 = 8 << 20;
 
 /// The maximum number of event types in the file.
-const ENTRIES_MAX: usize = 256;
+const ENTRIES_MAX: usize = 2_000;
+
+/// The size and the number of event types above which a file is large. Its schemas are then kept as text.
+const SMALL_BYTES_MAX: usize = 1 << 20;
+const SMALL_ENTRIES_MAX: usize = 256;
+
+/// How much the aliases of a large file may stand for, in bytes. Each type gets a copy.
+const LARGE_ALIAS_BYTES_MAX: usize = 16 << 20;
 
 /// The maximum length of a name or a use, in characters.
 const TEXT_CHARS_MAX: usize = 300;
+
+/// The fields that Recadero adds to its own events.
+const ADDED_FIELDS: [&str; 2] = ["event_type", "event_id"];
 
 /// The id of a sample that has none.
 const SAMPLE_ID: &str = "sample";
@@ -39,9 +53,38 @@ pub struct EventTypesFile {
     pub descriptions: Vec<Description>,
     /// Whether the built-in types exist besides, if the file says so.
     pub built_in: Option<bool>,
+    /// By the index of their descriptions.
+    undecided: Vec<(usize, Undecided)>,
+}
+
+/// A sample that depends on whether a source has its type.
+#[derive(Clone, PartialEq, Eq, Debug)]
+enum Undecided {
+    /// The description has it as Recadero's own event. This is the payload of a source.
+    Either { payload: String },
+    /// The description has it as a payload, because it is not valid as Recadero's own event.
+    OnlyPayload { problem: String },
 }
 
 impl EventTypesFile {
+    /// Gives each sample the shape that its events have with these sources.
+    pub fn with_sources(mut self, sources: &Sources) -> Result<Self, String> {
+        for (index, undecided) in std::mem::take(&mut self.undecided) {
+            let Description { event_type, sample, .. } = &mut self.descriptions[index];
+            let has_source = sources.as_slice().iter().any(|source| source.may_have_type(event_type.as_str()));
+            match undecided {
+                Undecided::Either { payload } if has_source => *sample = payload,
+                Undecided::OnlyPayload { problem } if !has_source => {
+                    return Err(format!(
+                        "{event_type}: {problem}; if its events come from a source, set from_source: true"
+                    ));
+                }
+                Undecided::Either { .. } | Undecided::OnlyPayload { .. } => {}
+            }
+        }
+        Ok(self)
+    }
+
     /// The catalogue of an installation with this file, and with these further types.
     pub fn with_extra(self, extra: impl IntoIterator<Item = EventType>) -> EventTypes {
         match self.built_in {
@@ -68,7 +111,8 @@ struct Entry {
     #[serde(default, deserialize_with = "texts")]
     uses: Option<Texts>,
     sample: Option<Sample>,
-    schema: Option<Value>,
+    from_source: Option<bool>,
+    schema: Option<Json>,
     deprecated: Option<bool>,
     plans: Option<Vec<String>>,
 }
@@ -113,8 +157,7 @@ pub fn read(path: &str) -> Result<EventTypesFile, String> {
 }
 
 fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
-    let catalogue = if is_json { json::read(text) } else { yaml::Document::parse(text).and_then(|file| file.read()) };
-    let catalogue: Catalogue = catalogue.map_err(|mistake| mistake.to_string())?;
+    let catalogue = if is_json { json::read(text).map_err(|mistake| mistake.to_string()) } else { read_yaml(text) }?;
     let count = catalogue.event_types.len();
     if count > ENTRIES_MAX {
         return Err(format!("the file has {count} event types; the maximum is {ENTRIES_MAX}"));
@@ -123,34 +166,57 @@ fn parse(text: &str, is_json: bool) -> Result<EventTypesFile, String> {
         return Err("event_types is empty and built_in is false; list at least one event type".to_owned());
     }
     let mut names = BTreeSet::new();
-    let check_entry = |entry: Entry| {
+    let mut file = EventTypesFile { built_in: catalogue.built_in, ..EventTypesFile::default() };
+    for (index, entry) in catalogue.event_types.into_iter().enumerate() {
         let event_type = check::event_type(&clean(&entry.event_type))?;
         if !names.insert(event_type.clone()) {
             return Err(format!("{event_type}: is listed twice"));
         }
-        describe(event_type.clone(), entry).map_err(|problem| format!("{event_type}: {problem}"))
-    };
-    let descriptions = catalogue.event_types.into_iter().map(check_entry).collect::<Result<_, _>>()?;
-    Ok(EventTypesFile { descriptions, built_in: catalogue.built_in })
+        let described = describe(event_type.clone(), entry, is_large(text, count));
+        let (description, undecided) = described.map_err(|problem| format!("{event_type}: {problem}"))?;
+        file.descriptions.push(description);
+        file.undecided.extend(undecided.map(|undecided| (index, undecided)));
+    }
+    Ok(file)
+}
+
+fn is_large(text: &str, entries: usize) -> bool {
+    text.len() > SMALL_BYTES_MAX || entries > SMALL_ENTRIES_MAX
+}
+
+fn read_yaml(text: &str) -> Result<Catalogue, String> {
+    let document = yaml::Document::parse(text).map_err(|mistake| mistake.to_string())?;
+    if document.alias_bytes > LARGE_ALIAS_BYTES_MAX && is_large(text, document.count("event_types")) {
+        return Err(format!(
+            "its aliases stand for more than {LARGE_ALIAS_BYTES_MAX} bytes; give each schema only the definitions that it uses"
+        ));
+    }
+    document.read().map_err(|mistake| mistake.to_string())
 }
 
 /// Validates an entry. What it leaves out stays as it is for a built-in type.
-fn describe(event_type: EventType, entry: Entry) -> Result<Description, String> {
+fn describe(event_type: EventType, entry: Entry, is_large: bool) -> Result<(Description, Option<Undecided>), String> {
     let known = KNOWN_EVENT_TYPES.iter().find(|known| known.event_type == event_type.as_str()).map(Description::from);
     let names = entry.names.map(|names| translations("names", names)).transpose()?;
+    let names = names.or_else(|| Some(known.as_ref()?.names.clone())).ok_or("names is missing")?;
     let uses = entry.uses.map(|uses| translations("uses", uses)).transpose()?;
-    let sample = entry.sample.map(|sample| complete_sample(&event_type, sample)).transpose()?;
+    let uses = uses.or_else(|| Some(known.as_ref()?.uses.clone())).unwrap_or_default();
+    let schema = entry.schema.map(Schema::compile).transpose()?;
+    let (sample, undecided) = match (entry.sample, known) {
+        (Some(sample), _) => as_delivered(&event_type, sample, entry.from_source, schema.as_ref())?,
+        (None, Some(known)) if entry.from_source != Some(true) => (matching(known.sample, schema.as_ref())?, None),
+        (None, _) => return Err("sample is missing".to_owned()),
+    };
     let description = Description {
-        names: names.or_else(|| Some(known.as_ref()?.names.clone())).ok_or("names is missing")?,
-        uses: uses.or_else(|| Some(known.as_ref()?.uses.clone())).unwrap_or_default(),
-        sample: sample.or_else(|| Some(known.as_ref()?.sample.clone())).ok_or("sample is missing")?,
-        schema: entry.schema,
+        event_type,
+        names,
+        uses,
+        sample,
+        schema: schema.map(|schema| if is_large { Value::String(schema.json) } else { schema.value }),
         deprecated: entry.deprecated.unwrap_or_default(),
         plans: entry.plans.map(check_plans).transpose()?.unwrap_or_default(),
-        event_type,
     };
-    check_schema(&description)?;
-    Ok(description)
+    Ok((description, undecided))
 }
 
 fn translations(field: &str, Texts { en, es }: Texts) -> Result<Translations, String> {
@@ -171,8 +237,29 @@ fn check_plans(plans: Vec<String>) -> Result<Vec<String>, String> {
     plans.iter().map(|plan| Plans::check_name(&clean(plan)).map_err(|problem| format!("plans: {problem}"))).collect()
 }
 
-/// Turns a sample into an event as it would be delivered. The same rules apply as for published events.
-fn complete_sample(event_type: &EventType, Sample(mut fields): Sample) -> Result<String, String> {
+/// The sample in the shape of a delivery, as far as the entry decides that.
+fn as_delivered(
+    event_type: &EventType,
+    Sample(fields): Sample,
+    from_source: Option<bool>,
+    schema: Option<&Schema>,
+) -> Result<(String, Option<Undecided>), String> {
+    let has_added_fields = ADDED_FIELDS.iter().all(|added| fields.iter().any(|(name, _)| name == added));
+    let payload = matching(object(&fields), schema);
+    let own = complete_sample(event_type, fields).and_then(|own| matching(own, schema));
+    match (from_source, own, payload) {
+        (Some(true), _, payload) => Ok((payload?, None)),
+        (Some(false), own, _) => Ok((own?, None)),
+        (None, Ok(own), Ok(payload)) if !has_added_fields => Ok((own, Some(Undecided::Either { payload }))),
+        (None, Ok(own), _) => Ok((own, None)),
+        (None, Err(problem), Ok(payload)) => Ok((payload, Some(Undecided::OnlyPayload { problem }))),
+        (None, Err(problem), Err(_)) if schema.is_some_and(Schema::requires_added_field) => Err(problem),
+        (None, Err(_), Err(problem)) => Err(problem),
+    }
+}
+
+/// Turns a sample into Recadero's own event. The same rules apply as for published events.
+fn complete_sample(event_type: &EventType, mut fields: Vec<(String, Json)>) -> Result<String, String> {
     // The id is the last field, like that of the built-in samples, so that test events can replace it.
     let id = fields.iter().position(|(name, _)| name == "event_id").map(|index| fields.remove(index).1);
     let id = id.map_or(Ok(SAMPLE_ID.to_owned()), |Json(id)| serde_json::from_str(&id));
@@ -197,16 +284,37 @@ fn complete_sample(event_type: &EventType, Sample(mut fields): Sample) -> Result
     Ok(String::from_utf8_lossy(&event.body).into_owned())
 }
 
-fn check_schema(Description { schema, sample, .. }: &Description) -> Result<(), String> {
-    let Some(schema) = schema else { return Ok(()) };
-    if !schema.is_object() {
-        return Err("schema is not an object".to_owned());
-    }
-    let compiled = EventSchema::compile(schema).map_err(|problem| format!("schema is invalid: {problem}"))?;
-    let sample = serde_json::from_str(sample).map_err(|error| format!("the sample cannot be read: {error}"))?;
-    match compiled.explain_difference(&sample) {
-        None => Ok(()),
+/// Returns the sample if it matches the schema.
+fn matching(sample: String, schema: Option<&Schema>) -> Result<String, String> {
+    let Some(schema) = schema else { return Ok(sample) };
+    let event = serde_json::from_str(&sample).map_err(|error| format!("the sample cannot be read: {error}"))?;
+    match schema.compiled.explain_difference(&event) {
+        None => Ok(sample),
         Some(difference) => Err(format!("the sample does not match the schema: {difference}")),
+    }
+}
+
+/// A valid schema.
+struct Schema {
+    json: String,
+    value: Value,
+    compiled: EventSchema,
+}
+
+impl Schema {
+    fn compile(Json(mut json): Json) -> Result<Self, String> {
+        let value: Value = serde_json::from_str(&json).map_err(|error| format!("schema cannot be read: {error}"))?;
+        if !value.is_object() {
+            return Err("schema is not an object".to_owned());
+        }
+        let compiled = EventSchema::compile(&value).map_err(|problem| format!("schema is invalid: {problem}"))?;
+        json.shrink_to_fit();
+        Ok(Self { json, value, compiled })
+    }
+
+    fn requires_added_field(&self) -> bool {
+        let mut required = self.value["required"].as_array().into_iter().flatten().filter_map(Value::as_str);
+        required.any(|name| ADDED_FIELDS.contains(&name))
     }
 }
 

@@ -415,6 +415,23 @@ pub struct Catalogue {
     pub event_types_file: Option<EventTypesFile>,
 }
 
+/// What the commands that print documents need. The sources decide the shape of samples.
+#[derive(Args, Clone)]
+pub struct Documents {
+    #[command(flatten)]
+    pub catalogue: Catalogue,
+    #[command(flatten)]
+    pub sources: SourcesFile,
+}
+
+/// The server of the OpenAPI document.
+#[derive(Args, Clone)]
+pub struct DocumentServer {
+    /// Public URL of the service, which the document names as its server
+    #[arg(long, env = "RECADERO_PUBLIC_URL", hide_env_values = true, value_name = "URL", value_parser = check::base_url)]
+    pub public_url: Option<Url>,
+}
+
 /// Limits on what is kept and on concurrency.
 #[derive(Args, Clone)]
 #[command(next_help_heading = "Limits")]

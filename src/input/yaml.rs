@@ -27,16 +27,28 @@ pub fn write(value: &impl Serialize) -> anyhow::Result<String> {
 }
 
 /// A parsed file.
-pub struct Document(std::rc::Rc<Node>);
+pub struct Document {
+    root: std::rc::Rc<Node>,
+    /// How much its aliases stand for.
+    pub alias_bytes: usize,
+}
 
 impl Document {
     pub fn parse(text: &str) -> Result<Self, Mistake> {
-        tree::parse(text).map(Self)
+        tree::parse(text).map(|(root, alias_bytes)| Self { root, alias_bytes })
+    }
+
+    /// The number of entries in the list that a field at the top has.
+    pub fn count(&self, field: &str) -> usize {
+        match self.root.child(field).map(|node| &node.kind) {
+            Some(tree::Kind::List(entries)) => entries.len(),
+            _ => 0,
+        }
     }
 
     /// Reads the file into a type.
     pub fn read<T: DeserializeOwned>(&self) -> Result<T, Mistake> {
-        serde_path_to_error::deserialize(Value { node: &self.0, key: "" }).map_err(|error| Mistake {
+        serde_path_to_error::deserialize(Value { node: &self.root, key: "" }).map_err(|error| Mistake {
             place: error.inner().place,
             ..Mistake::of_serde(error.path(), &error.inner().message)
         })
@@ -45,7 +57,7 @@ impl Document {
     /// A mistake in the field with this path, such as `workspaces[0].plan`. If the file lacks the field, the place is that of
     /// the nearest one around it.
     pub fn mistake(&self, field: String, sentence: String) -> Mistake {
-        let mut node = &*self.0;
+        let mut node = &*self.root;
         for step in field.split(['.', '[']) {
             let Some(child) = node.child(step.trim_end_matches(']')) else { break };
             node = child;
@@ -57,7 +69,7 @@ impl Document {
     /// have been meant as part of that value. `text` is what was parsed.
     pub fn commented_values(&self, text: &str, names: &[&str]) -> Vec<usize> {
         let lines: Vec<_> = if text.contains('#') { text.lines().collect() } else { return Vec::new() };
-        let (mut found, mut unvisited) = (std::collections::BTreeSet::new(), vec![(&*self.0, false)]);
+        let (mut found, mut unvisited) = (std::collections::BTreeSet::new(), vec![(&*self.root, false)]);
         while let Some((node, is_named)) = unvisited.pop() {
             match &node.kind {
                 tree::Kind::Fields(fields) => {

@@ -29,8 +29,8 @@ async fn the_openapi_document_lists_the_configured_event_types() {
     let schemas = service.get("/openapi.json").await.body["components"]["schemas"].take();
     let types = schemas["EventTypeName"]["enum"].as_array().unwrap();
     assert!(types.contains(&json!("order.placed")) && types.contains(&json!("message.sent")) && types.len() == 10);
-    let url = schemas["EndpointUrl"]["pattern"].as_str().unwrap();
-    assert!(url.starts_with("^https://"), "{url}");
+    let url = schemas["EndpointUrl"]["description"].as_str().unwrap();
+    assert!(url.contains("must begin with `https://`."), "{url}");
     for (schema, field) in [("NewEndpoint", "url"), ("EndpointChange", "url"), ("NewEvent", "event_type")] {
         let reference = schemas[schema]["properties"][field]["$ref"].as_str().unwrap();
         assert!(["#/components/schemas/EventTypeName", "#/components/schemas/EndpointUrl"].contains(&reference));

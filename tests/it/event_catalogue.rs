@@ -3,7 +3,7 @@
 
 use std::fs;
 
-use serde_json::json;
+use serde_json::{Map, Value, json};
 
 use crate::rig::receiver::Receiver;
 use crate::rig::until;
@@ -54,4 +54,39 @@ async fn a_subscription_to_all_types_has_those_of_the_plan() {
         receiver.requests_at(path).iter().map(|request| request.header("webhook-id").unwrap().to_owned()).collect()
     };
     assert_eq!((ids("/advanced"), ids("/enterprise")), (vec!["2".to_owned()], vec!["1".to_owned(), "2".to_owned()]));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn two_thousand_types_in_eight_mebibytes_fit_into_the_smallest_pod_of_the_chart() {
+    // Many small objects take the most memory.
+    let properties: Map<_, _> = (0..138).map(|number| (format!("field_{number}"), json!({"type": "string"}))).collect();
+    let schema = json!({"properties": properties});
+    let entry = |number| format!(r#"{{"event_type":"t.{number}","names":"T","sample":{{}},"schema":{schema}}}"#);
+    let text = format!(r#"{{"event_types":[{}]}}"#, (0..2_000).map(entry).collect::<Vec<_>>().join(","));
+    assert!(text.len() > 8_000_000, "{}", text.len());
+    let directory = tempfile::tempdir().unwrap();
+    let file = directory.path().join("types.json");
+    fs::write(&file, text).unwrap();
+    let service = Service::start(&[("RECADERO_EVENT_TYPES_FILE", file.to_str().unwrap())]).await;
+
+    let receiver = Receiver::ok().await;
+    service.connect_with("acme", json!({"url": receiver.url(), "events": ["t.*"]})).await;
+    for number in 1_300..2_000 {
+        service.publisher.event(&format!("t.{number}"), "acme", &number.to_string(), br#"{"field_0":1}"#).await;
+    }
+    receiver.wait_for(700, TIMEOUT).await;
+    let series = "recadero_events_schema_mismatch_total{event_type=\"t.1999\"}";
+    until("the last event is compared", TIMEOUT, async || metric(&service.process, series).await == 1.0).await;
+    let listed = service.call("GET", "/v1/event-types", Value::Null).await;
+    assert_eq!((listed["data"].as_array().unwrap().len(), &listed["data"][2_008]["schema"]), (2_009, &schema));
+    drop(listed);
+    let document = service.call("GET", "/openapi.json", Value::Null).await;
+    assert_eq!(document["components"]["schemas"]["Event.t.1999"]["allOf"][0], schema);
+
+    let status = fs::read_to_string(format!("/proc/{}/status", service.process.pid())).unwrap();
+    let peak = status.lines().find_map(|line| line.strip_prefix("VmHWM:")).unwrap();
+    let peak_kib: u64 = peak.trim_end_matches("kB").trim().parse().unwrap();
+    println!("peak: {} MiB", peak_kib >> 10);
+    assert!(peak_kib < 256 << 10, "{peak}");
 }

@@ -101,6 +101,35 @@ async fn until_routed(service: &Service, key: &str, id: &str) {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn the_sample_the_test_event_and_the_delivery_of_a_source_have_one_shape() {
+    let strict = json!({"properties": {"total": {}}, "additionalProperties": false});
+    let entries = json!([
+        {"event_type": "billing.paid", "names": "Paid", "sample": {"total": 1}, "schema": strict},
+        {"event_type": "billing.booked", "names": "Booked", "sample": {"event_id": "e-1", "event_type": "concert"}},
+        {"event_type": "billing.sent", "names": "Sent", "sample": {"total": 2}},
+    ]);
+    let types = file(&json!({"event_types": entries}).to_string());
+    let variables = [(FILE, EXAMPLE), ("RECADERO_EVENT_TYPES_FILE", path(&types))];
+    let service = start(&EXCHANGES, &variables).await;
+    let receiver = Receiver::ok().await;
+    let endpoint = service.connect("7", &receiver.url()).await;
+    let listed = service.call("GET", "/v1/event-types", Value::Null).await;
+    let document: Value = serde_json::from_str(&run(&["openapi"], &variables).await.1).unwrap();
+    for (number, entry) in entries.as_array().unwrap().iter().enumerate() {
+        let (event_type, sample) = (entry["event_type"].as_str().unwrap(), &entry["sample"]);
+        let row = listed["data"].as_array().unwrap().iter().find(|row| row["event_type"] == event_type).unwrap();
+        let content = &document["webhooks"][event_type]["post"]["requestBody"]["content"]["application/json"];
+        assert_eq!([&row["sample"], &content["example"]], [sample; 2]);
+        service.call_endpoint(&endpoint, "POST", "/test", json!({"event_type": event_type})).await;
+        let payload = sample.to_string();
+        service.publisher.message(DOMAIN, event_type, of_customer("c", event_type), &envelope(&payload)).await;
+        let requests = delivered(&receiver, 2 * number + 2).await;
+        assert_eq!([&requests[2 * number][2], &requests[2 * number + 1][2]], [&payload; 2]);
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn the_payload_of_a_source_is_delivered_byte_for_byte_in_order_and_once() {
     let service = start(&EXCHANGES, &[(FILE, EXAMPLE)]).await;
     let receiver = Receiver::ok().await;

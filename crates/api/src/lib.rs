@@ -61,7 +61,7 @@ pub use workspace::workspaces::WorkspaceState;
 pub fn routes(service: &Arc<Service>, explorer: Router<Arc<Service>>) -> Router<Arc<Service>> {
     let installation =
         openapi::Installation { event_types: &service.event_types, allow_http: service.guard.allow_http };
-    let pages = openapi::pages(&installation, explorer);
+    let pages = openapi::pages_at(service.public_url.as_ref(), &installation, explorer);
     let (routes, _) = documented_routes(service.event_bytes_max).split_for_parts();
     routes.route_layer(middleware::from_fn_with_state(Arc::clone(service), auth::authenticate)).merge(pages)
 }

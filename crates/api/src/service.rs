@@ -3,8 +3,9 @@
 //! The operations and queries are methods of [`Service`], in the file of their resource. Only the settings that pages
 //! show are public, so the console cannot reach the store, the sender, the broker or a key.
 
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
+use bytes::Bytes;
 use recadero_core::clock::Clock;
 use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::WorkspaceId;
@@ -62,6 +63,8 @@ pub struct Service {
     pub(crate) egress_outage: EgressOutage,
     pub(crate) stored_ids: StoredIds,
     pub(crate) limiters: Limiters,
+    /// The body of `GET /v1/event-types`. It can have megabytes, so all responses share it.
+    pub(crate) listed_event_types: OnceLock<Bytes>,
 }
 
 /// What the clients of a service have used of its limits. The API and the console share them.
@@ -99,6 +102,7 @@ impl Service {
             telemetry: api.telemetry,
             egress_outage: EgressOutage::default(),
             stored_ids: StoredIds::default(),
+            listed_event_types: OnceLock::new(),
             limiters: Limiters {
                 admission: Admission::new(api.event_bytes_max, api.policy.longest_timeout()),
                 invalid_tokens: AuthRateLimiter::default(),
@@ -114,4 +118,9 @@ impl Service {
     pub fn with_archive(self, archive: Option<Arc<dyn Archive>>) -> Self {
         Self { archive, ..self }
     }
+}
+
+/// What a proxy in front adds to all paths, such as `/hooks`. It is empty without a public URL.
+pub(crate) fn path_prefix(public_url: Option<&Url>) -> &str {
+    public_url.map_or("", |url| url.path().trim_end_matches('/'))
 }

@@ -7,17 +7,20 @@
 //! type has a schema. One thread takes events from the queue, so the cost is at most one CPU core. When the queue is
 //! full, events are not compared, but counted.
 //!
+//! A schema is compiled when an event needs it, because all those of a large catalogue would take hundreds of megabytes.
+//!
 //! A schema cannot refer to other documents, so nothing is fetched.
 //!
 //! Rejected: comparing in the router. A large schema would then delay all events of a queue.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 
 use jsonschema::Validator;
 use recadero_core::events::event::Event;
-use recadero_core::events::event_types::{Description, EventTypes};
+use recadero_core::events::event_types::EventTypes;
 use recadero_core::ids::EventType;
 use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use serde_json::Value;
@@ -27,6 +30,9 @@ const QUEUED_EVENTS_MAX: usize = 1024;
 
 /// The maximum size of the waiting events. Without it, a queue of the largest events would take gigabytes.
 const QUEUED_BYTES_MAX: usize = 8 << 20;
+
+/// The maximum size of the compiled schemas that are kept, measured by their JSON.
+const COMPILED_BYTES_MAX: usize = 2 << 20;
 
 /// A JSON Schema that is ready for use.
 pub struct EventSchema(Validator);
@@ -56,8 +62,7 @@ impl EventSchema {
 
 /// Compares events in a thread of its own.
 pub struct SchemaChecks {
-    /// The types with a schema.
-    types: Vec<EventType>,
+    types: EventTypes,
     queue: SyncSender<Event>,
     queued_bytes: Arc<AtomicUsize>,
     telemetry: Telemetry,
@@ -67,20 +72,17 @@ impl SchemaChecks {
     /// Starts the thread, which emits [`TelemetryEvent::SchemaMismatch`]. `None` if no type has a schema. The schemas must
     /// be valid.
     pub fn start(types: &EventTypes, telemetry: Telemetry) -> std::io::Result<Option<Self>> {
-        let with_schema = |description: &Description| {
-            Some((description.event_type.clone(), EventSchema::compile(description.schema.as_ref()?).ok()?))
-        };
-        let schemas: Vec<_> = types.descriptions().iter().filter_map(with_schema).collect();
-        if schemas.is_empty() {
+        if types.descriptions().iter().all(|description| description.schema.is_none()) {
             return Ok(None);
         }
-        let types = schemas.iter().map(|(event_type, _)| event_type.clone()).collect();
+        let schemas = CompiledSchemas { types: types.clone(), compiled: HashMap::new(), bytes: 0 };
+        let types = types.clone();
         let (queue, events) = sync_channel(QUEUED_EVENTS_MAX);
         let queued_bytes = Arc::new(AtomicUsize::new(0));
         let checks = Self { types, queue, queued_bytes: Arc::clone(&queued_bytes), telemetry: telemetry.clone() };
         std::thread::Builder::new()
             .name("event-schemas".to_owned())
-            .spawn(move || compare_all(&events, &schemas, &queued_bytes, &telemetry))?;
+            .spawn(move || compare_all(&events, schemas, &queued_bytes, &telemetry))?;
         Ok(Some(checks))
     }
 
@@ -100,7 +102,7 @@ impl SchemaChecks {
 impl Sink for SchemaChecks {
     fn record(&self, event: &TelemetryEvent<'_>) {
         if let TelemetryEvent::Received { event } = event
-            && self.types.contains(&event.event_type)
+            && self.types.description(event.event_type.as_str()).is_some_and(|it| it.schema.is_some())
             && !self.try_queue(event)
         {
             self.telemetry.emit(&TelemetryEvent::SchemaUnchecked { event });
@@ -108,16 +110,39 @@ impl Sink for SchemaChecks {
     }
 }
 
+/// The schemas that events have needed.
+struct CompiledSchemas {
+    types: EventTypes,
+    compiled: HashMap<EventType, EventSchema>,
+    bytes: usize,
+}
+
+impl CompiledSchemas {
+    /// Starts over if there is no room for the schema. The types that are in use return first.
+    fn of(&mut self, event_type: &EventType) -> Option<&EventSchema> {
+        if !self.compiled.contains_key(event_type) {
+            let schema = self.types.description(event_type.as_str())?.parsed_schema()?;
+            let bytes = schema.to_string().len();
+            if self.bytes + bytes > COMPILED_BYTES_MAX {
+                self.compiled.clear();
+                self.bytes = 0;
+            }
+            self.compiled.insert(event_type.clone(), EventSchema::compile(&schema).ok()?);
+            self.bytes += bytes;
+        }
+        self.compiled.get(event_type)
+    }
+}
+
 /// Compares events until the queue is closed.
 fn compare_all(
     events: &Receiver<Event>,
-    schemas: &[(EventType, EventSchema)],
+    mut schemas: CompiledSchemas,
     queued_bytes: &AtomicUsize,
     telemetry: &Telemetry,
 ) {
     for event in events {
-        let schema = schemas.iter().find(|(event_type, _)| *event_type == event.event_type);
-        let rule = schema.map(|(_, schema)| schema.broken_rule(&event.body));
+        let rule = schemas.of(&event.event_type).map(|schema| schema.broken_rule(&event.body));
         queued_bytes.fetch_sub(event.body.len(), Ordering::Relaxed);
         match rule {
             Some(Ok(None)) | None => {}
@@ -133,7 +158,7 @@ mod tests {
     use std::time::Duration;
 
     use bytes::Bytes;
-    use recadero_core::events::event_types::KNOWN_EVENT_TYPES;
+    use recadero_core::events::event_types::{Description, KNOWN_EVENT_TYPES};
     use recadero_core::ids::{EventId, WorkspaceId};
     use serde_json::json;
 
@@ -192,11 +217,32 @@ mod tests {
     #[test]
     fn events_that_do_not_fit_into_the_queue_are_not_compared() {
         let (queue, _events) = sync_channel(1);
-        let checks =
-            SchemaChecks { types: Vec::new(), queue, queued_bytes: Arc::default(), telemetry: Telemetry::default() };
+        let checks = SchemaChecks {
+            types: EventTypes::new([]),
+            queue,
+            queued_bytes: Arc::default(),
+            telemetry: Telemetry::default(),
+        };
         let try_queue = |bytes| checks.try_queue(&event("a", "message.sent", vec![0; bytes]));
         assert_eq!([try_queue(QUEUED_BYTES_MAX + 1), try_queue(1), try_queue(1)], [false, true, false]);
         assert_eq!(checks.queued_bytes.load(Ordering::Relaxed), 1);
+    }
+
+    #[test]
+    fn only_some_schemas_of_a_large_catalogue_are_compiled_at_a_time() {
+        let names = ["a", "b", "c"].map(EventType::trusted);
+        let described = names.clone().map(|name| {
+            let schema = json!({"required": [name], "description": "x".repeat(COMPILED_BYTES_MAX / 3)});
+            Description { schema: Some(schema.to_string().into()), ..Description::bare(name) }
+        });
+        let types = EventTypes::without_built_in([], described);
+        let mut schemas = CompiledSchemas { types, compiled: HashMap::new(), bytes: 0 };
+        for name in names.iter().cycle().take(7) {
+            let schema = schemas.of(name).expect("a schema");
+            assert_eq!(schema.explain_difference(&json!({name.as_str(): 1})), None);
+            assert!(schema.explain_difference(&json!({})).is_some());
+            assert!(schemas.compiled.len() <= 2);
+        }
     }
 
     #[test]

@@ -1,3 +1,6 @@
+use recadero_core::events::sources::{Format, Mapping, Origin, Origins, Source};
+use recadero_core::ids::EventId;
+
 use super::*;
 
 const EXAMPLE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/crates/core/events/contact.lifecycle.updated.yaml");
@@ -48,7 +51,7 @@ fn a_file_can_replace_the_built_in_types_and_keep_some() {
 fn the_yaml_in_the_guide_is_valid() {
     let guide = include_str!("../../../docs/guides/event-types.md");
     let blocks: Vec<_> = guide.split("```yaml\n").skip(1).map(|rest| rest.split("```").next()).collect();
-    assert_eq!(blocks.len(), 3);
+    assert_eq!(blocks.len(), 4);
     for block in blocks.into_iter().flatten() {
         one(block).expect(block);
     }
@@ -92,6 +95,8 @@ fn an_error_is_one_line_that_names_the_event_type_and_the_reason() {
             entry("sample: {id: one}, schema: {properties: {id: {type: integer}}}"),
             "a.b: the sample does not match the schema: ",
         ),
+        (entry("sample: {event_type: b.c}, from_source: false"), "a.b: the sample's event_type is"),
+        (entry("sample: {}, from_source: true, schema: {required: [event_id]}"), "a.b: the sample does not match"),
         (entry("sample: {}, plans: []"), "a.b: plans is empty"),
         (entry("sample: {}, plans: [a b]"), "a.b: plans: "),
         (
@@ -104,7 +109,7 @@ fn an_error_is_one_line_that_names_the_event_type_and_the_reason() {
         ("[]".to_owned(), ""),
     ];
     for (yaml, expected) in cases {
-        let problem = parse(&yaml, false).expect_err(&yaml);
+        let problem = parse(&yaml, false).and_then(|file| file.with_sources(Sources::none())).expect_err(&yaml);
         assert!(problem.starts_with(expected), "{problem}");
         assert!(!problem.contains('\n') && problem.len() < 300, "{problem}");
     }
@@ -115,4 +120,82 @@ fn an_error_is_one_line_that_names_the_event_type_and_the_reason() {
     std::fs::write(&path, "{}").expect("written");
     let path = path.to_str().expect("UTF-8");
     assert_eq!(read(path), Err(format!("{path:?}: line 1 column 2: event_types: is missing")));
+}
+
+/// One source with the key `a.*`, which renames `a.old` to `b.new`.
+fn source(event_type: Origin) -> Sources {
+    let origins = Origins { event_type, ..Format::NestJs.origins(Origin::Value("acme".to_owned())) };
+    let mapping = Mapping::new(origins).with_types([("a.old".to_owned(), EventType::trusted("b.new"))].into());
+    Sources::new(vec![Source { exchange: "shop".to_owned(), keys: vec!["a.*".to_owned()], mapping }])
+}
+
+/// The body of a test event with the id `t`.
+fn test_event(event_type: &str, fields: &str, sources: &Sources) -> Result<String, String> {
+    let yaml = format!("event_types: [{{event_type: {event_type}, names: A, {fields}}}]");
+    let file = parse(&yaml, false)?.with_sources(sources)?;
+    Ok(file.descriptions[0].sample_with_id(&EventId::trusted("t")))
+}
+
+#[test]
+fn only_the_samples_of_types_that_no_source_can_have_get_a_type_and_an_id() {
+    for (origin, of_source) in [
+        (Origin::RoutingKey, &["a.b", "b.new"][..]),
+        (Origin::Value("c.d".to_owned()), &["c.d"]),
+        (Origin::Header("type".to_owned()), &["a.b", "b.new", "c.d"]),
+    ] {
+        let sources = source(origin);
+        for event_type in ["a.b", "a.old", "b.new", "c.d"] {
+            let own = format!(r#"{{"n":1,"event_type":"{event_type}","event_id":"t"}}"#);
+            let expected = if of_source.contains(&event_type) { r#"{"n":1}"# } else { &own };
+            assert_eq!(test_event(event_type, "sample: {n: 1}", &sources).as_deref(), Ok(expected));
+        }
+    }
+}
+
+#[test]
+fn the_payload_of_a_source_can_forbid_those_fields_or_have_its_own() {
+    let strict = "sample: {n: 1}, schema: {properties: {n: {}}, additionalProperties: false}";
+    let own_fields = "sample: {event_id: e-1, event_type: concert}";
+    for (fields, expected) in [(strict, r#"{"n":1}"#), (own_fields, r#"{"event_id":"e-1","event_type":"concert"}"#)] {
+        assert_eq!(test_event("a.b", fields, &source(Origin::RoutingKey)).as_deref(), Ok(expected));
+        let problem = test_event("a.b", fields, Sources::none()).expect_err(fields);
+        assert!(problem.ends_with("set from_source: true"), "{problem}");
+        assert_eq!(
+            test_event("a.b", &format!("{fields}, from_source: true"), Sources::none()).as_deref(),
+            Ok(expected)
+        );
+    }
+}
+
+#[test]
+fn an_entry_or_its_schema_can_ask_for_a_type_and_an_id_despite_a_source() {
+    for fields in ["sample: {}, from_source: false", "sample: {}, schema: {required: [event_id]}"] {
+        let body = test_event("a.b", fields, &source(Origin::RoutingKey));
+        assert_eq!(body.as_deref(), Ok(r#"{"event_type":"a.b","event_id":"t"}"#));
+    }
+}
+
+/// A file whose types share one schema, which has a description of this length.
+fn with_aliases(count: usize, bytes: usize) -> String {
+    let entry = |number| format!("- {{event_type: t.{number}, names: A, sample: {{}}, schema: *s}}\n");
+    let first =
+        format!("- {{event_type: t.0, names: A, sample: {{}}, schema: &s {{description: {}}}}}", "x".repeat(bytes));
+    format!("event_types:\n{first}\n{}", (1..count).map(entry).collect::<String>())
+}
+
+#[test]
+fn a_large_file_has_the_same_schemas_as_a_small_one() {
+    let [small, large] = [256, 257].map(|count| one(&with_aliases(count, 1)).expect("valid"));
+    assert_eq!(small.schema, Some(serde_json::json!({"description": "x"})));
+    assert_eq!(small.schema, Some(large.schema_or_shape()));
+}
+
+#[test]
+fn a_file_beyond_the_limits_is_refused() {
+    assert_eq!(one(&with_aliases(2_001, 1)), Err("the file has 2001 event types; the maximum is 2000".to_owned()));
+    assert!(one(&with_aliases(257, 66 << 10)).expect_err("too large").starts_with("its aliases stand for more than"));
+    let file = tempfile::NamedTempFile::new().expect("a file");
+    file.as_file().set_len((8 << 20) + 1).expect("a length");
+    let problem = read(file.path().to_str().expect("UTF-8")).expect_err("too large");
+    assert!(problem.ends_with("is larger than 8388608 bytes"), "{problem}");
 }

@@ -75,8 +75,8 @@ impl Node {
     }
 }
 
-/// Parses a file with one document. Empty ones around it do not count.
-pub fn parse(text: &str) -> Result<Rc<Node>, Mistake> {
+/// Parses a file with one document. Empty ones around it do not count. Also returns the bytes that its aliases stand for.
+pub fn parse(text: &str) -> Result<(Rc<Node>, usize), Mistake> {
     let text = syntax::with_plain_indentation(text);
     let mut builder = Builder { parser: Parser::new_from_str(&text), anchors: BTreeMap::new(), alias_bytes: 0 };
     let mut document = None;
@@ -92,7 +92,8 @@ pub fn parse(text: &str) -> Result<Rc<Node>, Mistake> {
             }
         }
     }
-    document.ok_or_else(|| Mistake { field: String::new(), place: None, sentence: "is empty".to_owned() })
+    let empty = || Mistake { field: String::new(), place: None, sentence: "is empty".to_owned() };
+    Ok((document.ok_or_else(empty)?, builder.alias_bytes))
 }
 
 struct Builder<'a> {
@@ -185,6 +186,7 @@ impl<'a> Builder<'a> {
             fields.push(field);
         }
         fields.extend(merged.into_iter().filter(|field: &Field| names.insert(field.name.clone())));
+        fields.shrink_to_fit();
         Ok(fields)
     }
 }

@@ -6,6 +6,7 @@ use std::{env, fs};
 use serde_json::{Value, json};
 
 use crate::event_catalogue::EXAMPLE;
+use crate::rig::nginx::Nginx;
 use crate::rig::python::python;
 use crate::rig::recadero::{ADMIN_TOKEN, run};
 use crate::service::Service;
@@ -109,9 +110,14 @@ async fn a_fuzzer_finds_no_response_that_contradicts_the_document() {
         *certificate = json!({"type": "null"});
     }
     // Nor the pages of the workspace in a request's path.
-    for token in document["components"]["schemas"]["NewToken"]["anyOf"].as_array_mut().unwrap() {
-        assert!(token["properties"]["page"].is_object(), "{token}");
-        token["properties"]["page"] = json!({"type": "null"});
+    let schemas = &mut document["components"]["schemas"];
+    assert!(schemas["NewToken"]["properties"]["page"].is_object());
+    schemas["NewToken"]["properties"]["page"] = json!({"type": "null"});
+    // The document has the rules for these texts in words. The fuzzer sends some that are surely valid.
+    schemas["EndpointUrl"]["pattern"] = json!("^https://[a-z]{1,20}\\.example/[a-z0-9]{0,20}$");
+    schemas["NewWorkspace"]["properties"]["notify"]["items"]["pattern"] = json!("^[a-z]{1,20}@[a-z]{1,20}\\.example$");
+    for request in ["NewEndpoint", "EndpointChange"] {
+        schemas[request]["properties"]["external_id"]["pattern"] = json!("^[!-~]([ -~]*[!-~])?$");
     }
     // The document says this in words, so that generated clients keep one type for the request.
     document["components"]["schemas"]["Enable"]["anyOf"] =
@@ -166,4 +172,57 @@ async fn the_page_docs_loads_no_external_resources() {
         assert!(status == 200 && !text.is_empty(), "{source}");
     }
     assert!(get("/docs/swagger-initializer.js").await.2.contains("\"/openapi.json\""));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_page_docs_the_document_and_locations_keep_the_path_of_the_public_url() {
+    let public_url = [("RECADERO_PUBLIC_URL", "https://example.com/hooks/")];
+    let service = Service::start(&public_url).await;
+    let nginx = Nginx::start(&format!("location /hooks/ {{ proxy_pass {}/; }}", service.process.http())).await;
+    let client = reqwest::Client::new();
+    let url = |path: &str| format!("{}{path}", nginx.url().trim_end_matches('/'));
+    let get = async |path: &str| {
+        let response = client.get(url(path)).bearer_auth(ADMIN_TOKEN).send().await.unwrap();
+        response.error_for_status().unwrap().text().await.unwrap()
+    };
+    assert!(get("/hooks/docs").await.contains("swagger-initializer.js"));
+    let script = get("/hooks/docs/swagger-initializer.js").await;
+    let served = get(script.split('"').nth(1).unwrap()).await;
+    for document in [served, run(&["openapi"], &public_url).await.1] {
+        let document: Value = serde_json::from_str(&document).unwrap();
+        assert_eq!(document["servers"], json!([{"url": "https://example.com/hooks"}]));
+    }
+    service.set_advanced_plan("acme").await;
+    let create = client.post(url("/hooks/v1/workspaces/acme/endpoints")).bearer_auth(ADMIN_TOKEN);
+    let created = create.body(r#"{"url": "https://r.example/", "events": ["*"]}"#).send().await.unwrap();
+    assert!(get(created.headers()["location"].to_str().unwrap()).await.contains("https://r.example/"));
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_document_allows_the_unusual_values_that_the_api_accepts() {
+    let service = Service::start(&[]).await;
+    let mut requests = vec![("NewWorkspace", json!({"plan": "advanced", "notify": ["josé@correo.example"]}))];
+    for url in [
+        "https://a1b2c3.execute-api.eu-west-1.amazonaws.com/prod/hook",
+        "https://[2606:4700::1]/",
+        "https://192.1.2.3/",
+        "https://bücher.example/ñ?ids[]=1|2",
+        "https://r.example?a=1",
+        "http://127.0.0.1:3000",
+    ] {
+        requests.push(("NewEndpoint", json!({"url": url, "events": ["*"], "external_id": format!("é{url}é")})));
+    }
+    for (schema, body) in &requests {
+        let (method, path) = if *schema == "NewEndpoint" { ("POST", "/endpoints") } else { ("PUT", "") };
+        service.call(method, &format!("/v1/workspaces/acme{path}"), body.clone()).await;
+    }
+    let directory = tempfile::tempdir().unwrap();
+    fs::write(directory.path().join("openapi.json"), run(&["openapi"], &[]).await.1).unwrap();
+    let validate = "import json, jsonschema, sys
+document = json.load(open('openapi.json'))
+for name, body in json.loads(sys.argv[1]):
+    jsonschema.validate(body, document | {'$ref': '#/components/schemas/' + name})";
+    run_python_program("python", &["-c", validate, &json!(requests).to_string()], directory.path()).await;
 }

@@ -4,21 +4,27 @@
 //! error responses, is added here.
 
 use std::collections::BTreeSet;
-use std::sync::Arc;
 
+use axum::Router;
 use axum::http::{HeaderValue, StatusCode, header};
 use axum::response::Response;
 use axum::routing::get;
-use axum::{Json, Router};
+use bytes::Bytes;
 use recadero_core::events::event_types::EventTypes;
+use url::Url;
 use utoipa::openapi::path::{Operation, ParameterIn};
+use utoipa::openapi::schema::AdditionalProperties;
 use utoipa::openapi::security::{Http, HttpAuthScheme, SecurityRequirement, SecurityScheme};
 use utoipa::openapi::{Content, InfoBuilder, LicenseBuilder, OpenApi, Ref, RefOr, Required, ResponseBuilder, Schema};
 
 use crate::document::schemas;
 use crate::{Code, documented_routes};
 
+mod streamed;
 mod webhooks;
+
+#[doc(hidden)]
+pub use streamed::streamed;
 
 /// The path of the document.
 pub const DOCUMENT: &str = "/openapi.json";
@@ -54,6 +60,17 @@ pub fn document(event_types: &EventTypes) -> OpenApi {
 
 /// The document of an installation.
 pub fn document_of(installation: &Installation<'_>) -> OpenApi {
+    let mut document = without_events(installation);
+    let described = installation.event_types.descriptions();
+    document.components.get_or_insert_default().schemas.extend(described.iter().map(webhooks::event_schema));
+    for (name, webhook) in described.iter().map(webhooks::event_webhook) {
+        document.webhooks.get_or_insert_default().paths.entry(name).or_insert(webhook);
+    }
+    document
+}
+
+/// The document without the schemas and the webhooks of event types.
+fn without_events(installation: &Installation<'_>) -> OpenApi {
     let mut document = documented_routes(usize::MAX).into_openapi();
     document.info = InfoBuilder::new()
         .title("Recadero")
@@ -71,10 +88,16 @@ pub fn document_of(installation: &Installation<'_>) -> OpenApi {
         _ => schemas::event_type_with_sample(described.iter().map(|of| of.event_type.as_str())),
     };
     components.schemas.insert(schemas::SAMPLE_TYPE.to_owned(), with_sample.into());
-    components.schemas.extend(webhooks::event_schemas(described));
     components.schemas.insert(schemas::ENDPOINT_URL.to_owned(), url.into());
     components.schemas.insert(schemas::PATTERN.to_owned(), schemas::pattern_definition().into());
     components.schemas.insert(schemas::PATTERN_TEST.to_owned(), schemas::test_definition().into());
+    components.schemas.insert(schemas::PATTERN_OPERATOR.to_owned(), schemas::operator_definition().into());
+    components.schemas.insert(schemas::TOKEN_PARAMS.to_owned(), schemas::token_params().build().into());
+    components.schemas.values_mut().for_each(remove_empty_defaults);
+    if let Some(RefOr::T(Schema::Object(event))) = components.schemas.get_mut("NewEvent") {
+        // Without this keyword, generated clients leave out the content of the event.
+        event.additional_properties = Some(Box::new(AdditionalProperties::FreeForm(true)));
+    }
     if let Some(RefOr::T(Schema::Object(replay))) = components.schemas.get_mut("NewReplay") {
         replay.extensions = Some(schemas::archive_needs_since());
     }
@@ -86,8 +109,22 @@ pub fn document_of(installation: &Installation<'_>) -> OpenApi {
             [&mut item.get, &mut item.put, &mut item.post, &mut item.patch, &mut item.delete].into_iter().flatten();
         operations.for_each(|operation| complete(operation, &optional));
     }
-    document.webhooks = Some(webhooks::webhooks(described));
+    document.webhooks = Some(webhooks::fixed());
     document
+}
+
+/// Removes the defaults that `#[serde(default)]` gives if they are null or an object. Generators fail on an object.
+fn remove_empty_defaults(schema: &mut RefOr<Schema>) {
+    let RefOr::T(Schema::Object(object)) = schema else { return };
+    for field in object.properties.values_mut() {
+        let default = match field {
+            RefOr::Ref(reference) => &mut reference.default,
+            RefOr::T(Schema::Object(field)) => &mut field.default,
+            RefOr::T(Schema::OneOf(field)) => &mut field.default,
+            RefOr::T(_) => continue,
+        };
+        default.take_if(|default| default.is_null() || default.is_object());
+    }
 }
 
 /// All error codes with their statuses and meanings, as a Markdown list.
@@ -107,11 +144,7 @@ fn optional_bodies(document: &OpenApi) -> BTreeSet<String> {
 }
 
 fn requires_nothing(schema: &RefOr<Schema>) -> bool {
-    match schema {
-        RefOr::T(Schema::Object(object)) => object.required.is_empty(),
-        RefOr::T(Schema::AnyOf(any_of)) => any_of.items.iter().any(requires_nothing),
-        _ => false,
-    }
+    matches!(schema, RefOr::T(Schema::Object(object)) if object.required.is_empty() && object.min_properties.is_none())
 }
 
 /// Adds the error responses that every operation can have, and says whether its request body is required.
@@ -162,8 +195,18 @@ fn complete(operation: &mut Operation, optional: &BTreeSet<String>) {
 
 /// Serves the document, and a page that shows it.
 pub fn pages<S: Clone + Send + Sync + 'static>(installation: &Installation<'_>, explorer: Router<S>) -> Router<S> {
-    let document = Arc::new(document_of(installation));
-    let pages = explorer.route(DOCUMENT, get(async move || Json(document)));
+    pages_at(None, installation, explorer)
+}
+
+/// The same pages, for an installation that may have a public URL.
+pub(crate) fn pages_at<S: Clone + Send + Sync + 'static>(
+    public_url: Option<&Url>,
+    installation: &Installation<'_>,
+    explorer: Router<S>,
+) -> Router<S> {
+    // Anyone can ask for the document, so all responses share one copy.
+    let document = Bytes::from(serde_json::to_vec(&streamed(installation, public_url)).expect("a document is JSON"));
+    let pages = explorer.route(DOCUMENT, get(async move || ([(header::CONTENT_TYPE, "application/json")], document)));
     pages.layer(axum::middleware::map_response(async |mut response: Response| {
         let headers = response.headers_mut();
         headers.insert(header::CONTENT_SECURITY_POLICY, HeaderValue::from_static(PAGE_POLICY));
@@ -177,6 +220,37 @@ mod tests {
     use serde_json::Value;
 
     use super::*;
+
+    /// Collects what breaks a generator of clients, in this value and below it. `tests/clients/run` runs the generators.
+    fn find_obstacles(value: &Value, place: &str, found: &mut Vec<String>) {
+        let is_field = place.rsplit('/').nth(1) == Some("properties");
+        let alternatives = || ["anyOf", "oneOf"].into_iter().filter_map(|keyword| value[keyword].as_array()).flatten();
+        let count = |of: &str| alternatives().filter(|alternative| alternative["type"] == of).count();
+        let is_rule = place.contains("/allOf/");
+        let obstacles = [
+            (is_field && value["type"] == "null", "a field that can only be null"),
+            (value["items"] == false || value["prefixItems"].is_array(), "a tuple"),
+            (value["default"].is_object() || value["default"].is_array(), "an object or a list as a default"),
+            (!is_rule && count("array") > 1, "several lists as alternatives; use all_of"),
+            (value["anyOf"].is_array() && count("object") > 1 && !place.contains("/Pattern"), "anyOf; use oneOf"),
+        ];
+        found.extend(obstacles.iter().filter(|(is_there, _)| *is_there).map(|(_, what)| format!("{place}: {what}")));
+        let fields = value.as_object().into_iter().flatten().map(|(name, inner)| (name.clone(), inner));
+        let elements = value.as_array().into_iter().flatten().enumerate().map(|(at, inner)| (at.to_string(), inner));
+        for (name, inner) in fields.chain(elements).filter(|(name, _)| !name.starts_with("example")) {
+            find_obstacles(inner, &format!("{place}/{name}"), found);
+        }
+    }
+
+    #[test]
+    fn the_document_has_nothing_that_breaks_a_generator_of_clients() {
+        let mut found = Vec::new();
+        find_obstacles(&serde_json::to_value(document(&EventTypes::new([]))).expect("a document"), "", &mut found);
+        assert_eq!(found, [] as [&str; 0]);
+        let field = serde_json::json!({"properties": {"a": {"type": "null", "items": false, "default": {}}}});
+        find_obstacles(&field, "", &mut found);
+        assert_eq!(found.len(), 3, "{found:?}");
+    }
 
     #[test]
     fn the_document_lists_every_code_with_its_statuses() {

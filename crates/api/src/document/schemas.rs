@@ -1,13 +1,15 @@
-//! JSON schemas of request fields. They are as strict as the checks in [`fields`](crate::request::fields): a request that
-//! matches the document is refused only for what no document can know, such as the hosts that an installation reaches
-//! or the number of endpoints that a workspace has.
+//! JSON schemas of request fields. None is stricter than its check in [`fields`](crate::request::fields), because generated
+//! clients and gateways refuse what does not match. Other spellings that a check corrects, such as spaces around a value, are
+//! not described.
 //!
 //! Three schemas depend on the installation: the event types that it accepts, those of them that have a sample, and
 //! whether it accepts `http`. They are components, which [`openapi`](crate::document::openapi) fills in.
 //!
 //! Patterns use only syntax that ECMAScript, Python and Rust have in common. Where a complete pattern would be
-//! unreadable, the schema is stricter than the code. It excludes Unicode host names (write them as `xn--…`), IPv6
-//! addresses and e-mail addresses beyond ASCII.
+//! unreadable, as for a URL, the description has the rules.
+//!
+//! Generators make poor types of alternatives, or none. A schema therefore has one plain type where it can, and its finer
+//! rules in keywords that only validators read. A test in [`openapi`](crate::document::openapi) lists what to avoid.
 
 mod client_certificate;
 mod conditions;
@@ -28,14 +30,19 @@ use recadero_core::webhook::custom_headers::{
 };
 use recadero_core::webhook::guard::URL_BYTES_MAX;
 use recadero_core::webhook::sign::Mistake;
-use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType};
+use serde_json::{Value, json};
+use utoipa::openapi::extensions::Extensions;
+use utoipa::openapi::schema::{
+    AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, OneOfBuilder, SchemaType,
+};
 use utoipa::openapi::{KnownFormat, Object, Ref, RefOr, Schema, SchemaFormat, Type};
 
 pub use self::client_certificate::client_certificate;
 pub use self::conditions::{
-    PATTERN, PATTERN_TEST, condition_change, conditions, pattern, pattern_definition, test_definition,
+    PATTERN, PATTERN_OPERATOR, PATTERN_TEST, condition_change, conditions, operator_definition, pattern,
+    pattern_definition, test_definition,
 };
-pub use self::receiver_auth::receiver_auth;
+pub use self::receiver_auth::{TOKEN_PARAMS, receiver_auth, shown_params, token_params};
 pub use self::token::{new_staff_token, new_token};
 use crate::request::fields::{DESCRIPTION_CHARS_MAX, EVENTS_MAX, NAME_CHARS_MAX, NOTIFY_MAX};
 
@@ -57,22 +64,16 @@ const TEXT_PATTERN: &str = r"^[^\u0000-\u001f\u007f-\u009f]*$";
 /// Visible ASCII characters, with spaces only between them.
 const HEADER_VALUE_PATTERN: &str = "^([!-~]([ -~]*[!-~])?)?$";
 
-/// `local@domain`, with at most 64 characters in the local part.
-const MAIL_PATTERN: &str = r"^(?!.*\.\.)[A-Za-z0-9!#$%&'*+/=?^_`{|}~-]([A-Za-z0-9!#$%&'*+/=?^_`{|}~.-]{0,62}[A-Za-z0-9!#$%&'*+/=?^_`{|}~-])?@[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?(\.[A-Za-z0-9]([A-Za-z0-9-]*[A-Za-z0-9])?)*$";
-
-/// A host name whose last label begins with a letter, or an IPv4 address. A first byte is excluded if any address that
-/// begins with it is reserved.
-const HOST_PATTERN: &str = r"(([A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\.){0,3}[A-Za-z]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?\.?|([1-9]|1[1-9]|[2-9][0-9]|10[1-9]|11[0-9]|12[0-6]|12[89]|1[3-5][0-9]|16[0-7]|17[01]|17[3-9]|18[0-9]|19[01]|19[3-7]|199|20[0-2]|20[4-9]|21[0-9]|22[0-3])(\.([0-9]|[1-9][0-9]|1[0-9][0-9]|2[0-4][0-9]|25[0-5])){3})";
-
-/// An optional port from 1 to 65535.
-const PORT_PATTERN: &str = "(:([1-9][0-9]{0,3}|[1-5][0-9]{4}|6[0-4][0-9]{3}|65[0-4][0-9]{2}|655[0-2][0-9]|6553[0-5]))?";
-
-/// An optional path and query. Characters that would have to be escaped are excluded: escaping could make the URL too
-/// long.
-const PATH_PATTERN: &str = r"(/[A-Za-z0-9._~!$&'()*+,;=:@%/-]*(\?[A-Za-z0-9._~!$&()*+,;=:@%/?-]*)?)?";
+/// `local@domain`.
+const MAIL_PATTERN: &str = "^[^@]{1,64}@[^@]+$";
 
 fn string() -> ObjectBuilder {
     ObjectBuilder::new().schema_type(Type::String)
+}
+
+/// Further schemas that a value must match. A generator takes its type from a reference among them, and ignores other rules.
+fn all_of(schema: Value) -> Option<Extensions> {
+    Some(Extensions::from_iter([("allOf", json!([schema]))]))
 }
 
 fn or_null(of: Type) -> SchemaType {
@@ -108,7 +109,7 @@ pub fn event_type_with_sample<'a>(described: impl IntoIterator<Item = &'a str>) 
 
 /// The schema of the URL of an endpoint.
 pub fn endpoint_url(allow_http: bool) -> Object {
-    let (scheme, schemes) = if allow_http { ("https?", "`https://` or `http://`") } else { ("https", "`https://`") };
+    let schemes = if allow_http { "`https://` or `http://`" } else { "`https://`" };
     let description = format!(
         "The URL that events are delivered to. It must begin with {schemes}. It must not contain a user name, a \
          password or a fragment, or lead to a private address."
@@ -116,7 +117,6 @@ pub fn endpoint_url(allow_http: bool) -> Object {
     string()
         .description(Some(description))
         .max_length(Some(URL_BYTES_MAX))
-        .pattern(Some(format!("^{scheme}://{HOST_PATTERN}{PORT_PATTERN}{PATH_PATTERN}$")))
         .examples(["https://example.com/hook"])
         .build()
 }
@@ -145,12 +145,11 @@ pub fn events() -> Schema {
     let entry = AnyOfBuilder::new().item(Ref::from_schema_name(EVENT_TYPE)).item(Ref::from_schema_name(WILDCARD));
     let with_wildcards =
         list("The listed event types, and those of the wildcards.").items(RefOr::T(Schema::from(entry.build())));
-    AnyOfBuilder::new()
+    ArrayBuilder::new()
         .description(Some("The event types to deliver, or `[\"*\"]` for all of them."))
-        .item(all.build())
-        .item(some.build())
-        .item(with_wildcards.build())
-        .examples([serde_json::json!([ALL_EVENTS])])
+        .items(string().build())
+        .extensions(all_of(json!({"anyOf": [all.build(), some.build(), with_wildcards.build()]})))
+        .examples([json!([ALL_EVENTS])])
         .build()
         .into()
 }
@@ -179,7 +178,7 @@ pub fn notify() -> Schema {
         .description(Some("The e-mail addresses that receive notices, for example when an endpoint is disabled."))
         .items(address.build())
         .max_items(Some(NOTIFY_MAX))
-        .examples([serde_json::json!(["ops@example.com"])])
+        .examples([json!(["ops@example.com"])])
         .build()
         .into()
 }
@@ -205,7 +204,7 @@ pub fn batch() -> Object {
         .property("max_events", limit(events, default.max_events.into(), BATCH_EVENTS_MAX.into()))
         .property("max_bytes", limit(bytes, default.max_bytes, BATCH_BYTES_MAX))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
-        .examples([serde_json::json!(default)])
+        .examples([json!(default)])
         .build()
 }
 
@@ -223,7 +222,7 @@ pub fn success() -> Schema {
         it, the operator's default applies.";
     let integer = || ObjectBuilder::new().schema_type(Type::Integer);
     let status = integer().minimum(Some(*FINAL_STATUSES.start())).maximum(Some(*FINAL_STATUSES.end()));
-    AnyOfBuilder::new()
+    OneOfBuilder::new()
         .description(Some(description))
         .item(string().enum_values(Some(["200", "2xx"])).build())
         .item(ArrayBuilder::new().items(status.build()).min_items(Some(1)).build())
@@ -259,7 +258,7 @@ fn rate_of(description: &str) -> Object {
         .property("burst", number(or_null(Type::Integer), burst, Rate::BURST_MAX))
         .required("events")
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
-        .examples([serde_json::json!({"events": 10, "per_seconds": 1, "burst": 5})])
+        .examples([json!({"events": 10, "per_seconds": 1, "burst": 5})])
         .build()
 }
 
@@ -287,7 +286,7 @@ fn headers_of(description: &str, value: SchemaType) -> ObjectBuilder {
         .description(Some(description))
         .property_names(Some(string().pattern(Some(header_name_pattern())).build()))
         .additional_properties(Some(AdditionalProperties::from(Schema::from(value))))
-        .examples([serde_json::json!({"x-api-key": "secret"})])
+        .examples([json!({"x-api-key": "secret"})])
 }
 
 /// Matches the names of headers, except those that Recadero or HTTP sets, in upper or lower case.
@@ -318,7 +317,7 @@ pub fn replayed_types() -> Schema {
 /// The schema of a reason for dropping an event.
 pub fn drop_reason() -> Object {
     let reasons = DropReason::ALL.into_iter().filter(|reason| reason.is_resendable()).map(DropReason::as_str);
-    let values = reasons.map(serde_json::Value::from).chain([serde_json::Value::Null]);
+    let values = reasons.map(Value::from).chain([Value::Null]);
     ObjectBuilder::new()
         .schema_type(or_null(Type::String))
         .description(Some("Events that were dropped for this reason."))
@@ -328,35 +327,33 @@ pub fn drop_reason() -> Object {
 
 /// The schema of a time span. Either end may be left out, but not both.
 pub fn span() -> Schema {
-    let time = |of: SchemaType, description: &str| {
-        let format = SchemaFormat::KnownFormat(KnownFormat::DateTime);
-        ObjectBuilder::new().schema_type(of).format(Some(format)).description(Some(description)).build()
+    let time = |description: &str| {
+        let time = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(description));
+        time.format(Some(SchemaFormat::KnownFormat(KnownFormat::DateTime))).build()
     };
     let since = "Recover events that were dropped at or after this time. Defaults to the oldest dropped event.";
     let until = "Recover events that were dropped before this time. Defaults to now.";
-    let requiring = |required: &str| {
-        let of = |name: &str| if name == required { Type::String.into() } else { or_null(Type::String) };
-        ObjectBuilder::new()
-            .property("since", time(of("since"), since))
-            .property("until", time(of("until"), until))
-            .required(required)
-            .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
-            .build()
-    };
-    AnyOfBuilder::new()
+    ObjectBuilder::new()
         .description(Some("The time span to recover. Set `since`, `until` or both."))
-        .item(requiring("since"))
-        .item(requiring("until"))
+        .property("since", time(since))
+        .property("until", time(until))
+        .min_properties(Some(1))
+        .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
+        .extensions(Some(Extensions::from_iter([("if", has_text("since")), ("else", has_text("until"))])))
         .build()
         .into()
 }
 
+/// The rule that a field is neither missing nor null.
+fn has_text(field: &str) -> Value {
+    json!({"required": [field], "properties": {field: {"type": "string"}}})
+}
+
 /// The rule that a replay of the archive needs `filter.since`. The types of utoipa lack its keyword.
-pub fn archive_needs_since() -> utoipa::openapi::extensions::Extensions {
-    let filter = serde_json::json!({"required": ["since"], "properties": {"since": {"type": "string"}}});
-    let either = serde_json::json!({"archive": {"anyOf": [
+pub fn archive_needs_since() -> Extensions {
+    let either = json!({"archive": {"anyOf": [
         {"properties": {"archive": {"const": false}}},
-        {"required": ["filter"], "properties": {"filter": filter}},
+        {"required": ["filter"], "properties": {"filter": has_text("since")}},
     ]}});
     [("dependentSchemas", either)].into_iter().collect()
 }
@@ -375,24 +372,22 @@ pub fn received_request() -> Schema {
         .format(Some(SchemaFormat::KnownFormat(KnownFormat::DateTime)))
         .description(Some("When your receiver got the request. Defaults to now."))
         .build();
-    let absent = || ObjectBuilder::new().schema_type(Type::Null).build();
-    let with = |body: Object, body_base64: Object, required: &str| {
-        ObjectBuilder::new()
-            .property("headers", headers.clone())
-            .property("body", body)
-            .property("body_base64", body_base64)
-            .property("received_at", received_at.clone())
-            .required("headers")
-            .required(required)
-            .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
-            .build()
-    };
-    let text = string().description(Some("The raw body as text."));
-    let base64 = string().description(Some("The raw body in base64.")).pattern(Some(BASE64_PATTERN));
-    AnyOfBuilder::new()
+    let body =
+        |description: &str| ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(description));
+    let encoded = has_text("body_base64");
+    ObjectBuilder::new()
         .description(Some("A request that your receiver got. Set `body` or `body_base64`."))
-        .item(with(text.build(), absent(), "body"))
-        .item(with(absent(), base64.build(), "body_base64"))
+        .property("headers", headers)
+        .property("body", body("The raw body as text."))
+        .property("body_base64", body("The raw body in base64.").pattern(Some(BASE64_PATTERN)))
+        .property("received_at", received_at)
+        .required("headers")
+        .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
+        .extensions(Some(Extensions::from_iter([
+            ("if", has_text("body")),
+            ("then", json!({"not": encoded})),
+            ("else", encoded),
+        ])))
         .build()
         .into()
 }

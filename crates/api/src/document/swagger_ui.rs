@@ -9,7 +9,7 @@ use std::io::Read as _;
 use std::sync::{Arc, LazyLock};
 
 use axum::Router;
-use axum::extract::Path;
+use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use axum::http::header::CONTENT_TYPE;
 use axum::response::{IntoResponse, Redirect, Response};
@@ -20,6 +20,7 @@ use utoipa_swagger_ui_vendored::SWAGGER_UI_VENDORED;
 
 use crate::document::openapi::DOCUMENT;
 use crate::library::Api;
+use crate::service::path_prefix;
 
 const PAGE: &str = "index.html";
 const SCRIPT: &str = "text/javascript; charset=utf-8";
@@ -41,10 +42,14 @@ static CONTENTS: LazyLock<[Option<Vec<u8>>; FILES.len()]> = LazyLock::new(|| FIL
 /// Serves the page `/docs`.
 pub fn routes() -> Router<Arc<Api>> {
     Router::new()
-        .route("/docs", get(async || Redirect::to("/docs/")))
+        .route("/docs", get(redirect))
         .route("/docs/", get(async || file(PAGE)))
-        .route("/docs/swagger-initializer.js", get(async || ([(CONTENT_TYPE, SCRIPT)], initializer())))
+        .route("/docs/swagger-initializer.js", get(initializer))
         .route("/docs/{name}", get(async |Path(name): Path<String>| file(&name)))
+}
+
+async fn redirect(State(api): State<Arc<Api>>) -> Redirect {
+    Redirect::to(&format!("{}/docs/", path_prefix(api.public_url.as_ref())))
 }
 
 fn file(name: &str) -> Response {
@@ -54,19 +59,23 @@ fn file(name: &str) -> Response {
     }
 }
 
-/// The script that starts Swagger UI. By default, it would send the document's URL to a public validator.
-fn initializer() -> String {
-    format!(
+/// The script that starts Swagger UI. By default, it would send the document's URL to a public validator. Requests go
+/// to the host of the page, which can have another name than in the public URL.
+async fn initializer(State(api): State<Arc<Api>>) -> impl IntoResponse {
+    let prefix = path_prefix(api.public_url.as_ref());
+    let script = format!(
         r##"window.onload = () => SwaggerUIBundle({{
-  url: "{DOCUMENT}",
+  url: "{prefix}{DOCUMENT}",
   dom_id: "#swagger-ui",
   deepLinking: true,
   validatorUrl: null,
+  requestInterceptor: (request) => Object.assign(request, {{url: request.url.replace(/^https?:..[^/]+/, location.origin)}}),
   presets: [SwaggerUIBundle.presets.apis, SwaggerUIStandalonePreset],
   layout: "StandaloneLayout",
 }});
 "##
-    )
+    );
+    ([(CONTENT_TYPE, SCRIPT)], script)
 }
 
 fn unpack(name: &str) -> Option<Vec<u8>> {

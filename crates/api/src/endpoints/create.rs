@@ -61,7 +61,8 @@ pub async fn create(
 ) -> Result<impl IntoResponse, Problem> {
     create.import().authorize(&caller)?;
     let (endpoint, unverified) = service.create_endpoint(&workspace, &key, create).await?;
-    let location = format!("/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
+    let prefix = crate::service::path_prefix(service.public_url.as_ref());
+    let location = format!("{prefix}/v1/workspaces/{}/endpoints/{}", workspace.path_segment(), endpoint.id);
     let mut created = EndpointView::with_secret(endpoint, &service);
     created.body.add_warnings(&service.event_types);
     created.body.verification_error = unverified.map(|problem| problem.sentence().to_owned());

@@ -2,13 +2,13 @@
 
 use std::sync::Arc;
 
-use axum::Json;
 use axum::extract::State;
+use axum::http::header::CONTENT_TYPE;
+use axum::response::IntoResponse;
 use recadero_core::events::event_types::{Description, Translations};
 use recadero_core::ids::{EndpointId, EventType, WorkspaceId};
 use serde::Serialize;
-use serde_json::Value;
-use serde_json::value::RawValue;
+use serde_json::value::{RawValue, to_raw_value};
 use utoipa::ToSchema;
 
 use crate::request::page::Page;
@@ -30,7 +30,7 @@ pub struct EventTypeView {
     sample: Option<Box<RawValue>>,
     /// The JSON Schema of the events, if there is one. Events are delivered even if they do not match it.
     #[schema(value_type = Option<Object>)]
-    schema: Option<Value>,
+    schema: Option<Box<RawValue>>,
     /// Whether new subscriptions should use another type. Existing ones keep working.
     deprecated: bool,
     /// The plans that include this type. Null if all plans with webhooks do.
@@ -54,13 +54,13 @@ impl From<&Translations> for TranslatedText {
 
 impl From<&Description> for EventTypeView {
     fn from(description: &Description) -> Self {
-        let Description { event_type, names, uses, sample, schema, deprecated, plans } = description;
+        let Description { event_type, names, uses, sample, deprecated, plans, .. } = description;
         Self {
             event_type: event_type.clone(),
             names: names.into(),
             uses: (!uses.en.is_empty()).then(|| uses.into()),
             sample: RawValue::from_string(sample.clone()).ok(),
-            schema: schema.clone(),
+            schema: description.parsed_schema().and_then(|schema| to_raw_value(&schema).ok()),
             deprecated: *deprecated,
             plans: (!plans.is_empty()).then(|| plans.clone()),
         }
@@ -92,9 +92,13 @@ impl From<&EventType> for EventTypeView {
     tag = "Events",
     responses((status = 200, body = Page<EventTypeView>)),
 )]
-pub async fn list(State(service): State<Arc<Service>>) -> Json<Page<EventTypeView>> {
-    let described = service.event_types.descriptions().iter().map(EventTypeView::from);
-    Json(Page::whole(described.chain(service.event_types.undescribed().map(EventTypeView::from)).collect()))
+pub async fn list(State(service): State<Arc<Service>>) -> impl IntoResponse {
+    let body = service.listed_event_types.get_or_init(|| {
+        let described = service.event_types.descriptions().iter().map(EventTypeView::from);
+        let page = Page::whole(described.chain(service.event_types.undescribed().map(EventTypeView::from)).collect());
+        serde_json::to_vec(&page).expect("a page is JSON").into()
+    });
+    ([(CONTENT_TYPE, "application/json")], body.clone())
 }
 
 impl Service {

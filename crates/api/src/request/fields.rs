@@ -29,7 +29,7 @@ pub const NOTIFY_MAX: usize = 20;
 /// The maximum number of lanes of an endpoint (section 3 of the contract).
 pub const LANES_MAX: u16 = 64;
 
-/// The maximum number of event types in a subscription, far more than an installation has.
+/// The maximum number of event types in a subscription. Wildcards stand for more.
 pub const EVENTS_MAX: usize = 300;
 
 /// The maximum of `log_days`.

@@ -41,10 +41,10 @@ pub struct PageParams {
 #[expect(dead_code, reason = "only describes the parameters")]
 pub struct TimeSpanParams {
     /// Only return what happened at or after this time.
-    #[param(nullable = false, pattern = "^([0-9]{4}-[0-9]{2}-[0-9]{2}T.*)?$")]
+    #[param(nullable = false, pattern = "^([0-9]{4}-[0-9]{2}-[0-9]{2}.*)?$")]
     since: Option<String>,
     /// Only return what happened before this time.
-    #[param(nullable = false, pattern = "^([0-9]{4}-[0-9]{2}-[0-9]{2}T.*)?$")]
+    #[param(nullable = false, pattern = "^([0-9]{4}-[0-9]{2}-[0-9]{2}.*)?$")]
     until: Option<String>,
 }
 

@@ -40,7 +40,7 @@ pub enum AuthView {
         scope: Option<String>,
         /// Further fields of the token request, if there are any.
         #[serde(skip_serializing_if = "BTreeMap::is_empty")]
-        #[schema(required = false)]
+        #[schema(schema_with = crate::document::schemas::shown_params, required = false)]
         params: BTreeMap<String, String>,
         /// `post` if the client's credentials are sent in the body. Left out for the default, `basic`.
         #[serde(skip_serializing_if = "ClientAuth::is_default")]

@@ -18,6 +18,7 @@ mod schema;
 use std::borrow::Cow;
 use std::sync::Arc;
 
+use serde::Deserialize;
 use serde_json::Value;
 
 pub use self::known::{KNOWN_EVENT_TYPES, KnownEventType};
@@ -35,9 +36,10 @@ pub struct Description {
     pub names: Translations,
     /// What customers use it for. Can be empty.
     pub uses: Translations,
-    /// A sample event, as it is delivered: compact JSON with `event_type` and `event_id`.
+    /// A sample event, as it is delivered: compact JSON with `event_type` and `event_id`, or the payload of a source.
     pub sample: String,
-    /// The JSON Schema of delivered events, an object.
+    /// The JSON Schema of delivered events, an object. If it comes from a file with more than 1 MiB or 256 types, it is a
+    /// string with the JSON of that object, which takes a fraction of the memory. [`Self::schema_or_shape`] reads both.
     pub schema: Option<Value>,
     /// Whether new subscriptions should use another type. It has no effect on deliveries.
     pub deprecated: bool,
@@ -79,16 +81,37 @@ impl Description {
         self.plans.is_empty() || self.plans.iter().any(|included| included.eq_ignore_ascii_case(plan))
     }
 
-    /// The sample with another event id.
+    /// The sample with another event id. The payload of a source has none, and stays as it is.
     pub fn sample_with_id(&self, id: &EventId) -> String {
-        known::sample_with_id(&self.sample, id)
+        if self.has_type_and_id() { known::sample_with_id(&self.sample, id) } else { self.sample.clone() }
+    }
+
+    /// Whether the sample has the two fields that Recadero adds to its own events, but not to the payload of a source.
+    #[doc(hidden)]
+    pub fn has_type_and_id(&self) -> bool {
+        #[derive(Deserialize)]
+        struct Added {
+            event_type: String,
+            event_id: Value,
+        }
+        let added = serde_json::from_str::<Added>(&self.sample);
+        added.is_ok_and(|added| added.event_type == self.event_type.as_str() && added.event_id.is_string())
+    }
+
+    /// The schema as an object.
+    #[doc(hidden)]
+    pub fn parsed_schema(&self) -> Option<Cow<'_, Value>> {
+        match self.schema.as_ref()? {
+            Value::String(json) => serde_json::from_str(json).ok().map(Cow::Owned),
+            schema => Some(Cow::Borrowed(schema)),
+        }
     }
 
     /// The JSON Schema of events of this type. If the catalogue has none, it is derived from the sample. It then requires
     /// no field and allows unknown ones, because a sample does not show which fields are optional.
     pub fn schema_or_shape(&self) -> Value {
         let sample = || serde_json::from_str(&self.sample).expect("a sample is JSON");
-        self.schema.clone().unwrap_or_else(|| schema::shape(&sample()))
+        self.parsed_schema().map_or_else(|| schema::shape(&sample()), Cow::into_owned)
     }
 }
 
@@ -134,7 +157,9 @@ pub struct EventTypes {
     /// Sorted by name, without duplicates.
     known: Arc<[EventType]>,
     /// The platform's types in their order, then the others by name.
-    descriptions: Vec<Description>,
+    descriptions: Arc<[Description]>,
+    /// How many of the descriptions are those of the platform's types.
+    built_in: usize,
     unknown: UnknownEventTypes,
     /// Whether `*` includes the unknown types that are accepted.
     has_unknown_in_all: bool,
@@ -178,7 +203,13 @@ impl EventTypes {
         let mut known: Vec<_> = descriptions.iter().map(|it| it.event_type.clone()).chain(extra).collect();
         known.sort_unstable();
         known.dedup();
-        Self { known: known.into(), descriptions, unknown: UnknownEventTypes::default(), has_unknown_in_all: false }
+        Self {
+            known: known.into(),
+            descriptions: descriptions.into(),
+            built_in: built_in.len(),
+            unknown: UnknownEventTypes::default(),
+            has_unknown_in_all: false,
+        }
     }
 
     /// Sets what becomes of events of other types.
@@ -246,7 +277,11 @@ impl EventTypes {
 
     /// The description of a type. Types from `RECADERO_EXTRA_EVENT_TYPES` have none.
     pub fn description(&self, event_type: &str) -> Option<&Description> {
-        self.descriptions.iter().find(|description| description.event_type.as_str() == event_type)
+        let (built_in, others) = self.descriptions.split_at(self.built_in);
+        match others.binary_search_by(|other| other.event_type.as_str().cmp(event_type)) {
+            Ok(index) => Some(&others[index]),
+            Err(_) => built_in.iter().find(|description| description.event_type.as_str() == event_type),
+        }
     }
 
     /// What a test event of a type is made of. A catalogue without any description has a bare event for each accepted type.

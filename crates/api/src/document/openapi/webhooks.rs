@@ -30,32 +30,31 @@ fn schema_name(description: &Description) -> String {
     format!("Event.{}", description.event_type)
 }
 
-/// The schemas of all events, by name.
-pub fn event_schemas(descriptions: &[Description]) -> impl Iterator<Item = (String, RefOr<Schema>)> {
-    descriptions.iter().map(|description| {
-        let name = schema_name(description);
-        let mut schema = description.schema_or_shape();
-        relocate_references(&mut schema, &format!("{}/allOf/0", Ref::from_schema_name(&name).ref_location));
-        // The types of utoipa do not have all keywords of JSON Schema. An extension can contain anything, but only one
-        // has a fixed order.
-        let extension = Extensions::from_iter([("allOf", Value::from(vec![schema]))]);
-        let object = ObjectBuilder::new()
-            .schema_type(SchemaType::AnyValue)
-            .title(Some(description.names.en.as_str()))
-            .extensions(Some(extension));
-        (name, object.build().into())
-    })
+/// The schema of an event type's events, and its name.
+pub fn event_schema(description: &Description) -> (String, RefOr<Schema>) {
+    let name = schema_name(description);
+    let mut schema = description.schema_or_shape();
+    relocate_references(&mut schema, &format!("{}/allOf/0", Ref::from_schema_name(&name).ref_location));
+    // The types of utoipa do not have all keywords of JSON Schema. An extension can contain anything, but only one has a
+    // fixed order.
+    let extension = Extensions::from_iter([("allOf", Value::from(vec![schema]))]);
+    let object = ObjectBuilder::new()
+        .schema_type(SchemaType::AnyValue)
+        .title(Some(description.names.en.as_str()))
+        .extensions(Some(extension));
+    (name, object.build().into())
 }
 
-/// The webhooks of all event types, the batch, and the challenge.
-pub fn webhooks(descriptions: &[Description]) -> Paths {
-    let add = |paths: PathsBuilder, description: &Description| {
-        paths.path(description.event_type.as_str(), PathItem::new(HttpMethod::Post, event(description)))
-    };
+/// The webhook of an event type, and its name.
+pub fn event_webhook(description: &Description) -> (String, PathItem) {
+    (description.event_type.to_string(), PathItem::new(HttpMethod::Post, event(description)))
+}
+
+/// The webhooks of every installation: the challenge and the batch.
+pub fn fixed() -> Paths {
     let paths = PathsBuilder::new().path(challenge::EVENT_TYPE, PathItem::new(HttpMethod::Post, verification()));
     // No event type has a space in its name.
-    let paths = paths.path("batch of events", PathItem::new(HttpMethod::Post, batch_of_events()));
-    descriptions.iter().fold(paths, add).build()
+    paths.path("batch of events", PathItem::new(HttpMethod::Post, batch_of_events())).build()
 }
 
 /// The request that asks a receiver whether it wants events (contract, section 3, *Verification of URLs*).

@@ -4,11 +4,12 @@ use serde_json::json;
 use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder, SchemaType};
 use utoipa::openapi::{Object, Ref, RefOr, Schema, Type};
 
-use super::{or_null, published_type};
+use super::{all_of, or_null, published_type};
 
-/// The names of the schemas for a pattern, and for a test in a pattern.
+/// The names of the schemas for a pattern, for a test in a pattern, and for a test with an operator.
 pub const PATTERN: &str = "Pattern";
 pub const PATTERN_TEST: &str = "PatternTest";
+pub const PATTERN_OPERATOR: &str = "PatternOperator";
 
 const PATTERN_DESCRIPTION: &str = "A pattern for the content of an event, in the syntax of Amazon EventBridge. All fields \
     must match. A field is an object with further fields, or a list of values and operators, of which one must match. \
@@ -50,14 +51,12 @@ pub fn test_definition() -> Schema {
         .item(operator("suffix", one_or_several(affix())))
         .item(operator("equals-ignore-case", one_or_several(text().into())))
         .item(operator("wildcard", one_or_several(text().into())));
-    let comparison =
-        ObjectBuilder::new().schema_type(Type::String).enum_values(Some(["=", "<", "<=", ">", ">="])).build();
-    let range = |bounds: usize| {
-        let pair = [Schema::from(comparison.clone()), plain(Type::Number.into()).into()];
-        let items: Vec<Schema> = pair.iter().cycle().take(2 * bounds).cloned().collect();
-        let items = ArrayBuilder::new().prefix_items(items).items(utoipa::openapi::schema::ArrayItems::False);
-        items.min_items(Some(2 * bounds)).max_items(Some(2 * bounds)).build()
-    };
+    let range = ArrayBuilder::new()
+        .description(Some("One or two comparisons, each followed by a number: `[\">\", 0, \"<=\", 5]`."))
+        .items(plain(SchemaType::AnyValue))
+        .min_items(Some(2))
+        .max_items(Some(4))
+        .build();
     AnyOfBuilder::new()
         .item(plain(scalar()))
         .item(operator("exists", plain(Type::Boolean.into()).into()))
@@ -65,7 +64,7 @@ pub fn test_definition() -> Schema {
         .item(operator("suffix", affix()))
         .item(ignoring_case())
         .item(operator("anything-but", excluded.build().into()))
-        .item(operator("numeric", AnyOfBuilder::new().item(range(1)).item(range(2)).build().into()))
+        .item(operator("numeric", range.into()))
         .item(operator("wildcard", text().into()))
         .item(operator("cidr", text().into()))
         .item(operator("exactly", text().into()))
@@ -78,11 +77,18 @@ fn one_or_several(operand: Schema) -> Schema {
     AnyOfBuilder::new().item(operand).item(several.build()).build().into()
 }
 
+/// What all operators have in common, and the type that a generator can use for them.
+pub fn operator_definition() -> Object {
+    let description = "An operator and its operand, such as `{\"prefix\": \"order-\"}`.";
+    ObjectBuilder::new().description(Some(description)).min_properties(Some(1)).max_properties(Some(1)).build()
+}
+
 /// An object with a single operator.
 fn operator(name: &str, operand: Schema) -> Object {
     ObjectBuilder::new()
         .property(name, operand)
         .required(name)
+        .extensions(all_of(json!(Ref::from_schema_name(PATTERN_OPERATOR))))
         .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
         .build()
 }

@@ -4,11 +4,8 @@ use recadero_core::webhook::sign::SECRET_TEXT_MAX;
 use utoipa::openapi::schema::{AdditionalProperties, ArrayBuilder, ObjectBuilder};
 use utoipa::openapi::{Array, KnownFormat, Object, SchemaFormat, Type};
 
-use super::or_null;
+use super::{TEXT_PATTERN, or_null};
 use crate::endpoints::import::{EXTERNAL_ID_CHARS_MAX, OLDER_SECRETS_MAX};
-
-/// Text without control characters that begins and ends with a visible ASCII character.
-const EXTERNAL_ID_PATTERN: &str = r"^[!-~]([^\u0000-\u001f\u007f-\u009f]*[!-~])?$";
 
 /// 32 bytes in base64, after the prefix.
 const PRIVATE_KEY_PATTERN: &str = "^whsk_[A-Za-z0-9+/]{42}[AEIMQUYcgkosw048]=$";
@@ -34,7 +31,7 @@ pub fn restored_id() -> Object {
 
 pub fn external_id() -> Object {
     let text = optional_text("Your own id of the endpoint, which is unique in its workspace. Null means none.");
-    text.min_length(Some(1)).max_length(Some(EXTERNAL_ID_CHARS_MAX)).pattern(Some(EXTERNAL_ID_PATTERN)).build()
+    text.min_length(Some(1)).max_length(Some(EXTERNAL_ID_CHARS_MAX)).pattern(Some(TEXT_PATTERN)).build()
 }
 
 pub fn secret() -> Object {

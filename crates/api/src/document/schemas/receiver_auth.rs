@@ -2,16 +2,19 @@
 
 use recadero_core::credentials::receiver_auth::{CREDENTIAL_CHARS_MAX, OWN_TOKEN_PARAMS, TOKEN_PARAMS_MAX};
 use serde_json::json;
-use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ObjectBuilder, SchemaType};
-use utoipa::openapi::{Object, Schema, Type};
+use utoipa::openapi::schema::{AdditionalProperties, ObjectBuilder, OneOfBuilder, SchemaType};
+use utoipa::openapi::{Object, Ref, Schema, Type};
 
-use super::{TEXT_PATTERN, string, url};
+use super::{TEXT_PATTERN, all_of, string, url};
+
+/// The name of the schema for the further fields of a token request.
+pub const TOKEN_PARAMS: &str = "TokenParams";
 
 /// Text without control characters and colons, and not empty.
 const NAME_PATTERN: &str = r"^[^:\u0000-\u001f\u007f-\u009f]+$";
 
 pub fn receiver_auth() -> Schema {
-    AnyOfBuilder::new()
+    OneOfBuilder::new()
         .description(Some(
             "How Recadero authenticates itself to the receiver, in addition to the signatures. Null means not at all. \
              Secrets are never returned. In a change, a secret that is left out stays as it is, but a new token URL needs the \
@@ -23,6 +26,17 @@ pub fn receiver_auth() -> Schema {
         .examples([json!({"type": "basic", "username": "recadero", "password": "secret"})])
         .build()
         .into()
+}
+
+/// The further fields of a token request.
+pub fn token_params() -> ObjectBuilder {
+    let description = "Further fields of the token request, if there are any.";
+    ObjectBuilder::new().description(Some(description)).additional_properties(Some(string()))
+}
+
+/// Those fields in a response.
+pub fn shown_params() -> Object {
+    token_params().extensions(all_of(json!(Ref::from_schema_name(TOKEN_PARAMS)))).build()
 }
 
 fn basic() -> Object {

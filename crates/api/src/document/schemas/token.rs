@@ -1,9 +1,10 @@
 //! The JSON schemas of new tokens.
 
-use utoipa::openapi::schema::{AdditionalProperties, AnyOfBuilder, ArrayBuilder, ObjectBuilder};
+use serde_json::json;
+use utoipa::openapi::schema::{AdditionalProperties, ArrayBuilder, ObjectBuilder};
 use utoipa::openapi::{Object, Schema, Type};
 
-use super::{or_null, string, text};
+use super::{all_of, or_null, string, text};
 use crate::access::grant::{TOKEN_NAME_CHARS_MAX, TOKEN_TTL_MAX_S};
 use crate::access::scopes;
 
@@ -11,12 +12,24 @@ use crate::access::scopes;
 pub fn new_token() -> Schema {
     let scopes = scopes("What the token can do. `endpoints:write` includes `endpoints:read`. Defaults to everything.");
     let read_only = "Short for the scopes `endpoints:read` and `payloads:read`. Defaults to `false`.";
-    let read_only = || ObjectBuilder::new().schema_type(or_null(Type::Boolean)).description(Some(read_only));
-    let no_scopes = ObjectBuilder::new().schema_type(Type::Null).build();
-    AnyOfBuilder::new()
+    let read_only = ObjectBuilder::new().schema_type(or_null(Type::Boolean)).description(Some(read_only));
+    let page = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(
+        "The page that `console_url` opens, as `RECADERO_CONSOLE_SIGN_IN_URL` gets it: the path of a page of this \
+         workspace, such as `/console/workspaces/acme/notices`, without a query. Defaults to the list of its webhooks.",
+    ));
+    let not_both = json!({"anyOf": [
+        {"properties": {"scopes": {"maxItems": 0}}},
+        {"properties": {"read_only": {"enum": [false, null]}}},
+    ]});
+    ObjectBuilder::new()
         .description(Some("The settings of a new token. Set `scopes` or `read_only`, or neither."))
-        .item(with(no_scopes, read_only().build()))
-        .item(with(scopes.build(), read_only().enum_values(Some([Some(false), None])).build()))
+        .property("page", page)
+        .property("ttl_seconds", ttl("one hour"))
+        .property("name", text("The name of the token. The audit log and the console show it.", TOKEN_NAME_CHARS_MAX))
+        .property("scopes", scopes.schema_type(or_null(Type::Array)))
+        .property("read_only", read_only)
+        .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
+        .extensions(all_of(not_both))
         .build()
         .into()
 }
@@ -54,20 +67,5 @@ fn ttl(default: &str) -> Object {
         .description(Some(format!("How long the token is valid, in seconds. Defaults to {default}.")))
         .minimum(Some(1))
         .maximum(Some(TOKEN_TTL_MAX_S))
-        .build()
-}
-
-fn with(scopes: impl Into<Schema>, read_only: Object) -> Object {
-    let page = ObjectBuilder::new().schema_type(or_null(Type::String)).description(Some(
-        "The page that `console_url` opens, as `RECADERO_CONSOLE_SIGN_IN_URL` gets it: the path of a page of this \
-         workspace, such as `/console/workspaces/acme/notices`, without a query. Defaults to the list of its webhooks.",
-    ));
-    ObjectBuilder::new()
-        .property("page", page)
-        .property("ttl_seconds", ttl("one hour"))
-        .property("name", text("The name of the token. The audit log and the console show it.", TOKEN_NAME_CHARS_MAX))
-        .property("scopes", scopes.into())
-        .property("read_only", read_only)
-        .additional_properties(Some(AdditionalProperties::<Schema>::FreeForm(false)))
         .build()
 }

@@ -1,5 +1,7 @@
 //! Event types that only some plans include.
 
+use std::collections::BTreeMap;
+
 use super::EventTypes;
 use crate::ids::EventType;
 use crate::settings::policy::Plans;
@@ -11,7 +13,7 @@ pub struct PlansByType {
     /// The plans of all types without plans of their own.
     all: Plans,
     /// Usually empty.
-    limited: Vec<(EventType, Plans)>,
+    limited: BTreeMap<EventType, Plans>,
 }
 
 impl PlansByType {
@@ -27,7 +29,7 @@ impl PlansByType {
 
     /// The plans that include an event type.
     pub fn of(&self, event_type: &EventType) -> &Plans {
-        self.limited.iter().find(|(limited, _)| limited == event_type).map_or(&self.all, |(_, plans)| plans)
+        self.limited.get(event_type).unwrap_or(&self.all)
     }
 }
 

@@ -297,6 +297,18 @@ impl Mapping {
 }
 
 impl Source {
+    /// Whether its messages can become events of this type. Only a constant or the routing key can rule that out.
+    #[doc(hidden)]
+    pub fn may_have_type(&self, event_type: &str) -> bool {
+        let mapping = &self.mapping;
+        let names = mapping.types.keys().map(String::as_str).chain([event_type]);
+        names.filter(|name| mapping.renamed(name) == event_type).any(|name| match &mapping.event_type.origin {
+            Origin::Value(value) => value == name,
+            Origin::RoutingKey => self.has_key_for(name),
+            Origin::Body(_) | Origin::Header(_) | Origin::Property(_) | Origin::Segment(_) => true,
+        })
+    }
+
     /// Converts a message of this source to an event. `max_bytes` is the maximum size of the whole body. `new_id` is
     /// called if the source has no `event_id`.
     pub fn decode(

@@ -38,8 +38,8 @@ pub(super) fn unknown(pattern: &FieldPatterns, description: &Description) -> Vec
     let (mut tested, mut known) = (BTreeSet::new(), BTreeSet::new());
     add_tested(pattern, "", &mut tested);
     add_of_sample(&serde_json::from_str(&description.sample).unwrap_or_default(), "", &mut known);
-    if let Some(schema) = &description.schema {
-        add_of_schema(schema, &mut known);
+    if let Some(schema) = description.parsed_schema() {
+        add_of_schema(&schema, &mut known);
     }
     tested.retain(|path| !known.iter().any(|known| is_same(path, known)));
     let with_nearest = |path: String| {
