@@ -2,6 +2,7 @@
 
 import json
 import re
+import shlex
 import shutil
 import subprocess
 import tempfile
@@ -11,7 +12,7 @@ from pathlib import Path
 import helm_python as helm
 import yaml
 
-from chart import GOOD, environment, kind, one, pods, serving, values_of
+from chart import GOOD, chart, environment, kind, one, pods, serving, values_of
 from project import CHART, TOP, load, read
 from servers import BINARY
 
@@ -490,6 +491,50 @@ class Options(unittest.TestCase):
                 if "api" in given["RECADERO_ROLES"]:
                     done = subprocess.run([BINARY, "serve"], env=given, capture_output=True, text=True, timeout=60)
                     self.assertEqual((done.returncode, complaint in done.stderr), (2, True), (values, name, done.stderr))
+
+
+class Readme(unittest.TestCase):
+    TEXT = read(f"{CHART}/README.md")
+
+    def render(self, values):
+        rendered = chart.render(values, name="hooks", namespace="hooks", is_install=True)
+        texts = [text for path, text in rendered.items() if not path.endswith("NOTES.txt")]
+        return [item for text in texts for item in yaml.safe_load_all(text) if item]
+
+    def commands(self):
+        """Runs the commands of the installation with programs that print their arguments, and returns those."""
+        blocks = re.findall(r"```sh\n(.*?)```", self.TEXT.split("\n## ")[1], re.S)
+        programs = "".join(f'{name}() {{ echo {name} "${{@@Q}}" >&2; }}\n' for name in ("docker", "helm", "kubectl"))
+        done = subprocess.run(["bash", "-eu"], input=programs + "".join(blocks), cwd=TOP, capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stderr)
+        return [shlex.split(line) for line in done.stderr.splitlines()]
+
+    def test_its_commands_install_the_image_that_they_push_with_all_that_the_console_needs(self):
+        build, push, install, _, secret, forward = self.commands()
+        values = {}
+        for setting in (value for flag, value in zip(install, install[1:], strict=False) if flag == "--set"):
+            group, name, value = re.split("[.=]", setting, maxsplit=2)
+            values.setdefault(group, {})[name] = value
+        objects = self.render(values)
+        images = {template["spec"]["containers"][0]["image"] for _, template in pods(objects)}
+        self.assertEqual((images, push[-1]), ({push[-1]}, build[build.index("-t") + 1]))
+        done = subprocess.run([BINARY, "doctor", "--offline"], env=service(objects), capture_output=True, text=True)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        self.assertNotIn("RECADERO_TOKEN_KEYS", done.stdout)
+        self.assertIn("RECADERO_ADMIN_TOKENS", one(objects, "Secret", secret[secret.index("secret") + 1])["data"])
+        ports = one(objects, "Service", forward[-2].removeprefix("service/"))["spec"]["ports"]
+        self.assertIn(forward[-1], [f"8080:{port['port']}" for port in ports])
+
+    def test_a_large_catalogue_reaches_every_pod_in_a_volume(self):
+        example = yaml.safe_load(self.TEXT.split("## Mount a large catalogue")[1].split("```")[1].removeprefix("yaml"))
+        objects = self.render(values_of("good-minimal") | example | {"layout": "roles", "configCheck": {"when": "always"}})
+        for name, template in pods(objects):
+            container = template["spec"]["containers"][0]
+            folder = str(Path(environment(objects, template)["RECADERO_EVENT_TYPES_FILE"]).parent)
+            self.assertIn(folder, [mount["mountPath"] for mount in container["volumeMounts"]], name)
+            self.assertIn(container["resources"]["limits"]["memory"], ("256Mi", "512Mi", "1Gi"), name)
+        with self.assertRaisesRegex(Exception, "mount the file with extraVolumes"):
+            self.render(values_of("good-minimal") | {"eventTypes": [{"event_type": "a", "sample": {"a": "x" * 2**20}}]})
 
 
 class Coverage(unittest.TestCase):

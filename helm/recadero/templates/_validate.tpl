@@ -77,6 +77,9 @@
 {{- if and $v.replaceBuiltInEventTypes (not $v.eventTypes) -}}
 {{- fail "replaceBuiltInEventTypes is set and eventTypes is empty: list your event types there" -}}
 {{- end -}}
+{{- if gt (len (toJson $v.eventTypes)) 1048576 -}}
+{{- fail "eventTypes has more than the 1 MiB of a ConfigMap: mount the file with extraVolumes, and name it in config.event-types-file" -}}
+{{- end -}}
 {{- if and $v.eventTypes (index $v.config "event-types-file") -}}
 {{- fail "eventTypes and config.event-types-file are both set: remove either" -}}
 {{- end -}}

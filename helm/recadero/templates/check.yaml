@@ -48,6 +48,6 @@ spec:
             {{- include "recadero.env" (dict "values" $values "variables" $variables) | nindent 12 }}
           resources:
             requests: {cpu: 10m, memory: 32Mi}
-            limits: {memory: 128Mi}
+            limits: {memory: 256Mi}
 {{- end }}
 {{- end }}

@@ -26,4 +26,4 @@ spec:
         {{- include "recadero.env" (dict "values" .Values "variables" $variables) | nindent 8 }}
       resources:
         requests: {cpu: 10m, memory: 32Mi}
-        limits: {memory: 128Mi}
+        limits: {memory: 256Mi}
