@@ -156,6 +156,14 @@ async fn a_platform_is_delivered_in_order_with_full_logs_and_a_distant_redis() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_warm_run_does_not_count_its_first_round() {
+    let report = bench(&["--warm", "--endpoints", "10", "--events", "200"]).await;
+    assert_eq!((&report["deliveries"], &report["order"]["expected"]), (&200.into(), &210.into()));
+    assert_eq!(report["order"]["right"], true);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_platform_on_a_cluster_is_measured_on_all_primaries() {
     let cluster = crate::rig::redis_cluster::RedisCluster::start_without_replicas(&[]).await;
     let (urls, rabbit) = (cluster.urls(), Rabbit::shared().await);

@@ -13,7 +13,7 @@ use recadero::deliver::send::{EgressProxy, HttpSender};
 use recadero::webhook::{Request, Sender as _};
 use socket2::{SockFilter, SockRef, Socket};
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::sync::Notify;
+use tokio::sync::{Barrier, Notify};
 use tokio::time::{sleep, timeout};
 
 use super::frames::{END_HEADERS, END_STREAM, HEADERS, SETTINGS, frame, whole_request};
@@ -82,6 +82,30 @@ async fn an_idle_connection_is_kept_for_50_seconds_and_then_closed() {
         timeout(ENDS_WITHIN, receiver.all_ended(receiver.connections())).await.expect("the connection is closed");
         assert_eq!(kept_after(&sender, &time, &url, &[0, 1]).await, [false, true]);
     }
+}
+
+#[tokio::test]
+async fn a_second_wave_of_requests_to_one_host_finds_the_connections_of_the_first() {
+    const WAVE: usize = 200;
+    let all_arrived = Arc::new(Barrier::new(WAVE));
+    let receiver = Receiver::start(move |log, mut stream| {
+        let all_arrived = all_arrived.clone();
+        async move {
+            while !log.request(&mut stream).await.is_empty() {
+                all_arrived.wait().await;
+                write(&mut stream, OK).await;
+            }
+        }
+    })
+    .await;
+    let ((sender, time), url) = (with_time(Setup::default()), receiver.url());
+    for _ in 0..2 {
+        for attempted in futures_util::future::join_all((0..WAVE).map(|_| post(&sender, &url))).await {
+            assert_delivered(&attempted, false);
+        }
+        time.pass(0).await;
+    }
+    assert_eq!(receiver.connections(), WAVE);
 }
 
 #[tokio::test]

@@ -21,9 +21,9 @@ use crate::error::SendError;
 use crate::header_case::HeaderCase;
 use crate::route::Route;
 
-/// How many idle connections to one host are kept. An endpoint has up to 64 lanes, and many endpoints share the host of
-/// an automation service. With fewer connections, most of their events would need a TLS handshake.
-const IDLE_PER_HOST_MAX: usize = 128;
+/// How many idle connections to one host are kept. Many endpoints share the host of an automation service, and an append
+/// starts hundreds of their lanes at once. With fewer connections, most of each wave would need a TLS handshake.
+const IDLE_PER_HOST_MAX: usize = 1024;
 
 /// How often the pool frees the memory of closed connections.
 const CLEAN_UP_EVERY: Duration = Duration::from_secs(4);

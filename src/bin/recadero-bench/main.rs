@@ -212,6 +212,10 @@ pub struct Load {
     /// --redis-delay 2ms
     #[arg(long, conflicts_with_all = ["endpoints", "active", "fan_out", "lanes", "sparse", "limit", "readers"])]
     platform: bool,
+    /// Deliver one event to each endpoint first, to fill caches and open connections. The service is then stopped while the
+    /// queue is filled. A rate implies this first round
+    #[arg(long, conflicts_with_all = ["joins_after", "hanging"])]
+    warm: bool,
     /// Time that is added to each round trip of the service to Redis, such as 2ms; needs a single server
     #[arg(long, value_name = "DURATION", default_value = "0s", value_parser = values::duration)]
     #[arg(default_value_if("platform", "true", "2ms"))]
@@ -248,6 +252,7 @@ impl Default for Load {
             batch: None,
             sparse: false,
             platform: false,
+            warm: false,
             redis_delay: Duration::ZERO,
             queues: 1,
         }
@@ -315,6 +320,7 @@ impl fmt::Display for Load {
             write!(f, "another process after {seconds} s; ")?;
         }
         match rate {
+            0 if self.warm => write!(f, "from a filled queue, with warm caches"),
             0 => write!(f, "from a filled queue"),
             rate => write!(f, "{rate} events per second"),
         }

@@ -63,6 +63,7 @@ pub struct Plan {
     content: Content,
     batch: Option<BatchLimits>,
     is_platform: bool,
+    has_warm_up: bool,
 }
 
 /// How an endpoint responds.
@@ -130,6 +131,7 @@ impl Plan {
             content,
             batch,
             is_platform: options.platform,
+            has_warm_up: options.warm || options.rate > 0,
         };
         ensure!(
             plan.groups() / workspaces <= GROUPS_MAX,
@@ -160,9 +162,18 @@ impl Plan {
         self.active / self.fan_out
     }
 
+    /// The number of first events, one for each group, which fill caches and open connections. They are not measured.
+    pub fn warm_up(&self) -> u64 {
+        if self.has_warm_up { self.active_groups() } else { 0 }
+    }
+
     /// The group that receives an event.
     fn group_of(&self, event: u64) -> u64 {
-        if self.is_platform { platform::workspace_of(event, self.workspaces) } else { event % self.active_groups() }
+        if self.is_platform && event >= self.warm_up() {
+            platform::workspace_of(event, self.workspaces)
+        } else {
+            event % self.active_groups()
+        }
     }
 
     fn members_of(&self, group: u64) -> Range<u64> {
@@ -329,6 +340,14 @@ mod tests {
         deliveries.dedup();
         assert_eq!(deliveries.len() as u64, plan.deliveries(50).unwrap());
         assert!(deliveries.iter().all(|delivery| *delivery < plan.delivery_bound(50)));
+    }
+
+    #[test]
+    fn the_warm_up_of_a_platform_reaches_each_workspace() {
+        let plan = Plan::new(&Load { platform: true, warm: true, workspaces: 50, ..Load::default() }).unwrap();
+        assert!(
+            (0..plan.warm_up()).map(|number| plan.event(number).workspace).eq((0..50).map(|it| plan.workspace(it)))
+        );
     }
 
     #[test]

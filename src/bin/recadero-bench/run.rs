@@ -5,6 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context, bail, ensure};
+use rustix::process::Signal;
 use tokio_util::sync::CancellationToken;
 
 use super::Load;
@@ -132,8 +133,7 @@ impl Measurement<'_> {
         amqp_url: &AmqpUrl,
         redis_url: &str,
     ) -> anyhow::Result<Report> {
-        // With a rate, one event per group is delivered before the measurement, to fill caches and open connections.
-        let warm_up = if self.run.load.rate == 0 { 0 } else { self.run.plan.active_groups() };
+        let warm_up = self.run.plan.warm_up();
         let events = warm_up + self.run.load.events;
         let tally = Arc::new(Tally::new(&self.run.load, self.run.plan, events, self.clock.clone())?);
         let receivers = Receivers::start(&self.run.load, self.run.plan, Arc::clone(&tally), self.authority.as_ref());
@@ -147,7 +147,7 @@ impl Measurement<'_> {
         }
 
         let mut joined = None;
-        let from = if self.run.load.rate == 0 {
+        let from = if warm_up == 0 {
             publisher.publish_all(0..events).await?;
             publisher.finish().await?;
             let from = self.snapshot(&tally, &mut redis).await?;
@@ -158,6 +158,18 @@ impl Measurement<'_> {
                 joined = sampler.finish().await?;
             }
             Snapshot { service_cpu: Some(Duration::ZERO), ..from }
+        } else if self.run.load.rate == 0 {
+            self.processes = Some(self.start(environment, receivers, amqp_url)?);
+            self.warm_up(&publisher, &tally, warm_up).await?;
+            tokio::time::sleep(SETTLE_TIME).await;
+            self.signal(Signal::STOP)?;
+            publisher.publish_all(warm_up..events).await?;
+            publisher.finish().await?;
+            let from = self.snapshot(&tally, &mut redis).await?;
+            tally.end_warm_up();
+            self.signal(Signal::CONT)?;
+            self.wait_for(&tally, self.run.plan.deliveries(events)?).await?;
+            from
         } else {
             self.processes = Some(self.start(environment, receivers, amqp_url)?);
             self.warm_up(&publisher, &tally, warm_up).await?;
@@ -193,6 +205,10 @@ impl Measurement<'_> {
             memory.bytes_per_history = Some(redis.lists_bytes(&self.name).await? as f64 / active as f64);
         }
         Ok(Report::new(self.run.load, self.subject, &tally.counts(), &from, &to, memory).with_joined(joined))
+    }
+
+    fn signal(&self, signal: Signal) -> anyhow::Result<()> {
+        self.processes.as_ref().context("no process")?.signal(signal)
     }
 
     /// Publishes the events that are not measured, and waits for their responses.

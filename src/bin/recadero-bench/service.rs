@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{ExitStatus, Stdio};
 
 use anyhow::{Context, ensure};
+use rustix::process::{Pid, Signal, kill_process};
 use tokio::process::{Child, Command};
 
 use super::backlog;
@@ -223,6 +224,14 @@ impl Processes {
     /// Sums up a figure over all processes. `None` if it cannot be read for one of them.
     pub fn sum<T: std::iter::Sum>(&self, figure: impl Fn(Process) -> Option<T>) -> Option<T> {
         self.processes.iter().map(|process| figure(*process)).sum()
+    }
+
+    /// Sends a signal to all processes.
+    pub fn signal(&self, signal: Signal) -> anyhow::Result<()> {
+        for Process(id) in &self.processes {
+            kill_process(Pid::from_raw(i32::try_from(*id)?).context("the process has no id")?, signal)?;
+        }
+        Ok(())
     }
 
     /// Waits until one of the processes exits.

@@ -194,9 +194,9 @@ impl Tally {
         self.distinct.load(Ordering::Relaxed)
     }
 
-    /// A tenth of the expected deliveries, or 0 if events are published at a rate.
+    /// A tenth of the expected deliveries, or 0 if some of them are a warm-up.
     fn tenth(&self) -> u64 {
-        if self.is_paced { 0 } else { self.expected / 10 }
+        if self.plan.warm_up() > 0 { 0 } else { self.expected / 10 }
     }
 
     /// The rate of a tenth of the deliveries between two times.
@@ -215,6 +215,11 @@ impl Tally {
     pub fn start_measurement(&self, schedule: Schedule) {
         // This is called once, so it cannot fail.
         let _ = self.schedule.set(schedule);
+        self.end_warm_up();
+    }
+
+    /// Lets the measured time begin with the next delivery.
+    pub fn end_warm_up(&self) {
         self.first_us.store(0, Ordering::Relaxed);
     }
 
