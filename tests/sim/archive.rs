@@ -11,6 +11,8 @@ use async_trait::async_trait;
 use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
+use recadero::store::archive::Archive as _;
+use recadero::store::event_log::EventQuery;
 use recadero::store::journal::{
     ArchiveLink, ArchivedResend, Erased, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
@@ -22,11 +24,15 @@ use crate::process::Process;
 use crate::simulation::Simulation;
 use crate::store::Connection;
 use crate::trace::{START_UNIX_MS, TraceEvent};
+use crate::workload::workspace_id;
 
 pub const ARCHIVE_SEEDS: Range<u64> = 600_000_000..600_016_000;
 
 /// One in this many requests to the storage is lost, and as many replies.
 const LOSS_ODDS: u64 = 12;
+
+/// Between two requests of a follower, some seeds trim their journals and others do not.
+const FOLLOW_EVERY: Duration = Duration::from_secs(4);
 
 /// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
 pub fn policy(seed: u64) -> Option<ArchivePolicy> {
@@ -55,6 +61,33 @@ impl Simulation {
         Archive::new(Parts { storage, store, partitions, policy, limits, cipher: None, clock, telemetry, seed })
     }
 
+    fn archive_without_faults(&self) -> Archive {
+        let clock = Clock::new(self.store_clock.clone());
+        self.archive(Storage::of(self.objects.clone()), Arc::new(self.store.memory.clone()), clock, 0)
+    }
+
+    /// Follows the log of each workspace, in small pages, while the processes write, trim and merge.
+    pub async fn follow_event_logs(self: Arc<Self>, workspaces: usize) {
+        let archive = self.archive_without_faults();
+        let mut queries = vec![EventQuery { is_ascending: true, limit: 7, ..EventQuery::default() }; workspaces];
+        loop {
+            tokio::time::sleep(FOLLOW_EVERY).await;
+            for (number, query) in queries.iter_mut().enumerate() {
+                while let Ok(page) = archive.logged_events(&workspace_id(number), query).await {
+                    let mut followed = self.followed.lock().unwrap();
+                    followed.extend(
+                        page.events.iter().map(|it| TraceEvent::EventFollowed { event: it.event.id.to_string() }),
+                    );
+                    followed.extend(page.gaps.iter().map(|_| TraceEvent::FollowerToldOfGap));
+                    query.cursor = page.next;
+                    if !page.has_more {
+                        break;
+                    }
+                }
+            }
+        }
+    }
+
     /// Writes what an export has to the trace, after the processes have had two minutes for the last records.
     pub async fn trace_archive(&self) {
         if self.policy.archive.is_none() {
@@ -64,8 +97,7 @@ impl Simulation {
         tokio::time::sleep(Duration::from_secs(120)).await;
         // The final state was traced, so what has happened since is left out.
         self.trace.replace(traced);
-        let clock = Clock::new(self.store_clock.clone());
-        let archive = self.archive(Storage::of(self.objects.clone()), Arc::new(self.store.memory.clone()), clock, 0);
+        let archive = self.archive_without_faults();
         let mut rows = Vec::new();
         let mut sink = |record: Exported<'_>| {
             match record {
@@ -91,6 +123,9 @@ impl Simulation {
         for (_, endpoint, row) in rows {
             let (event, outcome) = (row.event_id.to_string(), row.outcome.as_str());
             self.trace.record(TraceEvent::RowArchived { endpoint, event, attempt: row.attempt, outcome });
+        }
+        for event in self.followed.lock().unwrap().drain(..) {
+            self.trace.record(event);
         }
         self.trace.record(TraceEvent::ArchiveExported);
     }

@@ -654,6 +654,12 @@ const PATCHES: &[Patch] = &[
         correct: "«lost.first()».zip(",
         wrong: "None",
     },
+    Patch {
+        bug: Bug::FollowerSkipsFiles,
+        file: "crates/archive/src/event_log.rs",
+        correct: "position >= trimmed",
+        wrong: "true",
+    },
 ];
 
 impl Patch {

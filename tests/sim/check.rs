@@ -135,7 +135,7 @@ pub enum Invariant {
     /// an outage of its endpoint, or by a limit that is reached. An outage costs many lanes about what it costs one.
     Blame,
     /// Section 5, *Archive*: it has each routed event, each recorded attempt and each drop once, within two minutes. What it
-    /// lacks is counted in its gaps.
+    /// lacks is counted in its gaps. A follower of the event log gets each of its events once, or is told of a gap.
     Archive,
     /// Section 3, *Egress outages*: among several workspaces, an outage of our own counts no failure, so it drops nothing and
     /// disables nobody. A process that alone is cut off soon claims no lanes.

@@ -203,6 +203,7 @@ bugs! {
     archived_twice ArchivedTwice 600_000_000,
     held_event_stays HeldEventStays 58,
     cuts_in_silence CutsInSilence 600_000_003,
+    follower_skips_files FollowerSkipsFiles 600_000_000,
     no_stored_witnesses NoStoredWitnesses 700_000_002,
     failing_witnesses FailingWitnesses 700_000_085,
     cut_off_keeps_lanes CutOffKeepsLanes 700_000_002,

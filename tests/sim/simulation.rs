@@ -97,6 +97,8 @@ pub struct Simulation {
     pub store_clock: StoreClock,
     /// The storage of the archive.
     pub objects: Arc<InMemory>,
+    /// What the followers of the event logs got. It is traced at the end.
+    pub followed: Mutex<Vec<TraceEvent>>,
     pub policy: Arc<Policy>,
     /// The current process of each slot.
     slots: Vec<Mutex<Arc<Process>>>,
@@ -121,6 +123,7 @@ impl Simulation {
             environment,
             store_clock,
             objects: Arc::default(),
+            followed: Mutex::default(),
             policy: Arc::new(policy),
             trace,
         })
@@ -135,6 +138,9 @@ impl Simulation {
         }
         for slot in 0..self.slots.len() {
             tokio::spawn(self.clone().run_slot(slot));
+        }
+        if self.policy.archive.is_some() {
+            tokio::spawn(self.clone().follow_event_logs(scenario.workspaces()));
         }
         let start = Instant::now();
         for (at_ms, action) in &scenario.actions {

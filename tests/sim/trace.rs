@@ -417,6 +417,11 @@ pub enum TraceEvent {
     ArchiveGap {
         records: u64,
     },
+    // What the followers of the event logs got.
+    EventFollowed {
+        event: String,
+    },
+    FollowerToldOfGap,
     ArchiveExported,
     InDroppedList {
         endpoint: String,

@@ -209,6 +209,9 @@ pub enum Bug {
     /// The head of a disabled endpoint never expires once it was tried.
     #[doc(hidden)]
     HeldEventStays,
+    /// A follower of the event log reads only the journal, although records have moved into a file.
+    #[doc(hidden)]
+    FollowerSkipsFiles,
 }
 
 #[cfg(feature = "testing")]

@@ -1,4 +1,4 @@
-//! Compares an export of the archive with the logs and the dropped lists of the endpoints.
+//! Compares an export of the archive with the logs and the dropped lists of the endpoints, and with what followers got.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -43,5 +43,25 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
         at,
         text: format!("the archive has `{record}` {archived} times, not {stored}; its gaps count {given_up} records"),
     };
-    counts.into_iter().filter(|(_, counts)| is_wrong(counts)).map(violation).collect()
+    counts.into_iter().filter(|(_, counts)| is_wrong(counts)).map(violation).chain(check_followers(trace, at)).collect()
+}
+
+fn check_followers(trace: &[Entry], at: usize) -> Vec<Violation> {
+    let mut followed: BTreeMap<&str, u64> = BTreeMap::new();
+    let mut has_gap = false;
+    for entry in trace {
+        match &entry.event {
+            TraceEvent::EventArchived { event } => drop(followed.entry(event).or_default()),
+            TraceEvent::EventFollowed { event } => *followed.entry(event).or_default() += 1,
+            TraceEvent::FollowerToldOfGap => has_gap = true,
+            _ => {}
+        }
+    }
+    followed.retain(|_, count| *count > 1 || *count == 0 && !has_gap);
+    let violation = |(event, count)| Violation {
+        invariant: Invariant::Archive,
+        at,
+        text: format!("a follower got event {event} {count} times"),
+    };
+    followed.into_iter().map(violation).collect()
 }

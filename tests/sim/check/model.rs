@@ -315,6 +315,8 @@ impl Model {
             | TraceEvent::RowArchived { .. }
             | TraceEvent::DropArchived { .. }
             | TraceEvent::ArchiveGap { .. }
+            | TraceEvent::EventFollowed { .. }
+            | TraceEvent::FollowerToldOfGap
             | TraceEvent::ArchiveExported
             | TraceEvent::EventRouted { .. }
             | TraceEvent::ReplayStarted { .. }

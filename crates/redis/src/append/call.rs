@@ -7,7 +7,7 @@ use futures_util::future::join;
 use recadero_core::ids::{EndpointId, LaneId, WorkspaceId};
 use recadero_core::routing::route::Routing;
 use recadero_core::store::Result;
-use recadero_core::store::append::{Append, AppendOutcome, Appended, PreLease, ReservedPermits};
+use recadero_core::store::append::{Append, AppendOptions, AppendOutcome, Appended, PreLease, ReservedPermits};
 use recadero_core::store::format::FORMAT_ID_CONTENTS;
 
 use super::scripts::{AppendEvents, AppendReply, ConfigReply, OutdatedReply, PartReply};
