@@ -35,6 +35,11 @@ impl EventRuleOptions {
         let rules = self.0.parse()?;
         Ok(EventRules { types: super::event_types(&rules, None)?, event_bytes_max: rules.max_event_bytes as usize })
     }
+
+    /// Whether a file of event types is named.
+    pub(crate) fn has_types_file(&self) -> bool {
+        self.0.is_set("event-types-file")
+    }
 }
 
 fn has_flag(argument: &Arg) -> bool {

@@ -213,8 +213,10 @@ async fn without_an_archive_a_local_url_leads_to_a_tunnel() {
         let checked = browser.send(&form, &format!("{path}/check"), &[("url", url)]).await.text;
         assert!(checked.contains("with a tunnel") && !checked.contains("recadero listen"), "{url}: {checked}");
     }
-    let refused = browser.send(&form, &format!("{path}/new"), &[("url", "http://localhost"), ("events", "*")]).await;
-    assert!(refused.status == 422 && refused.text.contains("with a tunnel"), "{refused:?}");
+    for url in ["http://localhost", "https://localhost:3000/hook"] {
+        let refused = browser.send(&form, &format!("{path}/new"), &[("url", url), ("events", "*")]).await;
+        assert!(refused.status == 422 && refused.text.contains("with a tunnel"), "{refused:?}");
+    }
     let check = async |browser: &mut Browser, url| browser.send(&form, &format!("{path}/check"), &[("url", url)]).await;
     assert!(check(&mut browser, "https://localhost.example/").await.text.contains("Valid URL"));
     browser.address = service.replica(|api| api.guard.allow_nets = vec!["127.0.0.0/8".parse().unwrap()]).await;

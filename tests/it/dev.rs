@@ -162,12 +162,12 @@ async fn publish_knows_the_types_of_the_operators_file_and_of_the_service() {
         run(&[&["publish", "--api-url", &url, "--api-token", ADMIN_TOKEN], arguments].concat(), variables).await
     };
     for (arguments, variables) in
-        [(&["--type", "order.paid"][..], &file[..]), (&[], &file), (&["--type", "order.paid"], &[])]
+        [(&["--type", "order.paid"][..], &file[..]), (&[], &file), (&["--type", "order.paid"], &[]), (&[], &[])]
     {
         let (status, printed) = publish(arguments, variables).await;
         assert!(status == 0 && printed.contains("1 events published"), "{printed}");
     }
-    for request in receiver.wait_for(3, TIMEOUT).await {
+    for request in receiver.wait_for(4, TIMEOUT).await {
         assert_eq!(request.header("x-webhook-event"), Some("order.paid"));
         assert_eq!(request.json()["order"], json!({"id": 1234, "total": 12.5}));
     }

@@ -3,6 +3,7 @@
 //! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
 //! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
 
+mod copies;
 mod deliveries;
 
 use std::ops::Range;

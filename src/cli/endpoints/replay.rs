@@ -70,6 +70,13 @@ struct Selection {
     missed: bool,
 }
 
+impl Selection {
+    /// Whether it asks the store for delivered events, of which that keeps few.
+    fn may_reach_beyond_store(&self) -> bool {
+        !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
+    }
+}
+
 pub async fn run(options: Options) -> anyhow::Result<()> {
     let client = options.target.api.client()?;
     let path = format!("{}/replay", options.target.path());
@@ -82,6 +89,9 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     }
     output::warn_of_gaps(&replay);
     output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
+    if options.selection.may_reach_beyond_store() && !options.cancel {
+        eprintln!("note: of the delivered events, this has only the latest; --archive has all of a period");
+    }
     if options.wait && replay.text("state") == "cancelled" {
         bail!("the replay was cancelled");
     }

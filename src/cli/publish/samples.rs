@@ -19,6 +19,14 @@ pub async fn select(options: &Options) -> anyhow::Result<Vec<Description>> {
     // An installation that does not offer the standard types can still accept them.
     let standard: Vec<_> = KNOWN_EVENT_TYPES.iter().map(Description::from).collect();
     let Some(name) = &options.event_type else {
+        if !options.rules.has_types_file() {
+            // A token that may only publish cannot list types.
+            let of_service = of_service(options).await.unwrap_or_default();
+            let is_standard = |it: &Description| find(it.event_type.as_str(), &standard).is_some();
+            if !of_service.is_empty() && !of_service.iter().any(is_standard) {
+                return Ok(of_service);
+            }
+        }
         return Ok(if types.descriptions().is_empty() { standard } else { types.descriptions().to_vec() });
     };
     if let Some(description) = find(name, types.descriptions()).or_else(|| find(name, &standard)) {

@@ -13,6 +13,8 @@ use crate::service::{StoreKind, lane};
 promises! {
     pages_have_each_event_once_in_either_order_wherever_it_is_kept,
     an_event_has_its_number_and_state_at_each_endpoint,
+    a_dropped_event_that_is_resent_has_the_state_of_its_copy,
+    an_event_that_is_not_found_may_be_in_a_gap,
     a_contact_s_event_is_found_while_it_waits_behind_a_failed_one,
     a_list_has_twenty_deliveries_of_an_event_and_its_own_route_has_all,
     payloads_need_their_scope_and_leave_few_audit_entries,
@@ -64,7 +66,7 @@ async fn pages_have_each_event_once_in_either_order_wherever_it_is_kept(kind: St
         assert_eq!((ids(&found), &found[0]["payload"]["text"]), (vec![id], &json!(format!("body of {id}"))));
     }
     assert_eq!(it.all("/v1/workspaces/other/events").await.len(), 0);
-    for query in ["order=up", "payloads=yes", "cursor=abc", "contact=7"] {
+    for query in ["order=up", "payloads=yes", "cursor=abc", "contact=7", "event_type=order.*"] {
         assert!(it.get(&format!("{EVENTS}?{query}")).await.problem().starts_with("422 invalid_query "), "{query}");
     }
     let unknown = it.get(&format!("{EVENTS}/never")).await.problem();
@@ -102,6 +104,45 @@ async fn an_event_has_its_number_and_state_at_each_endpoint(kind: StoreKind) {
     assert_eq!([&again["event_type"], &again["received_at"]], ["message.sent", "2026-01-09T01:00:00.000Z"]);
     let first = &it.all(&format!("{EVENTS}?until=2026-01-01T00:30:00Z")).await[0];
     assert_eq!(states(first, &all)[2], json!([1, "delivered", null]));
+}
+
+async fn a_dropped_event_that_is_resent_has_the_state_of_its_copy(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let check = async |expected: Value| {
+        assert_eq!(states(&it.get(&format!("{EVENTS}/e")).await.body, &[&endpoint])[0], expected);
+        assert_eq!(states(it.all(EVENTS).await.last().unwrap(), &[&endpoint])[0], expected);
+    };
+    let resend = async || assert!(it.post(&format!("{endpoint}/events/e/resend"), "{}").await.status < 300);
+    it.append(&endpoint, "e").await;
+    it.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
+    it.after(HOUR).await;
+    check(json!([1, "dropped", "retries"])).await;
+    resend().await;
+    it.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
+    check(json!([2, "dropped", "retries"])).await;
+    resend().await;
+    it.attempt(&endpoint, FAILED, AfterFailure::RetryAfter(HOUR)).await;
+    check(json!([3, "waiting", null])).await;
+    it.after(HOUR).await.deliver(&endpoint).await;
+    check(json!([3, "delivered", null])).await;
+    // It was delivered, whatever becomes of a further copy.
+    resend().await;
+    it.attempt(&endpoint, FAILED, AfterFailure::Drop).await;
+    it.deliver_new(&endpoint, names("later", 0..10)).await;
+    it.after(8 * DAY).await;
+    check(json!([3, "delivered", null])).await;
+}
+
+async fn an_event_that_is_not_found_may_be_in_a_gap(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let why = async || it.get(&format!("{EVENTS}/lost-0")).await.problem();
+    assert!(!why().await.contains("gaps"));
+    it.after(HOUR).await.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    let why = why().await;
+    assert!(why.starts_with("404 not_found ") && why.contains("gaps between 2026-01-01T01:00:00.000Z"), "{why}");
 }
 
 async fn a_contact_s_event_is_found_while_it_waits_behind_a_failed_one(kind: StoreKind) {

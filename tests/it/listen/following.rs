@@ -57,7 +57,9 @@ async fn a_forwarded_event_verifies_with_the_standard_webhooks_library() {
 
     for (receiver, secret, other) in [(&receivers[0], SECRET, printed), (&receivers[1], printed, SECRET)] {
         let request = &receiver.wait_for(1, TIMEOUT).await[0];
-        assert_eq!((request.method.as_str(), request.path.as_str(), request.text()), ("POST", "/hooks", EVENT));
+        // As in a delivery, only the escapes that JSON requires are left.
+        let delivered = EVENT.replace(r"\u00e9", "é");
+        assert_eq!((request.method.as_str(), request.path.as_str(), request.text()), ("POST", "/hooks", &*delivered));
         assert_eq!(request.header("x-webhook-event"), Some("order.paid"));
         assert_eq!(request.header("x-hub-signature-256").is_some(), secret == SECRET);
         let headers = json!(request.headers.iter().cloned().collect::<BTreeMap<_, _>>()).to_string();

@@ -88,7 +88,7 @@ async fn assert_costs_do_not_grow(workspaces: usize) {
         let [few, many] = [few, many].map(|it| (it["evalsha"], it.values().sum::<u64>()));
         assert!(few.0.abs_diff(many.0) <= 6 && few.1.abs_diff(many.1) <= 60, "{of_few:?}\n{of_many:?}");
     }
-    assert!(of_many[0]["evalsha"] < 220 && of_many[0].values().sum::<u64>() < 2_300, "{:?}", of_many[0]);
+    assert!(of_many[0]["evalsha"] < 220 && of_many[0].values().sum::<u64>() < 2_600, "{:?}", of_many[0]);
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

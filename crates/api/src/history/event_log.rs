@@ -30,6 +30,11 @@ const AUDITED_EVERY_SECONDS: u32 = 10 * 60;
 const UNROUTED_NOT_KEPT: &str =
     "events that no endpoint got are not kept; the operator can keep them with RECADERO_ARCHIVE_EVENTS=all";
 
+const UNROUTED_KEPT_TODAY: &str =
+    "an event that no endpoint got is kept only if RECADERO_ARCHIVE_EVENTS=all was in effect and `*` included it";
+
+const PLAN_KEEPS_NOTHING: &str = "the workspace's plan does not include webhooks, so its events are not kept";
+
 /// What the readers of event logs have used of their limits.
 pub struct EventLogLimits {
     following: RateLimiter<WorkspaceId>,
@@ -76,8 +81,9 @@ pub struct DeliveryView {
     endpoint: EndpointId,
     /// The sequence number, as in the header `X-Webhook-Sequence`.
     sequence: u64,
-    /// `waiting`, `delivered`, `skipped` or `dropped`. If the event is resent, the copy has a number of its own. Null if the
-    /// state is not known, for example because the endpoint was deleted while the event waited.
+    /// `waiting`, `delivered`, `skipped` or `dropped`. If an event that was not delivered is resent, the number and the state
+    /// are those of the copy, from its first attempt on. Null if the state is not known, for example because the endpoint was
+    /// deleted while the event waited.
     state: Option<&'static str>,
     /// Why the event was skipped or dropped. Null if it was not.
     reason: Option<&'static str>,
@@ -112,9 +118,9 @@ pub struct EventPageView {
     /// How far back the log reaches.
     #[schema(format = DateTime)]
     kept_since: String,
-    /// Whether the log also has the events that no endpoint got.
+    /// Whether events that no endpoint gets are kept today.
     keeps_unrouted: bool,
-    /// What the log lacks, in a sentence. Absent if `keeps_unrouted` is true.
+    /// What the log lacks, in a sentence. Present if `keeps_unrouted` is false, and if a list is empty because of the plan.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(nullable = false)]
     note: Option<&'static str>,
@@ -167,7 +173,8 @@ impl From<Delivery> for DeliveryView {
         WorkspacePath,
         PageParams,
         TimeSpanParams,
-        ("event_type" = Option<String>, Query, nullable = false, description = "Only return events of this type."),
+        ("event_type" = Option<String>, Query, nullable = false, pattern = "^[^*]*$",
+            description = "Only return events of this type."),
         ("contact_id" = Option<String>, Query, nullable = false, description = "Only return events of this contact."),
         ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
             description = "`desc` for the newest event first, or `asc` for the oldest. Defaults to `desc`."),
@@ -189,19 +196,23 @@ pub async fn list(
     audit::describe_void();
     let query = read_query(&service, &params)?;
     if query.with_payloads && !caller.has(Scopes::PAYLOADS_READ) {
-        let detail = "this token lacks the scope payloads:read; leave `payloads` out";
+        let detail = "this token lacks the scope payloads:read, which a list with payloads needs";
         return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
     }
     let page = service.workspace_events(&workspace, &query).await?;
     let data: Vec<_> = page.events.into_iter().map(|event| LoggedEventView::new(event, query.with_payloads)).collect();
     if data.iter().any(LoggedEventView::has_payload) {
-        let reader = (workspace, std::mem::discriminant(&caller), caller.token_name().map(str::to_owned));
+        let reader = (workspace.clone(), std::mem::discriminant(&caller), caller.token_name().map(str::to_owned));
         let audited = &service.limiters.event_log.audited;
         if audited.try_consume(reader, AUDITED_EVERY_SECONDS, service.clock.monotonic()).is_ok() {
             audit::describe(|details| details.is_void = false);
         }
     }
     let keeps_unrouted = service.keeps_unrouted_events();
+    let mut note = (!keeps_unrouted).then_some(UNROUTED_NOT_KEPT);
+    if data.is_empty() && !query.is_ascending && keeps_unrouted && !service.workspace(&workspace).await?.is_entitled {
+        note = Some(PLAN_KEEPS_NOTHING);
+    }
     Ok(Json(EventPageView {
         data,
         next_cursor: page.next.map(|cursor| encode_cursor(&cursor.to_string())),
@@ -212,7 +223,7 @@ pub async fn list(
         cursor_expired: page.has_expired,
         kept_since: rfc3339(page.kept_since_ms),
         keeps_unrouted,
-        note: (!keeps_unrouted).then_some(UNROUTED_NOT_KEPT),
+        note,
     }))
 }
 
@@ -239,20 +250,36 @@ pub async fn get(
 ) -> Result<Json<LoggedEventView>, Problem> {
     audit::describe_void();
     let Some(event) = service.workspace_event(&at.workspace, &at.event).await? else {
-        let mut detail =
-            "this workspace has no such event: it was not received, or has expired or was erased".to_owned();
-        if !service.keeps_unrouted_events() {
-            detail = format!("{detail}. Also, {UNROUTED_NOT_KEPT}");
-        }
-        return Err(Problem::new(Code::NotFound, detail));
+        return Err(Problem::new(Code::NotFound, why_not_found(&service, &at.workspace).await?));
     };
     let event = LoggedEventView::new(event, caller.has(Scopes::PAYLOADS_READ));
     audit::describe(|details| details.is_void = !event.has_payload());
     Ok(Json(event))
 }
 
+/// Names every reason why the log can lack an event of this workspace.
+async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<String, Problem> {
+    let mut detail = "the log has no such event: it was not received, or has expired or was erased".to_owned();
+    let gaps = service.event_log()?.gaps(workspace, 0..u64::MAX).await?;
+    if let Some((first, last)) = gaps.first().zip(gaps.last()) {
+        let (since, until) = (rfc3339(first.since_ms), rfc3339(last.until_ms));
+        detail = format!("{detail}. It may also be in one of the log's gaps between {since} and {until}");
+    }
+    let unrouted = if !service.keeps_unrouted_events() {
+        UNROUTED_NOT_KEPT
+    } else if service.workspace(workspace).await?.is_entitled {
+        UNROUTED_KEPT_TODAY
+    } else {
+        PLAN_KEEPS_NOTHING
+    };
+    Ok(format!("{detail}. Also, {unrouted}"))
+}
+
 fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
     params.allow_only(&["limit", "cursor", "event_type", "contact_id", "since", "until", "order", "payloads"])?;
+    if params.get("event_type").is_some_and(|name| name.contains('*')) {
+        return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard; name one type"));
+    }
     let (since_ms, until_ms) = time_span(params)?;
     Ok(EventQuery {
         event_type: params.event_type(&service.event_types).map(str::to_owned),

@@ -333,7 +333,7 @@ impl Service {
         if self.archive.is_some() {
             self.require_format(FORMAT_ARCHIVE, "archive", "the archive")?;
         }
-        let sentence = "this installation has no archive; leave the field out to resend the events that are still kept";
+        let sentence = "this installation has no archive; without it, a replay resends the events that are still kept";
         let archive = self.archive().zip(self.journal_status(workspace).await?);
         archive.ok_or_else(|| Problem::with_field(Code::Conflict, "archive", sentence))
     }

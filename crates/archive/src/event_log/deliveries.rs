@@ -11,9 +11,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::ids::{EndpointId, EventId};
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::event_log::{Delivery, LoggedEvent};
-use recadero_core::store::history::EventState;
+use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
 
+use super::copies::decisive_attempt;
 use crate::entries::{Key, Kind, position_of};
 use crate::error::Result;
 use crate::table::Entry;
@@ -92,6 +93,10 @@ pub async fn with_deliveries(
         logged.push(LoggedEvent { event, deliveries: Vec::new(), has_more_deliveries });
     }
     add_states(view, &mut recipients).await?;
+    let time_left = STATES_TIME_MAX.saturating_sub(view.began_at.elapsed());
+    if let Ok(result) = tokio::time::timeout(time_left, turn_to_copies(view, &mut recipients)).await {
+        result?;
+    }
     for recipient in recipients.into_values().flatten() {
         logged[recipient.event].deliveries.push(recipient.delivery);
     }
@@ -151,6 +156,36 @@ async fn add_states(view: &View<'_>, recipients: &mut ByEndpoint) -> Result<()> 
         Err(_) => return Ok(()),
     }
     add_waiting(view, recipients).await
+}
+
+/// Where an event was dropped or skipped and then resent, takes the number and the state of the copy.
+async fn turn_to_copies(view: &View<'_>, recipients: &mut ByEndpoint) -> Result<()> {
+    let mut searches = Vec::new();
+    for recipient in recipients.values_mut().flatten() {
+        recipient.is_settled = true;
+        if let Some((EventState::Dropped(_) | EventState::Skipped(_), ended_ms)) = recipient.delivery.state {
+            searches.push(turn_to_copy(view, recipient, ended_ms));
+        }
+    }
+    stream::iter(searches).buffer_unordered(CALLS_AT_ONCE).try_collect::<()>().await?;
+    if recipients.values().flatten().all(|recipient| recipient.is_settled) {
+        return Ok(());
+    }
+    add_states(view, recipients).await
+}
+
+async fn turn_to_copy(view: &View<'_>, recipient: &mut Recipient, ended_ms: u64) -> Result<()> {
+    let event = (&recipient.delivery.endpoint, &recipient.id);
+    if let Some((position, attempt)) = decisive_attempt(view, event, recipient.position, ended_ms).await?
+        && attempt.seq > recipient.delivery.seq
+    {
+        recipient.delivery.seq = attempt.seq;
+        recipient.delivery.state = PastEvent::of_attempt(&attempt).map(|end| (end.state, end.at_ms));
+        recipient.is_settled = recipient.delivery.state.is_some();
+        recipient.position = position - 1;
+        recipient.at_ms = attempt.at_ms;
+    }
+    Ok(())
 }
 
 /// Takes the states that are not settled from the ends that were recorded in a period.

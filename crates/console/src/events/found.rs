@@ -175,12 +175,9 @@ impl Reach {
     fn add_log(&mut self, service: &Service, texts: &Texts, kept_since_ms: Option<u64>) {
         let texts = &texts.workspace_events;
         let Some(since) = kept_since_ms.map(Timestamp) else { return };
-        if service.keeps_unrouted_events() {
-            self.notes.push((texts.has_all.to_owned(), Some(since)));
-        } else {
-            self.notes.push((texts.has_routed.to_owned(), Some(since)));
-            self.notes.push((texts.unwanted_not_kept.to_owned(), None));
-        }
+        let unwanted = if service.keeps_unrouted_events() { texts.unwanted_kept } else { texts.unwanted_not_kept };
+        self.notes.push((texts.has_routed.to_owned(), Some(since)));
+        self.notes.push((unwanted.to_owned(), None));
     }
 
     /// Adds how far a search of the store has looked.

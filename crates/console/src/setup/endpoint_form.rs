@@ -29,7 +29,7 @@ use self::errors::FormErrors;
 use self::fields::Fields;
 use super::after_last_attempt::AfterLastAttempt;
 use super::client_certificate::CertificateFields;
-use super::local_url::LocalUrl;
+use super::local_url::{self, LocalUrl};
 use super::new_endpoint;
 use super::receiver_auth::AuthFields;
 use crate::access::form::FormData;
@@ -166,6 +166,7 @@ async fn add(
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
+    errors.check(local_url::check_name(&service, &fields.url));
     let create = Create::from(fields.to_patch(can_recover(&service) || fields.recover, &mut errors));
     let created = match errors.finish() {
         Ok(()) => service.create_endpoint(&workspace, &IdempotencyKey(Some(idempotency_key.clone())), create).await,
@@ -208,6 +209,7 @@ async fn edit(
     let fields = Fields::from_form(&service.event_types, &form);
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut errors = Errors::default();
+    errors.check(local_url::check_name(&service, &fields.url));
     let patch = fields.to_patch(can_recover(&service), &mut errors);
     let changed = match errors.finish() {
         Ok(()) => service.update_endpoint(&at.workspace, &at.endpoint, &IfMatch::version(version), patch).await,

@@ -4,6 +4,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::request::fields;
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 use url::{Host, Url};
@@ -46,6 +47,18 @@ impl LocalUrl {
             format!("recadero listen --workspace {workspace} --forward {url} --api-url {api} --api-token TOKEN");
         Ok(Some(Self { advice: texts.endpoint_form.local_listen, command: Some(command) }))
     }
+}
+
+/// Refuses `localhost` like its address. The API accepts it, because it resolves no names.
+pub fn check_name(service: &Service, typed: &str) -> Result<(), Problem> {
+    if let Some((mut url, address)) = parse(typed)
+        && url.domain().is_some()
+        && service.guard.check_ip(address).is_err()
+        && url.set_ip_host(address).is_ok()
+    {
+        fields::url(&service.guard, url.as_str())?;
+    }
+    Ok(())
 }
 
 /// A local URL, which may lack its scheme, and its address.

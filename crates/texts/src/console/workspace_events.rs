@@ -20,14 +20,16 @@ texts! {
         more_webhooks { en: "Further webhooks got it too.", es: "También se envió a más webhooks." }
         older { en: "Older events", es: "Eventos anteriores" }
 
-        /// Both are followed by a time.
-        has_all {
-            en: "The log has the events that we received for your webhooks, wanted or not, since",
-            es: "El registro contiene los eventos que recibimos para tus webhooks, pedidos o no, desde el",
-        }
+        /// Followed by a time.
         has_routed {
             en: "The log has the events that a webhook wanted since",
             es: "El registro contiene los eventos que pedía algún webhook desde el",
+        }
+        unwanted_kept {
+            en: "It also has those that no webhook wanted, from the day on which we began to keep them, if your plan had \
+                 webhooks.",
+            es: "También contiene los que ningún webhook pedía, desde que empezamos a conservarlos y si tu plan incluía \
+                 webhooks.",
         }
         unwanted_not_kept {
             en: "Events that no webhook wanted are not kept, so they look like events that never existed.",
