@@ -309,6 +309,8 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
     known_differences = [
         *Promises.known_differences,
         r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]",
+        # Reads include the records that wait in the journal, so the log is complete from the archive's beginning.
+        r" reach complete_since: '2024-03-05T12:03\S+' became '2024-03-04T10:05",
     ]
 
     def test_the_archive_exports_what_the_release_exported(self):
