@@ -74,7 +74,8 @@ async fn endpoints_are_listed_shown_disabled_enabled_and_replayed() {
     until_endpoints(&dev, "a%7Cb%2Bc", |endpoint| endpoint["last_attempt"]["outcome"] == "delivered").await;
 
     let replay = async |options: &str| printed(&dev, &format!("endpoints replay {at} {options}")).await;
-    assert_eq!(replay("--since 1h --type order.paid --dry-run").await, "1 to resend (dry run)\n");
+    let of_period = replay("--since 1h --type order.paid --dry-run").await;
+    assert!(of_period.starts_with("1 to resend (dry run)\nnote: ") && of_period.contains("--archive"), "{of_period}");
     assert_eq!(replay("--until 1h --dry-run").await, "0 to resend (dry run)\n");
     assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"));
     assert_eq!(receiver.wait_for(4, TIMEOUT).await[3].header("x-webhook-resend"), Some("true"));

@@ -71,9 +71,9 @@ struct Selection {
 }
 
 impl Selection {
-    /// Whether it asks the store for delivered events, of which that keeps few.
+    /// Whether it asks the store for the delivered events of a period, of which that keeps few.
     fn may_reach_beyond_store(&self) -> bool {
-        !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
+        self.since.is_some() && !self.archive && self.reason.is_none() && self.state.as_deref() != Some("dropped")
     }
 }
 
@@ -89,7 +89,7 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     }
     output::warn_of_gaps(&replay);
     output::print(&if options.target.json { output::json_lines([&replay]) } else { describe(&replay) + "\n" })?;
-    if options.selection.may_reach_beyond_store() && !options.cancel {
+    if options.selection.may_reach_beyond_store() && !options.target.json {
         eprintln!("note: of the delivered events, this has only the latest; --archive has all of a period");
     }
     if options.wait && replay.text("state") == "cancelled" {

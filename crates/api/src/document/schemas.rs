@@ -349,12 +349,20 @@ fn has_text(field: &str) -> Value {
     json!({"required": [field], "properties": {field: {"type": "string"}}})
 }
 
-/// The rule that a replay of the archive needs `filter.since`. The types of utoipa lack its keyword.
+/// The rules that a replay of the archive needs `filter.since`, and that one of missed events needs the archive and has no
+/// state. The types of utoipa lack their keyword.
 pub fn archive_needs_since() -> Extensions {
-    let either = json!({"archive": {"anyOf": [
-        {"properties": {"archive": {"const": false}}},
-        {"required": ["filter"], "properties": {"filter": has_text("since")}},
-    ]}});
+    let stateless = json!({"not": {"anyOf": [has_text("state"), has_text("reason")]}});
+    let either = json!({
+        "archive": {"anyOf": [
+            {"properties": {"archive": {"const": false}}},
+            {"required": ["filter"], "properties": {"filter": has_text("since")}},
+        ]},
+        "missed": {"anyOf": [
+            {"properties": {"missed": {"const": false}}},
+            {"required": ["archive"], "properties": {"archive": {"const": true}, "filter": stateless}},
+        ]},
+    });
     [("dependentSchemas", either)].into_iter().collect()
 }
 

@@ -4,7 +4,7 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{EndpointId, EventId};
 use recadero_core::store::records::Attempt;
 
-use crate::entries::{Key, Kind, position_of};
+use crate::entries::{Kind, position_of};
 use crate::error::Result;
 use crate::view::View;
 
