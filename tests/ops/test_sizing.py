@@ -22,7 +22,7 @@ def term(name):
 
 class Table(unittest.TestCase):
     def test_every_figure_follows_from_the_measurements(self):
-        _, redis_us, serve_us, _ = row(PERFORMANCE, "three shards, four queues")
+        _, redis_us, serve_us = row(PERFORMANCE, "three shards, four queues")
         rules = {
             "cores in use, Redis": lambda rate, _: rate * redis_us / 1e6,
             "Redis primaries": lambda rate, _: math.ceil(2 * rate * redis_us / 1e6),
