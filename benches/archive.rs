@@ -304,6 +304,8 @@ async fn measure_event_log(installation: &Installation, folder: &Path, events: u
 async fn measure(folder: &Path, shape: Shape, events: u64) {
     let installation = Installation::at(END_MS);
     let (archive, _) = installation.archive(folder, Duration::ZERO);
+    // This process has another store than the one that wrote the files.
+    archive.take_over().await.unwrap();
     while archive.clean(&|_| {}).await.unwrap().rewritten > 0 {}
     let inventory = archive.inventory().await.unwrap();
     println!("  {} files, {} bytes per event with its attempt", inventory.files, inventory.bytes / events);
