@@ -1,4 +1,4 @@
-"""Uses both generated Python clients as an application would. The arguments are the URL of the API and an admin token."""
+"""Uses both generated Python clients as an application would. It takes the API's URL and an admin token."""
 
 import json
 import queue

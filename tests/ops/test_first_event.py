@@ -54,7 +54,8 @@ class WithoutServers(unittest.TestCase):
         self.assertEqual(len(commands), 5)
         commands.insert(3, "until (: </dev/tcp/127.0.0.1/$port) 2>/dev/null; do sleep 0.1; done")
         commands.insert(0, "address=127.0.0.1:3000; port=${address#*:}")
-        self.paste("\n".join(commands), r'order.paid  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n.*"id":1234')
+        expected = r'order.paid  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n.*"id":1234'
+        self.paste("\n".join(commands), expected)
 
     def test_the_guide_to_development_works(self):
         commands = "".join(blocks(read("docs/guides/development.md")))
