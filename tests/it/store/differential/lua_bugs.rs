@@ -100,17 +100,17 @@ const BUGS: &[Bug] = &[
     (61, "if has_failed then lane.hour = add(lane.hour, FAILED_COUNTER, 1) end", ""),
     (61, "if saved_hour == hour then", "if false then"),
     // counts of conditions
-    (61, "excluded = (excluded or 0) + args", "excluded = args"),
+    (104, "excluded = (excluded or 0) + args", "excluded = args"),
     // usual deliveries
-    (104, "= attempt == delivered and pool", "= pool"),
+    (61, "= attempt == delivered and pool", "= pool"),
     (61, "elseif wants_next == 0 then", "elseif false then"),
-    (9, "is_restricted == 0 and generations == 1", "is_restricted == 0"),
+    (61, "is_restricted == 0 and generations == 1", "is_restricted == 0"),
     (61, "delivered and pool == HEALTHY", "delivered"),
     (61, "math.max(0, waiting_bytes - body_bytes)", "waiting_bytes"),
     (61, "hour = with_attempts(key, hour, duration_bucket, 1)", ""),
     (61, "if not is_ready or is_enabled == 0 or", "if not is_ready or"),
     (61, "if not is_ready or is_enabled == 0 or is_restricted == 1 then", "if not is_ready or is_enabled == 0 then"),
-    (61, "if not entitled[workspace_at] then return nil end", ""),
+    (9, "if not entitled[workspace_at] then return nil end", ""),
     (61, "decimal(-partition.deliveries)", "0"),
     (61, "local name = bodies .. body_id", "local name = bodies"),
     // failures and the error quota
