@@ -82,6 +82,16 @@ async fn order_is_kept_while_the_console_is_used() {
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn order_is_kept_while_event_logs_are_followed() {
+    let folder = tempfile::tempdir().unwrap();
+    let archive = format!("--archive-url=file://{}", folder.path().display());
+    let report = bench(&["--events=300", "--rate=200", "--warm", "--followers=4", "--workspaces=4", &archive]).await;
+    assert_eq!((&report["order"]["right"], &report["deliveries"]), (&true.into(), &300.into()));
+    assert!(report["pages_per_second"].as_f64() > Some(0.0), "{report}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_process_that_joins_later_gets_a_share_of_the_lanes_and_order_is_kept() {
     let report = bench(&["--events", "20000", "--workspaces", "50", "--joins-after", "1", "--partitions", "64"]).await;
     assert_eq!(report["order"]["right"], true);

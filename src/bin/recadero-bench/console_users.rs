@@ -20,6 +20,7 @@ use hyper_util::rt::TokioIo;
 use tokio::net::TcpStream;
 use tokio::task::JoinSet;
 
+use super::followers;
 use super::plan::Plan;
 use super::reserved_address::ReservedAddress;
 
@@ -64,6 +65,26 @@ impl Readers {
             tasks.spawn(async move {
                 tokio::time::sleep(REFRESH_INTERVAL * number / count).await;
                 refresh(address, &path, &cookie, &pages).await
+            });
+        }
+        Ok(Self { pages, tasks })
+    }
+
+    /// Starts `count` followers instead, distributed evenly over the workspaces and over their pause.
+    pub fn follow(console: &Console, plan: Plan, workspaces: u64, count: u32) -> anyhow::Result<Self> {
+        let client = reqwest::Client::builder().no_proxy().build()?;
+        let pages = Arc::new(AtomicU64::new(0));
+        let mut tasks = JoinSet::new();
+        for number in 0..count {
+            let middle_of_share = workspaces * u64::from(2 * number + 1) / u64::from(2 * count);
+            let url =
+                format!("http://{}/v1/workspaces/{}/events", console.address.get(), plan.workspace(middle_of_share));
+            let client = client.clone();
+            let token = console.token.clone();
+            let pages = Arc::clone(&pages);
+            tasks.spawn(async move {
+                tokio::time::sleep(followers::PAUSE * number / count).await;
+                followers::follow(&client, &url, &token, &pages).await
             });
         }
         Ok(Self { pages, tasks })

@@ -10,7 +10,7 @@
 //! - `authority`: the certificates of the receivers
 //! - `source`: a foreign exchange and its mapping
 //! - `added_process`: a service process that starts during the run
-//! - `console_users`: users of the console during the run
+//! - `console_users`, `followers`: users of the console and of the event log during the run
 //! - `backlog`, `full_logs`: a backlog in other lanes, and history, during the run
 //! - `distance`: a delay of Redis
 //! - `usage`, `report`, `comparison`: CPU time, memory and results
@@ -26,6 +26,7 @@ mod console_users;
 mod content;
 mod distance;
 mod endpoint_config;
+mod followers;
 mod forwarder;
 mod full_logs;
 mod load;
@@ -190,6 +191,9 @@ pub struct Load {
     /// Users who have an endpoint's page open in the console, which refreshes every two seconds; requires a rate
     #[arg(long, default_value_t = Self::default().readers, requires = "rate", conflicts_with = "processes", value_parser = clap::value_parser!(u32).range(0..=10_000))]
     readers: u32,
+    /// Programs that follow the event logs of workspaces of all sizes, and ask once a second; requires --warm and an archive
+    #[arg(long, default_value_t = Self::default().followers, requires = "warm", conflicts_with_all = ["processes", "limit", "readers"], value_parser = clap::value_parser!(u32).range(0..=10_000))]
+    followers: u32,
     /// Deliver over HTTPS
     #[arg(long, default_value_if("sparse", "true", "true"), default_value_if("platform", "true", "true"))]
     #[arg(conflicts_with = "limit")]
@@ -247,6 +251,7 @@ impl Default for Load {
             failing: 0.0,
             conditions: 0.0,
             readers: 0,
+            followers: 0,
             tls: false,
             receiver_delay: Duration::ZERO,
             batch: None,
@@ -312,6 +317,9 @@ impl fmt::Display for Load {
         }
         if *readers > 0 {
             write!(f, "{readers} users of the console; ")?;
+        }
+        if self.followers > 0 {
+            write!(f, "{} followers; ", self.followers)?;
         }
         if *processes > 1 {
             write!(f, "{processes} processes; ")?;

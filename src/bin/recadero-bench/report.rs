@@ -27,7 +27,7 @@ pub struct Snapshot {
     /// Resident memory of the measured program in bytes: the current and the maximum value.
     pub resident: Option<u64>,
     pub resident_max: Option<u64>,
-    /// Pages of the console that users have loaded.
+    /// Pages that users of the console or followers have loaded.
     pub pages: Option<u64>,
 }
 
@@ -55,7 +55,7 @@ pub struct Report {
     redis: Redis,
     service_resident_bytes: Option<u64>,
     service_resident_max_bytes: Option<u64>,
-    /// With `--readers`: the rate of page loads.
+    /// With `--readers` or `--followers`: the rate of page loads.
     pages_per_second: Option<f64>,
     /// With `--joins-after`.
     joined: Option<Joined>,
@@ -266,7 +266,8 @@ impl fmt::Display for Report {
             writeln!(f, "memory of serve         {:.1} MiB, maximum {:.1} MiB", mib(current), mib(max))?;
         }
         if let Some(pages) = self.pages_per_second {
-            writeln!(f, "console pages           {pages:.1} per second")?;
+            let name = if self.load.followers > 0 { "pages of event logs" } else { "console pages" };
+            writeln!(f, "{name:<24}{pages:.1} per second")?;
         }
         if let Some(Joined { share, seconds }) = self.joined {
             writeln!(f, "added process           {share:.2} of all deliveries; 90 % of that after {seconds:.1} s")?;

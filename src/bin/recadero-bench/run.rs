@@ -55,7 +55,7 @@ impl Run {
         let name = format!("recadero.bench.{:08x}", rand::random::<u32>());
         let mut options = service::options(self.options.clone(), &name, &self.plan);
         options = options.with([("amqp-queues", &*self.load.queues.to_string())]);
-        let console = (self.load.readers > 0).then(Console::new).transpose()?;
+        let console = (self.load.readers > 0 || self.load.followers > 0).then(Console::new).transpose()?;
         if let Some(console) = &console {
             options = service::with_console(options, console);
         }
@@ -161,6 +161,7 @@ impl Measurement<'_> {
         } else if self.run.load.rate == 0 {
             self.processes = Some(self.start(environment, receivers, amqp_url)?);
             self.warm_up(&publisher, &tally, warm_up).await?;
+            self.start_readers().await?;
             tokio::time::sleep(SETTLE_TIME).await;
             self.signal(Signal::STOP)?;
             publisher.publish_all(warm_up..events).await?;
@@ -173,10 +174,7 @@ impl Measurement<'_> {
         } else {
             self.processes = Some(self.start(environment, receivers, amqp_url)?);
             self.warm_up(&publisher, &tally, warm_up).await?;
-            if let Some(console) = &self.console {
-                let Load { endpoints, readers, .. } = self.run.load;
-                self.readers = Some(Readers::start(console, self.run.plan, endpoints, readers).await?);
-            }
+            self.start_readers().await?;
             let from = self.snapshot(&tally, &mut redis).await?;
             let schedule = Schedule { first: warm_up, start: self.clock.monotonic(), rate: self.run.load.rate };
             tally.start_measurement(schedule);
@@ -205,6 +203,19 @@ impl Measurement<'_> {
             memory.bytes_per_history = Some(redis.lists_bytes(&self.name).await? as f64 / active as f64);
         }
         Ok(Report::new(self.run.load, self.subject, &tally.counts(), &from, &to, memory).with_joined(joined))
+    }
+
+    /// Starts the users of the console, or the followers. These have read their first pages when it returns.
+    async fn start_readers(&mut self) -> anyhow::Result<()> {
+        let Some(console) = &self.console else { return Ok(()) };
+        let Load { endpoints, workspaces, readers, followers, .. } = self.run.load;
+        if followers == 0 {
+            self.readers = Some(Readers::start(console, self.run.plan, endpoints, readers).await?);
+            return Ok(());
+        }
+        let readers = self.readers.insert(Readers::follow(console, self.run.plan, workspaces, followers)?);
+        let first_pages = readers.wait_for_more_than(followers.into());
+        tokio::time::timeout(IDLE_MAX, first_pages).await.context("the followers get no page")?
     }
 
     fn signal(&self, signal: Signal) -> anyhow::Result<()> {
