@@ -2,13 +2,17 @@
 //!
 //! A process keeps the tails that its requests have needed. Each request brings its tail up to date, by reading only the new
 //! records, and requests that wait for the same tail share one read. A tail is as the journal has it: readers apply the erasures.
+//!
+//! The journals of a busy platform do not all fit. Their tails would evict each other, and each request would read a whole journal.
+//! So when memory gets short, a tail takes only the records of workspaces that have readers, and is read again for a new one.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use recadero_core::flow::sized_cache::SizedCache;
-use recadero_core::ids::Partition;
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::store::journal::{Gap, JournalStart, Record};
 
@@ -18,9 +22,15 @@ use crate::table::{Entry, Run};
 use crate::writer::{RECORDS_PER_TURN, next_position};
 use crate::{Archive, lock};
 
-/// The memory at which a tail ends before its journal does, and that of all tails.
+/// The size at which a tail ends before its journal does, including the records that it leaves out.
 const TAIL_BYTES_MAX: usize = 48 << 20;
+
+/// The memory of all tails, and that from which they leave out the workspaces without readers.
 const ALL_BYTES_MAX: usize = 96 << 20;
+const SELECTIVE_FROM_BYTES: usize = 24 << 20;
+
+/// For how long after a request its workspace has a reader.
+const READER_KEPT: Duration = Duration::from_secs(60);
 
 /// What an entry takes besides its key and value.
 const OVERHEAD_BYTES: usize = 192;
@@ -32,6 +42,8 @@ const CUT_SHORT_KEPT: Duration = Duration::from_secs(5);
 pub struct Tails {
     known: Mutex<SizedCache<Partition, Arc<Tail>>>,
     readers: KeyedPermits<Partition>,
+    /// The last request of each workspace that has a reader, in monotonic time.
+    requested_at: Mutex<BTreeMap<Partition, BTreeMap<WorkspaceId, Duration>>>,
     /// The number of reads that have begun.
     reads: AtomicU64,
 }
@@ -41,8 +53,27 @@ impl Default for Tails {
         Self {
             known: Mutex::new(SizedCache::new(ALL_BYTES_MAX)),
             readers: KeyedPermits::new(usize::MAX, 1),
+            requested_at: Mutex::default(),
             reads: AtomicU64::new(0),
         }
+    }
+}
+
+impl Tails {
+    fn note_request(&self, partition: Partition, workspace: &WorkspaceId, now: Duration) {
+        let mut partitions = lock(&self.requested_at);
+        let requested_at = partitions.entry(partition).or_default();
+        requested_at.retain(|_, at| now < *at + READER_KEPT);
+        requested_at.insert(workspace.clone(), now);
+    }
+
+    /// The workspaces that a tail takes from now on, during a request of one of them. `None` while there is room for all.
+    fn selection(&self, partition: Partition, workspace: &WorkspaceId) -> Option<Arc<BTreeSet<WorkspaceId>>> {
+        if lock(&self.known).bytes() < SELECTIVE_FROM_BYTES {
+            return None;
+        }
+        let mut partitions = lock(&self.requested_at);
+        Some(Arc::new(partitions.entry(partition).or_default().keys().chain([workspace]).cloned().collect()))
     }
 }
 
@@ -65,18 +96,23 @@ pub struct Tail {
     records: u64,
     /// By it, the next read knows that the journal is still the same. A failover can replace its end.
     last: Option<Arc<(u64, Record)>>,
+    /// The workspaces of which it has every record. `None` stands for all.
+    selection: Option<Arc<BTreeSet<WorkspaceId>>>,
     bytes: usize,
+    left_out_bytes: usize,
     /// The number of the read that has completed it, or 0.
     read: u64,
 }
 
 impl Archive {
-    /// The tail of a partition, with all that was recorded before this call unless it is cut short.
-    pub(crate) async fn tail(&self, partition: Partition) -> Result<Arc<Tail>> {
+    /// The tail of a partition, with all that was recorded of a workspace before this call unless it is cut short.
+    pub(crate) async fn tail(&self, partition: Partition, workspace: &WorkspaceId) -> Result<Arc<Tail>> {
         let tails = &self.tails;
+        tails.note_request(partition, workspace, self.parts.clock.monotonic());
         let earlier_reads = tails.reads.load(Ordering::SeqCst);
         let _permit = tails.readers.acquire(partition).await;
-        let known = lock(&tails.known).get(&partition).cloned().unwrap_or_default();
+        let known =
+            lock(&tails.known).get(&partition).filter(|tail| tail.takes(workspace)).cloned().unwrap_or_default();
         let now = self.parts.clock.monotonic();
         if known.read > earlier_reads || known.cut_short_at.is_some_and(|at| now < at + CUT_SHORT_KEPT) {
             return Ok(known);
@@ -98,6 +134,9 @@ impl Archive {
                 if next.start == tail.start {
                     records = next.records.into_iter();
                 }
+            }
+            if tail.selection.is_none() {
+                tail.selection = tails.selection(partition, workspace);
             }
             if !tail.extend(records).await {
                 tail.cut_short_at = Some(now);
@@ -122,10 +161,14 @@ impl Tail {
         self.cut_short_at.is_some()
     }
 
+    fn takes(&self, workspace: &WorkspaceId) -> bool {
+        self.selection.as_ref().is_none_or(|selection| selection.contains(workspace))
+    }
+
     /// Adds the next records. Returns whether all have fitted.
     async fn extend(&mut self, mut records: std::vec::IntoIter<(u64, Record)>) -> bool {
         let mut entries = Vec::new();
-        while self.bytes < TAIL_BYTES_MAX
+        while self.bytes + self.left_out_bytes < TAIL_BYTES_MAX
             && let Some((at_ms, record)) = records.next()
         {
             self.add(at_ms, record, &mut entries);
@@ -153,6 +196,10 @@ impl Tail {
             self.damage = Some(Gap { since_ms, until_ms: self.until_ms, records: 0 });
         } else {
             self.oldest_ms = Some(self.oldest_ms.map_or(at_ms, |oldest_ms| oldest_ms.min(at_ms)));
+        }
+        if record.workspace().is_some_and(|workspace| !self.takes(workspace)) {
+            self.left_out_bytes += record.size();
+            return;
         }
         let first = entries.len();
         add_indexes(entries, &record, self.position);

@@ -117,7 +117,7 @@ impl Archive {
         let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
         let (tail, since_ms) = match extent {
             Extent::Files => (Arc::default(), 0),
-            Extent::FilesAndTail => (self.tail(partition).await?, 0),
+            Extent::FilesAndTail => (self.tail(partition, workspace).await?, 0),
             Extent::FilesSince(since_ms) => (Arc::default(), since_ms),
         };
         let status = self.status(partition).await?;
@@ -150,7 +150,7 @@ impl Archive {
         let partition = Partition::of(workspace, self.parts.partitions);
         let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
         let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
-        let tail = self.tail(partition).await?;
+        let tail = self.tail(partition, workspace).await?;
         if tail.oldest_ms.is_some_and(|oldest_ms| oldest_ms <= erased_ms) {
             return Ok(None);
         }

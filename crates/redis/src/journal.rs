@@ -90,7 +90,17 @@ impl JournalStore for RedisStore {
         let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after: first });
         let ElementsReply { now_ms, removed, position, elements, has_more, cuts, .. } =
             self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
-        let records: Vec<_> = elements.iter().map(|element| self.read_element(element, 0)).collect();
+        // The script has counted compressed bodies, which can grow a thousandfold.
+        let mut records = Vec::new();
+        let mut size = 0;
+        while size < PART_BYTES_MAX
+            && let Some(element) = elements.get(records.len())
+        {
+            let (at_ms, record) = self.read_element(element, 0);
+            size += record.size();
+            records.push((at_ms, record));
+        }
+        let has_more = has_more || records.len() < elements.len();
         self.check_keys_of(&records).await?;
         Ok(JournalSlice { now_ms, start: JournalStart { removed, position, cuts }, records, has_more })
     }

@@ -1,9 +1,13 @@
 //! Following the log of a workspace's events (contract, section 5, *Following the log*).
 
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+use recadero_core::ids::{Partition, WorkspaceId};
 use serde_json::{Value, json};
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
-use crate::service::StoreKind;
+use crate::service::{PARTITIONS, StoreKind};
 
 promises! {
     a_follower_gets_each_event_once_and_in_order_across_files_merges_and_processes,
@@ -157,4 +161,65 @@ async fn what_a_process_cannot_hold_of_a_journal_is_said_to_be_missing_and_comes
 
     follower.catch_up(it.after(HOUR).await).await;
     assert_eq!(follower.seen, expected);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn followers_read_only_new_records_although_the_journals_of_their_neighbours_do_not_fit() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let in_each_partition = |prefix: &str| {
+        let with_partition = |name: String| (Partition::of(&WorkspaceId::trusted(&*name), PARTITIONS), name);
+        names(prefix, 0..100).into_iter().map(with_partition).collect::<BTreeMap<_, _>>()
+    };
+    let publish = async |workspace: &str, events: Range<u32>, bytes: usize| {
+        let endpoints = format!("/v1/workspaces/{workspace}/endpoints");
+        it.put(&format!("/v1/workspaces/{workspace}"), r#"{"plan": "advanced"}"#).await;
+        let created = it.post(&endpoints, r#"{"url": "https://r.example/", "events": ["*"]}"#).await;
+        let endpoint = format!("{endpoints}/{}", created.body["id"].as_str().unwrap());
+        for id in names("e", events) {
+            it.append_body(&endpoint, &id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(bytes))).await;
+        }
+    };
+    let listed = async |workspace: &str| {
+        let page = it.get(&format!("/v1/workspaces/{workspace}/events?order=asc")).await.body;
+        assert_eq!(page["incomplete"], Value::Null, "{page}");
+        page["data"].as_array().unwrap().len()
+    };
+    let large = in_each_partition("large");
+    let small = in_each_partition("small");
+    for (partition, workspace) in &small {
+        publish(&large[partition], 0..30, 1 << 20).await;
+        it.put(&format!("/v1/workspaces/{workspace}"), r#"{"plan": "advanced"}"#).await;
+        assert_eq!(listed(workspace).await, 0);
+    }
+
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_multiplexed_async_connection().await.unwrap();
+    redis::cmd("CONFIG").arg("RESETSTAT").exec_async(&mut redis).await.unwrap();
+    for workspace in small.values() {
+        assert_eq!(listed(workspace).await, 0);
+    }
+    let stats: redis::InfoDict = redis::cmd("INFO").arg("commandstats").query_async(&mut redis).await.unwrap();
+    // In each journal: the last known record, and the nothing behind it.
+    let reads: String = stats.get("cmdstat_lrange").unwrap();
+    assert!(reads.starts_with("calls=8,"), "{reads}");
+    for workspace in small.values() {
+        publish(workspace, 0..2, 10).await;
+        assert_eq!(listed(workspace).await, 2);
+    }
+    for workspace in large.values() {
+        assert_eq!(listed(workspace).await, 30, "a new reader gets what was left out");
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn one_read_of_a_journal_is_bounded_by_the_size_of_its_bodies_after_decompression() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    for id in names("e", 0..12) {
+        it.append_body(&endpoint, &id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(1 << 20))).await;
+    }
+    let slice = it.store.journal().unwrap().read_journal_from(it.partition(), None).await.unwrap();
+    assert_eq!((slice.records.len(), slice.has_more), (8, true));
+    assert_eq!(it.all(EVENTS).await.len(), 12);
 }

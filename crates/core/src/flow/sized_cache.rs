@@ -17,6 +17,11 @@ impl<K: Hash + Eq, V> SizedCache<K, V> {
         Self { entries: LruCache::unbounded(), bytes: 0, bytes_max }
     }
 
+    /// The memory that its entries take.
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
     /// Returns an entry, which counts as used.
     pub fn get(&mut self, key: &K) -> Option<&V> {
         self.entries.get(key).map(|(value, _)| value)
