@@ -84,7 +84,12 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     let period = query.period();
     let since_ms = from.at_ms.max(period.start);
     let passed = since_ms.max(kept_since_ms)..period.end.min(next.at_ms.saturating_add(1));
-    let mut gaps = gaps_within(&view, passed).await?;
+    let mut gaps = gaps_within(&view, passed.clone()).await?;
+    let began_ms = began_ms(&view)?;
+    if query.cursor.is_some() && passed.start < began_ms.min(passed.end) && began_ms <= next.at_ms {
+        // The archive was off for some of this time, or was another one.
+        gaps.insert(0, Gap { since_ms: passed.start, until_ms: began_ms, records: 0 });
+    }
     let has_expired = query.cursor.is_some() && since_ms < kept_since_ms.min(period.end);
     if has_expired {
         gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
@@ -158,9 +163,18 @@ async fn gaps_within(view: &View<'_>, period: Range<u64>) -> Result<Vec<Gap>> {
     Ok(joined([view.gaps(&period).await?, view.passed_over.gaps()].concat(), &period))
 }
 
+/// Since when this archive has been on without a break.
+fn began_ms(view: &View<'_>) -> Result<u64> {
+    let since_ms = view.archive.journal()?.archive_since_ms().unwrap_or(0);
+    if view.files.is_empty() && view.archive.last_check.has_found_nothing() {
+        // What has left the journal is in another archive.
+        return Ok(since_ms.max(view.tail.start.position / POSITIONS_PER_MS));
+    }
+    Ok(since_ms)
+}
+
 /// A page without its cursor.
 async fn page(view: &View<'_>, listed: Listed, gaps: Vec<Gap>) -> Result<EventPage> {
-    let began_ms = view.archive.journal()?.archive_since_ms().unwrap_or(0);
     Ok(EventPage {
         events: with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?,
         next: None,
@@ -169,7 +183,7 @@ async fn page(view: &View<'_>, listed: Listed, gaps: Vec<Gap>) -> Result<EventPa
         is_incomplete: !gaps.is_empty(),
         gaps,
         has_expired: false,
-        kept_since_ms: view.kept_since_ms().max(began_ms),
+        kept_since_ms: view.kept_since_ms().max(began_ms(view)?),
     })
 }
 

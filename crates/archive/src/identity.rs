@@ -69,6 +69,11 @@ impl LastCheck {
         matches!(*lock(&self.verdict), Some((_, Err(_))))
     }
 
+    /// Whether the archive was empty, so that the store may begin it.
+    pub fn has_found_nothing(&self) -> bool {
+        matches!(*lock(&self.verdict), Some((_, Ok(Standing::Empty))))
+    }
+
     fn within(&self, age_max: Duration) -> Option<Verdict> {
         let (checked_at, verdict) = (*lock(&self.verdict))?;
         let age_max = if verdict.is_ok() { age_max } else { REFUSAL_KEPT };

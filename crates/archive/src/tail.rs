@@ -35,6 +35,9 @@ const READER_KEPT: Duration = Duration::from_secs(60);
 /// What an entry takes besides its key and value.
 const OVERHEAD_BYTES: usize = 192;
 
+/// After this time, a tail ends where it is. During a burst, each trim of the journal makes the read begin again.
+const TAIL_TIME_MAX: Duration = Duration::from_secs(3);
+
 /// How long a tail that is cut short is used as it is. Its journal may change at the front every second.
 const CUT_SHORT_KEPT: Duration = Duration::from_secs(5);
 
@@ -91,7 +94,7 @@ pub struct Tail {
     pub until_ms: u64,
     /// The time of the records that cannot be read.
     pub damage: Option<Gap>,
-    /// When it has reached its limit, in monotonic time.
+    /// When it has reached a limit, in monotonic time.
     cut_short_at: Option<Duration>,
     records: u64,
     /// By it, the next read knows that the journal is still the same. A failover can replace its end.
@@ -138,7 +141,9 @@ impl Archive {
             if tail.selection.is_none() {
                 tail.selection = tails.selection(partition, workspace);
             }
-            if !tail.extend(records).await {
+            let has_fitted = tail.extend(records).await;
+            let is_late = slice.has_more && self.parts.clock.monotonic() >= now + TAIL_TIME_MAX;
+            if !has_fitted || is_late {
                 tail.cut_short_at = Some(now);
                 tail.read = read;
             } else if !slice.has_more {

@@ -89,6 +89,11 @@ impl Archived {
         self.service.serve_with(self.archive.clone()).await;
     }
 
+    pub async fn restart_with_empty_storage(&mut self) {
+        self.objects = Arc::new(InMemory::new());
+        self.restart().await;
+    }
+
     /// Archives what waits, lets time pass, and lets the store forget what has expired.
     pub async fn after(&self, span: Duration) -> &Self {
         self.archive.flush().await.unwrap();

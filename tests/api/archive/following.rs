@@ -3,7 +3,9 @@
 use std::collections::BTreeMap;
 use std::ops::Range;
 
+use recadero_core::clock::millis;
 use recadero_core::ids::{Partition, WorkspaceId};
+use recadero_core::store::journal::{ArchiveLink, LinkState};
 use serde_json::{Value, json};
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
@@ -15,6 +17,7 @@ promises! {
     a_follower_is_told_of_a_gap_and_of_an_expired_cursor_once,
     a_follower_sees_nothing_that_was_erased_after_it_was_read_from_the_journal,
     followers_have_a_rate_per_workspace,
+    a_follower_is_told_once_that_the_archive_was_off_or_is_another,
 }
 
 #[derive(Default)]
@@ -122,6 +125,29 @@ async fn a_follower_sees_nothing_that_was_erased_after_it_was_read_from_the_jour
     at_once.catch_up(&it).await;
     later.catch_up(it.after(SECOND).await).await;
     assert_eq!([at_once.seen, later.seen], [["e-1"], ["e-1"]]);
+}
+
+async fn a_follower_is_told_once_that_the_archive_was_off_or_is_another(kind: StoreKind) {
+    let mut it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let mut follower = Follower::default();
+    follower.catch_up(&it).await;
+    let gaps = |since: u8, until: u8| json!([{"since": format!("2026-01-01T0{since}:00:00.000Z"), "until": format!("2026-01-01T0{until}:00:00.000Z")}]);
+    let set_off = async |it: &Archived, on_since_ms| {
+        let journal = it.store.journal().unwrap();
+        let link = journal.archive_link().await.unwrap();
+        journal.link_archive(link, ArchiveLink { state: LinkState::Off, ..link }, on_since_ms).await.unwrap();
+        it.store.heartbeat(None).await.unwrap();
+    };
+    it.pass(HOUR);
+    set_off(&it, Some(millis(it.api.clock.unix()))).await;
+    assert_eq!(follower.page(&it, 50).await["gaps"], gaps(0, 1));
+
+    it.after(HOUR).await.deliver_new(&endpoint, names("elsewhere", 0..1)).await;
+    set_off(it.after(HOUR).await, None).await;
+    it.restart_with_empty_storage().await;
+    assert_eq!(follower.page(&it, 50).await["gaps"], gaps(1, 2));
+    assert_eq!(follower.page(&it, 50).await["gaps"], Value::Null);
 }
 
 async fn followers_have_a_rate_per_workspace(kind: StoreKind) {

@@ -8,9 +8,10 @@ use recadero_core::attempts::retry::AfterFailure;
 use super::fixture::{Archived, DAY, names};
 use crate::console::{Browser, link, location};
 use crate::pages_events::{EVENTS, rows, staff};
-use crate::service::StoreKind;
+use crate::service::{StoreKind, lane};
 
 promises! {
+    a_workspace_that_has_only_its_log_can_be_searched_and_deleted,
     a_contact_is_found_after_the_store_has_forgotten_its_events,
     the_log_is_listed_in_pages_with_the_newest_event_first,
     without_its_storage_a_search_has_what_the_store_has_and_says_so,
@@ -106,4 +107,23 @@ async fn a_local_url_leads_to_the_command_that_forwards_events_if_payloads_are_k
     assert!(check().await.contains(command));
     assert_eq!(it.put("/v1/workspaces/acme", r#"{"plan": "advanced", "keep_payloads": false}"#).await.status, 200);
     assert!(check().await.contains("with a tunnel"));
+}
+
+async fn a_workspace_that_has_only_its_log_can_be_searched_and_deleted(kind: StoreKind) {
+    const WORKSPACE: &str = "/v1/workspaces/unset";
+    let it = Archived::start(kind).await;
+    let model = lane(&it.endpoint().await, 0);
+    let config = it.store.endpoint(&model.workspace, &model.endpoint).await.unwrap().unwrap().config;
+    let endpoint = format!("{WORKSPACE}/endpoints/ep_1");
+    let own = lane(&endpoint, 0);
+    it.store.put_endpoint(&own.workspace, &own.endpoint, &config).await.unwrap();
+    it.append(&endpoint, "e-1").await;
+    it.delete(&endpoint).await;
+    assert_eq!(it.get(WORKSPACE).await.status, 404);
+
+    let found = staff(&it).await.get("/console/search?query=unset+e-1").await;
+    assert_eq!(location(&found), "/console/workspaces/unset/events?query=e-1");
+    assert_eq!(it.delete(WORKSPACE).await.status, 200);
+    assert_eq!(it.all(&format!("{WORKSPACE}/events")).await.len(), 0);
+    assert_eq!(it.delete(WORKSPACE).await.status, 404);
 }

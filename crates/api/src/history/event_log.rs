@@ -173,7 +173,7 @@ impl From<Delivery> for DeliveryView {
         WorkspacePath,
         PageParams,
         TimeSpanParams,
-        ("event_type" = Option<String>, Query, nullable = false, pattern = "^[^*]*$",
+        ("event_type" = Option<String>, Query, nullable = false, pattern = "^[^*,]*$",
             description = "Only return events of this type."),
         ("contact_id" = Option<String>, Query, nullable = false, description = "Only return events of this contact."),
         ("order" = Option<String>, Query, nullable = false, pattern = "^(asc|desc)?$",
@@ -277,8 +277,8 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
 
 fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
     params.allow_only(&["limit", "cursor", "event_type", "contact_id", "since", "until", "order", "payloads"])?;
-    if params.get("event_type").is_some_and(|name| name.contains('*')) {
-        return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard; name one type"));
+    if params.get("event_type").is_some_and(|name| name.contains(['*', ','])) {
+        return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard or a comma; name one type"));
     }
     let (since_ms, until_ms) = time_span(params)?;
     Ok(EventQuery {
@@ -308,6 +308,13 @@ impl Service {
     /// Returns the latest event with an id, with its payload. The caller checks who may read that.
     pub async fn workspace_event(&self, workspace: &WorkspaceId, id: &EventId) -> Result<Option<LoggedEvent>, Problem> {
         Ok(self.event_log()?.logged_event(workspace, id).await?)
+    }
+
+    /// Whether the log may have events of a workspace. One that was never set up can have those that no endpoint got.
+    pub async fn has_logged_events(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
+        let Some(archive) = self.archive() else { return Ok(false) };
+        let page = archive.logged_events(workspace, &EventQuery { limit: 1, ..EventQuery::default() }).await?;
+        Ok(!page.events.is_empty() || page.has_more)
     }
 
     /// Whether the log also gets the events that no endpoint got.

@@ -332,7 +332,16 @@ impl Service {
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<DeletionReceipt, Problem> {
         let started_ms = self.now_ms();
         let endpoints = self.endpoint_ids(workspace).await?.len();
-        let count = self.store.delete_workspace(workspace).await?.ok_or_else(no_workspace)?;
+        let count = match self.store.delete_workspace(workspace).await? {
+            Some(count) => count,
+            None if self.has_logged_events(workspace).await? => {
+                // In this order, a repeated request finishes the work.
+                self.store.revoke_tokens(workspace).await?;
+                self.mark_erased(workspace, Erased::Workspace).await?;
+                0
+            }
+            None => return Err(no_workspace()),
+        };
         self.refresh_token_generation(workspace).await;
         if count > 0 {
             self.telemetry.emit(&TelemetryEvent::Dropped {

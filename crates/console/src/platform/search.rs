@@ -144,6 +144,11 @@ async fn path_within_workspace(service: &Service, query: &str, omissions: &Omiss
     let (workspace, id) = query.split_once(' ')?;
     let workspace = WorkspaceId::parse(workspace)?;
     let query = url_query([("query", id.trim())]);
-    omissions.unless_failed(service.find_workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))??;
+    let found = omissions
+        .unless_failed(service.find_workspace(&workspace).await, || StorePart::Workspace(workspace.clone()))?;
+    // If the log cannot be read, its page says so.
+    if found.is_none() && !service.has_logged_events(&workspace).await.unwrap_or(true) {
+        return None;
+    }
     Some(format!("/workspaces/{workspace}/events?{query}"))
 }
