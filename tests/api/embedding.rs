@@ -12,6 +12,7 @@ use crate::service::{HttpResponse, Service, StoreKind, TOKEN, lane, send_request
 promises!(
     the_configured_sites_can_embed_the_console,
     a_link_can_ask_for_no_header_and_for_a_theme,
+    the_host_page_decides_whose_workspace_a_frame_without_a_header_shows,
     the_console_shows_the_configured_branding,
     the_console_uses_the_configured_variant_of_spanish,
 );
@@ -25,6 +26,11 @@ fn header<'a>(response: &'a HttpResponse, name: &str) -> &'a str {
         .find_map(|line| line.strip_prefix(name))
         .unwrap_or_else(|| panic!("{name}: {response:?}"));
     line.trim_start_matches(": ")
+}
+
+fn cookies_of(response: &HttpResponse) -> String {
+    let cookies = response.head.lines().filter_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
+    cookies.collect::<Vec<_>>().join("; ")
 }
 
 /// The path of a new `console_url`.
@@ -74,10 +80,6 @@ async fn a_link_can_ask_for_no_header_and_for_a_theme(kind: StoreKind) {
         let headers = format!("Cookie: {cookies}\r\nSec-Fetch-Dest: {destination}\r\n");
         send_request(address, "GET", path, &headers, "").await
     };
-    let cookies_of = |response: &HttpResponse| {
-        let cookies = response.head.lines().filter_map(|line| line.strip_prefix("set-cookie: ")?.split(';').next());
-        cookies.collect::<Vec<_>>().join("; ")
-    };
     let look = |page: HttpResponse| {
         ["<header", "Sign out", "Back</a>", "data-theme=\"dark\""].map(|text| page.text.contains(text))
     };
@@ -89,6 +91,27 @@ async fn a_link_can_ask_for_no_header_and_for_a_theme(kind: StoreKind) {
     let plain = get(&console_path(&service).await, &cookies, "iframe").await;
     assert!(cookies_of(&plain).ends_with("recadero_look="), "{plain:?}");
     assert_eq!(look(get(WEBHOOKS, &cookies_of(&plain), "iframe").await), [true, true, true, false]);
+}
+
+async fn the_host_page_decides_whose_workspace_a_frame_without_a_header_shows(kind: StoreKind) {
+    const HOST: &str = "https://app.example";
+    let service = Service::start(kind).await;
+    let options = ConsoleOptions { embed_origins: vec![HOST.to_owned()], ..ConsoleOptions::default() };
+    let address = service.replica(|api| api.console = Arc::new(options)).await;
+    let get = async |path: &str, cookies: &str, site: &str| {
+        let headers = format!("Cookie: {cookies}\r\nSec-Fetch-Dest: iframe\r\nReferer: {site}/\r\n");
+        send_request(address, "GET", path, &headers, "").await
+    };
+    let of_acme = cookies_of(&get(&format!("{}&embed=true", console_path(&service).await), "", HOST).await);
+    let created = service.post("/v1/workspaces/globex/tokens", "{}").await.body;
+    let link = created["console_url"].as_str().unwrap().replace("https://hooks.example", "") + "&embed=true";
+
+    let asked = get(&link, &of_acme, "https://other.example").await;
+    assert!(asked.text.contains("Switch workspace?") && !asked.text.contains("Keep current"), "{asked:?}");
+    assert!(get("/console/help", &of_acme, HOST).await.text.contains("<a href=\"/console\">Webhooks</a>"));
+    assert_eq!(header(&get(&link, &of_acme, HOST).await, "location"), "/console/workspaces/globex");
+    let sign_in = get(header(&get(WEBHOOKS, &of_acme, HOST).await, "location"), &of_acme, HOST).await;
+    assert!(sign_in.text.contains("Reload the page") && !sign_in.text.contains("name=\"token\""), "{sign_in:?}");
 }
 
 async fn the_console_shows_the_configured_branding(kind: StoreKind) {

@@ -216,6 +216,7 @@ async fn without_an_archive_a_local_url_leads_to_a_tunnel() {
     for url in ["http://localhost", "https://localhost:3000/hook"] {
         let refused = browser.send(&form, &format!("{path}/new"), &[("url", url), ("events", "*")]).await;
         assert!(refused.status == 422 && refused.text.contains("with a tunnel"), "{refused:?}");
+        assert!(!refused.text.contains("2 errors"), "{refused:?}");
     }
     let check = async |browser: &mut Browser, url| browser.send(&form, &format!("{path}/check"), &[("url", url)]).await;
     assert!(check(&mut browser, "https://localhost.example/").await.text.contains("Valid URL"));

@@ -37,6 +37,10 @@ macro_rules! replace {
 replace! {
     event_list.contact { en: "Subject", es: "Sujeto" }
     workspace_events.field { en: "Event ID or subject ID", es: "ID de evento o de sujeto" }
+    workspace_events.unwanted_kept {
+        en: "It also has those that no webhook wanted, from the day on which we began to keep them.",
+        es: "También contiene los que ningún webhook pedía, desde que empezamos a conservarlos.",
+    }
     log.contact_id { en: "Subject ID", es: "ID del sujeto" }
     audit.action {
         en: |action| match action {

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use askama::Template;
 use axum::extract::{Request, State};
-use axum::http::{Method, StatusCode};
+use axum::http::{HeaderMap, Method, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
 use axum::{Router, middleware};
@@ -116,7 +116,7 @@ async fn sign_in(
 }
 
 /// Signs in with the code of a link. If the browser is signed in to another workspace, the user has to confirm: a link
-/// from someone else must not switch the workspace unnoticed.
+/// from someone else must not switch the workspace unnoticed. A host page decides that for its frame, which has no *Sign out*.
 async fn with_code(
     page: Page,
     State(service): State<Arc<Service>>,
@@ -129,7 +129,9 @@ async fn with_code(
     }
     let code = params.get("code").unwrap_or_default().to_owned();
     let address = client_address(request.extensions());
+    let is_chosen_by_host = page.is_bare() && comes_from_host_page(&page, request.headers());
     if let Some(session) = page.context.own_session()
+        && !(is_chosen_by_host && session.caller.workspace().is_some())
         && service.may_look_up(&code, address)
         && let Some(SignedGrant { grant, .. }) = service.peek_code(&code).await?
         && session.caller.workspace() != Some(&grant.workspace)
@@ -143,6 +145,12 @@ async fn with_code(
         return Ok(show(&SwitchWorkspace { page, texts, current, workspace: grant.workspace, code }));
     }
     redeem_code(page, &service, &code, address).await
+}
+
+/// Any site can make a browser request a frame, although only the listed ones can show it.
+fn comes_from_host_page(page: &Page, headers: &HeaderMap) -> bool {
+    let referrer = headers.get(header::REFERER).and_then(|value| Url::parse(value.to_str().ok()?).ok());
+    referrer.is_some_and(|url| page.context.options.embed_origins.contains(&url.origin().ascii_serialization()))
 }
 
 async fn with_confirmed_code(

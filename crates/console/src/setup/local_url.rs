@@ -49,10 +49,10 @@ impl LocalUrl {
     }
 }
 
-/// Refuses `localhost` like its address. The API accepts it, because it resolves no names.
+/// Refuses `localhost` like its address, where the API accepts it because it resolves no names.
 pub fn check_name(service: &Service, typed: &str) -> Result<(), Problem> {
     if let Some((mut url, address)) = parse(typed)
-        && url.domain().is_some()
+        && fields::url(&service.guard, typed).is_ok()
         && service.guard.check_ip(address).is_err()
         && url.set_ip_host(address).is_ok()
     {

@@ -110,6 +110,7 @@ texts! {
         }
         platform_path { en: "Settings → Integrations → Webhooks", es: "Ajustes → Integraciones → Webhooks" }
         /// In place of both, if the path is not known.
+        reload_host { en: "Reload the page to see your webhooks.", es: "Vuelve a cargar la página para ver tus webhooks." }
         from_account {
             en: "To see your webhooks, sign in to your account and open them from there.",
             es: "Para ver tus webhooks, inicia sesión en tu cuenta y ábrelos desde allí.",
