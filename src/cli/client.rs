@@ -36,7 +36,7 @@ const DETAIL_CHARS_MAX: usize = 2000;
 /// What is encoded in a segment of a path and in a value of a query.
 const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.');
 
-pub const OTHER_RELEASE: &str = "unexpected response; the API may be of another release";
+pub const OTHER_RELEASE: &str = "unexpected response; the API may be of another release, or --api-url may be wrong";
 
 /// Where the API is, and the token for it.
 #[derive(clap::Args, Clone)]
@@ -164,6 +164,15 @@ impl Client {
             }
         }
         self.send(method, path, body).await
+    }
+
+    /// Explains an empty list: a mistyped workspace has nothing, and is no error.
+    pub async fn warn_if_unknown(&self, workspace: &WorkspaceId) {
+        if let Err(error) = self.get(&workspace_path(workspace)).await
+            && Refusal::has_status(&error, StatusCode::NOT_FOUND)
+        {
+            eprintln!("warning: the workspace {workspace} was never set up; check its id");
+        }
     }
 }
 

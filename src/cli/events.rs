@@ -158,11 +158,7 @@ async fn list(options: &List) -> anyhow::Result<()> {
         eprintln!("there may be older events; raise --limit, or use --until");
     } else if left == options.limit as usize {
         eprintln!("no events; the log reaches back to {}", last.rest.text("kept_since"));
-        if let Err(error) = client.get(&workspace_path(&options.workspace)).await
-            && Refusal::has_status(&error, StatusCode::NOT_FOUND)
-        {
-            eprintln!("warning: the workspace {} was never set up; check its id", options.workspace);
-        }
+        client.warn_if_unknown(&options.workspace).await;
     }
     if last.rest.has("note") {
         eprintln!("note: {}", last.rest.text("note"));

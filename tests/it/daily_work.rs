@@ -80,6 +80,11 @@ async fn endpoints_are_listed_shown_disabled_enabled_and_replayed() {
     assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"));
     assert_eq!(receiver.wait_for(4, TIMEOUT).await[3].header("x-webhook-resend"), Some("true"));
     assert_eq!(replay("--cancel").await, "done, 1 of 1 resent\n");
+    until_endpoints(&dev, "a%7Cb%2Bc", |endpoint| endpoint["backlog"]["events"] == 0).await;
+    assert!(replay("--wait").await.ends_with("done, 1 of 1 resent\n"), "a copy does not count as another event");
+    printed(&dev, &format!("endpoints disable {at}")).await;
+    assert!(replay("--since 1h").await.contains("waits until it is enabled"));
+    assert!(printed(&dev, "endpoints list --workspace mistyped").await.contains("never set up"));
 
     let (status, printed) = run_as(&dev, ADMIN_TOKEN, &format!("endpoints show --workspace other {id}")).await;
     assert!(status == 1 && printed.contains("404"), "{printed}");

@@ -177,3 +177,25 @@ async fn publish_knows_the_types_of_the_operators_file_and_of_the_service() {
     let (status, printed) = run(&["publish", "--check", "--type", "order.paid"], &file).await;
     assert!(status == 0 && printed.starts_with("1 events checked"), "without a service: {printed}");
 }
+
+#[tokio::test]
+async fn publish_sends_the_sample_of_a_source_under_its_type_or_refuses_it() {
+    let types = "event_types:
+- {event_type: plain, names: Plain, from_source: true, sample: {id: 1}}
+- {event_type: typed, names: Typed, from_source: true, sample: {event_type: own}}";
+    let directory = tempfile::tempdir().unwrap();
+    let file = [("RECADERO_EVENT_TYPES_FILE", &*write(&directory, "types.yaml", types))];
+    let dev = start_empty(&["--preset", "general"], &[]).await;
+    let receiver = Receiver::ok().await;
+    connect(&dev, "demo", &receiver.url()).await;
+    let publish = async |name: &str, variables: &[(&str, &str)]| {
+        run(&["publish", "--api-url", &dev.http(), "--api-token", ADMIN_TOKEN, "--type", name], variables).await
+    };
+    assert_eq!(publish("undescribed", &[]).await.0, 0);
+    let (status, printed) = publish("typed", &file).await;
+    assert!(status == 1 && printed.contains("another event_type"), "{printed}");
+    assert_eq!(publish("plain", &file).await.0, 0);
+    let requests = receiver.wait_for(2, TIMEOUT).await;
+    assert_eq!([0, 1].map(|at| requests[at].header("x-webhook-event")), [Some("undescribed"), Some("plain")]);
+    assert_eq!(requests[1].json()["id"], 1);
+}

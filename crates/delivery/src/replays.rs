@@ -72,15 +72,17 @@ async fn advance_one(
     let is_over = events.len() < EVENTS_PER_ROUND || last_seq >= replay.until;
     let selected: Vec<_> =
         events.iter().filter(|event| event.seq <= replay.until && replay.filter.matches(event)).collect();
-    let mut count = 0;
+    // An event that was resent earlier is kept once for each delivery, and is moved once.
+    let mut moved = BTreeSet::new();
     // Events of different sources need different calls, which keep their order.
     for events in selected.chunk_by(|one, other| one.dropped.is_some() == other.dropped.is_some()) {
         let from = if events[0].dropped.is_some() { ResendFrom::Dropped } else { ResendFrom::Kept };
         let ids: Vec<EventId> = events.iter().map(|event| event.id.clone()).collect();
         let resent = store.resend(workspace, endpoint, from, &ids).await?;
         waker.notify_ready(resent.ready);
-        count += resent.done.into_iter().filter(|done| *done).count() as u64;
+        moved.extend(ids.into_iter().zip(resent.done).filter_map(|(id, done)| done.then_some(id)));
     }
+    let count = moved.len() as u64;
     if count > 0 {
         components.telemetry.emit(&TelemetryEvent::Resent { workspace, endpoint, count, event_id: None });
     }

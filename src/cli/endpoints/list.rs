@@ -95,7 +95,11 @@ pub async fn select(
         anyhow::Ok(wanted.collect::<Vec<_>>())
     };
     if let Some(workspace) = workspace {
-        return Ok(Found { endpoints: read(workspace).await?, is_incomplete: false });
+        let endpoints = read(workspace).await?;
+        if endpoints.is_empty() {
+            client.warn_if_unknown(workspace).await;
+        }
+        return Ok(Found { endpoints, is_incomplete: false });
     }
     let workspaces = client.all("/v1/workspaces").await.map_err(suggest_workspace)?;
     let workspaces: Vec<_> = workspaces.iter().map(|workspace| WorkspaceId::trusted(workspace.text("id"))).collect();

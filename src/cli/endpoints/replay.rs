@@ -84,6 +84,13 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
         true => client.post(&format!("{path}/cancel"), &json!({})).await?,
         false => client.post(&path, &request(&options.selection, options.dry_run)).await?,
     };
+    // A token that may replay need not be able to read the endpoint.
+    if replay.text("state") == "running"
+        && let Ok(endpoint) = client.get(&options.target.path()).await
+        && endpoint.text("status") != "enabled"
+    {
+        eprintln!("warning: the endpoint is {}, so the replay waits until it is enabled", endpoint.text("status"));
+    }
     if options.wait {
         replay = wait(&client, &path, replay).await?;
     }

@@ -101,7 +101,8 @@ async fn enable_all(client: &Client, options: &Enable, since_ms: u64) -> anyhow:
             Ok(None) => eprintln!("{workspace}/{id}: left as it is, because it has changed since it was listed"),
             Err(error) if concerns_all(&error) => {
                 let done = count(enabled, "endpoint");
-                return Err(error.context(format!("stopped after {done}; run the command again for the rest")));
+                return Err(error
+                    .context(format!("stopped after {done}; mend the cause, and run the command again for the rest")));
             }
             Err(error) => {
                 failed += 1;

@@ -23,6 +23,9 @@ use crate::command::stop_on_signals;
 /// The pause after the last event, and before another try of the API or the receiver.
 const PAUSE: Duration = Duration::from_secs(1);
 
+/// After this time without an answer, the user is told what the command waits for.
+const SLOW_AFTER: Duration = Duration::from_secs(5);
+
 /// Follows the log until a signal stops it.
 pub async fn run(client: Client, workspace: WorkspaceId, mut listener: Listener) -> anyhow::Result<()> {
     let stop = stop_on_signals()?;
@@ -152,6 +155,16 @@ fn is_final(error: &anyhow::Error) -> bool {
     })
 }
 
+/// Awaits the answer to an event. The receiver may be at a breakpoint, so a slow one is not cut off.
+async fn warning_if_slow<T>(id: &EventId, answer: impl Future<Output = T>) -> T {
+    let mut answer = std::pin::pin!(answer);
+    if let Ok(answer) = tokio::time::timeout(SLOW_AFTER, &mut answer).await {
+        return answer;
+    }
+    eprintln!("warning: the receiver has not answered the event {id} yet; later events wait for it");
+    answer.await
+}
+
 /// Posts an event and prints it. It waits while the receiver takes no connections, as during its restart.
 async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -> anyhow::Result<()> {
     let id = EventId::parse(&event.text("event_id")).context(OTHER_RELEASE)?;
@@ -184,7 +197,7 @@ async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -
             if let Some(signature) = &listener.signature {
                 signature.for_url(forwarder.url().as_str()).add_headers(&mut headers, workspace, &input);
             }
-            match forwarder.post(headers.clone(), body.clone()).await {
+            match warning_if_slow(&id, forwarder.post(headers.clone(), body.clone())).await {
                 Ok(status) => answer = Some(status),
                 Err(error) if error.is_connect() => {
                     if !has_waited {

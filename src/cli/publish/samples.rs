@@ -1,8 +1,9 @@
 //! Chooses the event types whose samples are published.
 
-use anyhow::bail;
+use anyhow::{bail, ensure};
 use recadero_core::events::event_types::{Description, KNOWN_EVENT_TYPES};
 use recadero_core::ids::EventType;
+use recadero_core::json::{self, Field};
 use recadero_core::parsing::input::typed::choice;
 
 use super::Options;
@@ -15,6 +16,39 @@ const NAMED_TYPES_MAX: usize = 20;
 
 /// The type of `--type`, or else all that have a sample. The list is not empty.
 pub async fn select(options: &Options) -> anyhow::Result<Vec<Description>> {
+    let described = described(options).await?;
+    if options.check {
+        return Ok(described);
+    }
+    let mut selected = Vec::new();
+    for description in described {
+        match with_its_type(description) {
+            Ok(description) => selected.push(description),
+            Err(error) if options.event_type.is_none() => eprintln!("warning: {error}"),
+            Err(error) => return Err(error),
+        }
+    }
+    ensure!(!selected.is_empty(), "there is no sample that can be published");
+    Ok(selected)
+}
+
+/// A published body names its type, which the sample of a source need not do.
+fn with_its_type(mut description: Description) -> anyhow::Result<Description> {
+    let name = description.event_type.as_str();
+    let document = json::compact(description.sample.as_bytes())?;
+    description.sample = match (document.event_type(), document.as_str().strip_prefix('{')) {
+        (Field::Text(own), _) if own == name => return Ok(description),
+        (Field::Absent, Some("}")) => format!(r#"{{"event_type":"{name}"}}"#),
+        (Field::Absent, Some(fields)) => format!(r#"{{"event_type":"{name}",{fields}"#),
+        _ => bail!(
+            "the sample of {name} is not published, because it has another event_type of its own; publish it to the \
+             exchange of its source, or send an endpoint a test event"
+        ),
+    };
+    Ok(description)
+}
+
+async fn described(options: &Options) -> anyhow::Result<Vec<Description>> {
     let types = options.rules.check()?.types;
     // An installation that does not offer the standard types can still accept them.
     let standard: Vec<_> = KNOWN_EVENT_TYPES.iter().map(Description::from).collect();
@@ -36,6 +70,13 @@ pub async fn select(options: &Options) -> anyhow::Result<Vec<Description>> {
     let bare = || types.typed(name).cloned().or_else(|| types.accept(name)).map(Description::bare);
     if let Some(description) = find(name, &of_service).or_else(bare) {
         return Ok(vec![description]);
+    }
+    // A service that lists no types may accept any, and otherwise says so itself.
+    if options.api.is_some()
+        && of_service.is_empty()
+        && let Some(event_type) = EventType::parse(name)
+    {
+        return Ok(vec![Description::bare(event_type)]);
     }
     let mut names: Vec<_> = match of_service.is_empty() {
         true => types.iter().map(EventType::as_str).collect(),

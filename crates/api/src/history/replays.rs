@@ -1,5 +1,6 @@
 //! Replays: resend many events of an endpoint, a few at a time. The deliverers do the work.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use axum::Json;
@@ -344,14 +345,16 @@ impl Service {
         endpoint: &EndpointId,
         filter: &ReplayFilter,
     ) -> Result<(u64, u64), Problem> {
-        let (mut count, mut after) = (0, 0);
+        // An event that was resent is kept once for each delivery.
+        let mut ids = BTreeSet::new();
+        let mut after = 0;
         // The lists of these events are bounded, so the loop ends.
         loop {
             let events = self.store.resendable(workspace, endpoint, after, PAGE_ROWS_MAX).await?;
-            count += events.iter().filter(|event| filter.matches(event)).count() as u64;
+            ids.extend(events.iter().filter(|event| filter.matches(event)).map(|event| event.id.clone()));
             after = events.last().map_or(after, |last| last.seq);
             if events.len() < PAGE_ROWS_MAX {
-                return Ok((count, after));
+                return Ok((ids.len() as u64, after));
             }
         }
     }
