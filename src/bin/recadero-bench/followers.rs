@@ -3,7 +3,8 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use anyhow::{Context, ensure};
+use anyhow::ensure;
+use http::StatusCode;
 use serde::Deserialize;
 
 /// How long a follower waits when it has caught up.
@@ -15,12 +16,19 @@ struct Page {
     has_more: bool,
 }
 
-/// Follows the log at `url`, with payloads, and counts the pages. Returns only if a request fails.
+/// Follows the log at `url`, with payloads, and counts the pages. Returns only if a request is refused.
 pub async fn follow(client: &reqwest::Client, url: &str, token: &str, pages: &AtomicU64) -> anyhow::Result<()> {
     let mut cursor = String::new();
     loop {
         let request = client.get(format!("{url}?order=asc&payloads=true&cursor={cursor}")).bearer_auth(token);
-        let response = request.send().await.with_context(|| format!("cannot follow {url}"))?;
+        // While the queue is filled, the service is stopped, and afterwards it finds some time limits exceeded.
+        let response = match request.send().await {
+            Ok(response) if response.status() != StatusCode::SERVICE_UNAVAILABLE => response,
+            _ => {
+                tokio::time::sleep(PAUSE).await;
+                continue;
+            }
+        };
         let status = response.status();
         let body = response.bytes().await?;
         ensure!(status.is_success(), "cannot follow {url}: {}", String::from_utf8_lossy(&body));
