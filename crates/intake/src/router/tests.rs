@@ -11,13 +11,14 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use recadero_core::broker::Broker;
+use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::store::StoreError;
 use recadero_core::store::append::{Append, MemoryUsage};
 use recadero_memory::broker::LocalBroker;
 use tokio_util::sync::CancellationToken;
 
 use self::fakes::{Failure, Op};
-use self::fixture::{EXCHANGE, RouterFixture, WORKSPACES, lane, reason};
+use self::fixture::{EXCHANGE, PARTITIONS, RouterFixture, WORKSPACES, lane, reason};
 use super::STORE_WAIT_MAX;
 
 #[tokio::test(start_paused = true)]
@@ -53,6 +54,21 @@ async fn pre_leases_of_an_append_are_handed_over() {
         3,
         "leased or ready, but not both"
     );
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_filled_queue_of_small_workspaces_is_leased_with_128_free_permits() {
+    let fixture = RouterFixture::new().await;
+    fixture.recorder.permits.store(128, Ordering::Relaxed);
+    // This store makes a call for each partition.
+    let is_in_first = |name: &String| Partition::of(&WorkspaceId::trusted(&**name), PARTITIONS) == Partition(0);
+    for workspace in (0..).map(|number| format!("small{number}")).filter(is_in_first).take(200) {
+        fixture.connect(&workspace).await;
+        fixture.connect_another(&workspace, "ep_second").await;
+        fixture.publish(&workspace, "first").await;
+    }
+    fixture.route_with(512).await;
+    assert_eq!(fixture.recorder.reservations.lock().unwrap().pre_leases.len(), 400);
 }
 
 #[tokio::test(start_paused = true)]

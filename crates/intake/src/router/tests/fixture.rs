@@ -24,7 +24,7 @@ use super::fakes::{Faults, FlakyBroker, FlakyStore, POLL_INTERVAL, Recorder};
 use crate::router::{Options, Router, STORE_WAIT_MAX, WHOLE_LANES_MAX};
 
 pub(super) const EXCHANGE: &str = "recadero.events";
-const PARTITIONS: u16 = 4;
+pub(super) const PARTITIONS: u16 = 4;
 pub(super) const WORKSPACES: [&str; 3] = ["acme", "bolt", "cora"];
 
 pub(super) struct RouterFixture {
@@ -113,8 +113,12 @@ impl RouterFixture {
 
     /// Runs a router until all messages are acknowledged.
     pub(super) async fn route(&self) {
+        self.route_with(8).await;
+    }
+
+    pub(super) async fn route_with(&self, prefetch: u16) {
         let stop = CancellationToken::new();
-        let routing = self.router(8).run(stop.clone());
+        let routing = self.router(prefetch).run(stop.clone());
         tokio::join!(routing, async {
             self.until("the queue is empty", || self.broker.depth() == (0, 0)).await;
             stop.cancel();
