@@ -85,6 +85,7 @@ class Release(unittest.TestCase):
             "recadero", "recadero-bench", "LICENSE", "README.md", "CHANGELOG.md", "recadero.service", "recadero.env",
             "completions/recadero.bash", "completions/recadero.fish", "completions/_recadero",
             "man/man1/recadero.1", "man/man1/recadero-serve.1", "man/man1/recadero-endpoints-apply.1",
+            "man/man1/recadero-endpoints-allow-recovery.1",
         }
         self.assertLessEqual(wanted, set(files))
         self.assertNotIn(0, files.values())
