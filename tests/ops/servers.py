@@ -202,6 +202,7 @@ class Site:
         variables["RECADERO_ALLOW_NETS"] += ",127.0.0.0/8"
         variables["RECADERO_HTTP_ADDR"] = f"127.0.0.1:{self.ports['api']}"
         variables["RECADERO_OPS_ADDR"] = f"127.0.0.1:{self.ports['ops']}"
+        variables["RECADERO_ARCHIVE_URL"] = (self.etc / "archive").as_uri()
         return variables | self.changed
 
     def start_recadero(self, **changed):

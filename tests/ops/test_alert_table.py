@@ -120,6 +120,7 @@ class Installation(contextlib.ExitStack):
         process = Process("recadero", BINARY, "serve", environment=environment | {
             "RECADERO_AMQP_URL": environment["RECADERO_AMQP_URL"].replace("%2f", self.job),
             "RECADERO_REDIS_PREFIX": self.job,
+            "RECADERO_ARCHIVE_URL": f"{environment['RECADERO_ARCHIVE_URL']}-{self.job}",
             "RECADERO_ROLES": ",".join(roles),
             "RECADERO_HTTP_ADDR": f"127.0.0.1:{api}",
             "RECADERO_OPS_ADDR": f"127.0.0.1:{ops}",

@@ -77,7 +77,6 @@ class Incident(unittest.TestCase):
         site = Site(watched=False)
         # Endpoints that fail are disabled within seconds.
         site.changed = {"RECADERO_QUOTA_LIMIT": "2", "RECADERO_RETRY_DELAYS": "1s,1s,1s"}
-        site.changed |= {"RECADERO_ARCHIVE_URL": (site.etc / "archive").as_uri(), "RECADERO_ARCHIVE_EVENTS": "all"}
         cls.site = cls.enterClassContext(site)
         with concurrent.futures.ThreadPoolExecutor(8) as pool:
             list(pool.map(lambda number: cls.create(f"healthy-{number}", *["ok"] * 10), range(WORKSPACES)))
