@@ -7,7 +7,7 @@ use crate::archive::ARCHIVE_SEEDS;
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
-use crate::scenario::{Action, BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS, has_batches};
+use crate::scenario::{Action, BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Role, Scenario, TIMEOUT_SEEDS, has_batches};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
@@ -71,12 +71,22 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             after_a_drop(vec![(190_000, disable), (191_000, hand_over)])
         }
         Bug::HeldEventStays => after_a_drop(vec![(5_000, disable)]),
+        // One deliverer pauses before its claim, and the other takes the lane. The pause ends just after an outage, in which
+        // that lease has ended.
+        Bug::TakeoverByOldClaim => vec![
+            (0, behave(Behaviour::Slow(4_500))),
+            (20_000, Action::Pause { slot: 1, steps: 1, for_ms: 24_000 }),
+            (20_000, Action::Pause { slot: 2, steps: 0, for_ms: 1_000 }),
+            (20_010, publish(1)),
+            (24_000, Action::StoreOutage { for_ms: 20_000 }),
+        ],
         _ => return None,
     };
     actions.push((220_000, behave(Behaviour::Healthy)));
     let scenario = Scenario { actions, jitter: false, ..empty_scenario() };
     Some(match bug {
         Bug::HeldEventStays => Scenario { backlog_age_s: 30, leave_disabled: true, ..scenario },
+        Bug::TakeoverByOldClaim => Scenario { slots: vec![Role::Router, Role::Deliverer, Role::Deliverer], ..scenario },
         _ => scenario,
     })
 }
@@ -121,7 +131,7 @@ bugs! {
     commit_not_repeated CommitNotRepeated 219,
     starts_after_lease StartsAfterLease 53,
     takeover_after_outage TakeoverAfterOutage 391,
-    takeover_by_old_claim TakeoverByOldClaim 2_045_975,
+    takeover_by_old_claim TakeoverByOldClaim 0,
     lost_retry LostRetry 2,
     retry_delay_from_start RetryDelayFromStart 2,
     fifth_attempt FifthAttempt 4,
