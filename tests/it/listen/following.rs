@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::process::Command;
 
 use serde_json::json;
+use tokio::sync::watch;
 
 use super::SECRET;
 use crate::daily_work::token;
@@ -97,6 +98,21 @@ async fn following_begins_now_and_has_no_gap_after_a_sleep_or_a_restart_of_the_r
     receiver.restart().await;
     assert_eq!(ids(&receiver, expected.len()).await, expected);
     assert_eq!(listener.interrupt(TIMEOUT).await, 0);
+}
+
+#[tokio::test]
+async fn following_waits_for_a_receiver_at_a_breakpoint_and_says_so() {
+    let dev = start_empty(&PRESET, &[]).await;
+    let gate = watch::Sender::new(0);
+    let breakpoint = gate.clone();
+    let receiver = Receiver::start(move |request| Response::ok().gated(&breakpoint, request)).await;
+    let listener = follow(&dev.http(), ADMIN_TOKEN, &receiver, &[]).await;
+    publish(&dev, "acme", "first").await;
+    publish(&dev, "acme", "second").await;
+    until_printed(&listener, "has not answered the event first").await;
+    assert_eq!(receiver.count(), 1);
+    gate.send_replace(usize::MAX);
+    assert_eq!(ids(&receiver, 2).await, ["first", "second"]);
 }
 
 #[tokio::test]
