@@ -124,7 +124,11 @@ impl Archive {
         let mut tail = Tail { read: 0, cut_short_at: None, ..Tail::clone(&known) };
         loop {
             let last_number = tail.records.checked_sub(1).map(|index| tail.start.removed + index);
-            let slice = self.journal()?.read_journal_from(partition, last_number).await?;
+            let selection = tail.selection.clone().or_else(|| tails.selection(partition, workspace));
+            let slice = match &selection {
+                Some(workspaces) => self.journal()?.read_journal_for(partition, last_number, workspaces).await?,
+                None => self.journal()?.read_journal_from(partition, last_number).await?,
+            };
             let mut records = slice.records.into_iter();
             if last_number.is_none() {
                 tail = Tail { start: slice.start, position: slice.start.position, ..Tail::default() };
@@ -138,10 +142,9 @@ impl Archive {
                     records = next.records.into_iter();
                 }
             }
-            if tail.selection.is_none() {
-                tail.selection = tails.selection(partition, workspace);
-            }
+            tail.selection = selection;
             let has_fitted = tail.extend(records).await;
+            tail.left_out_bytes += slice.left_out_bytes;
             let is_late = slice.has_more && self.parts.clock.monotonic() >= now + TAIL_TIME_MAX;
             if !has_fitted || is_late {
                 tail.cut_short_at = Some(now);

@@ -9,6 +9,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
+use futures_util::future::join3;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
@@ -148,9 +149,16 @@ impl Archive {
     pub(crate) async fn view_of_tail<'a>(&'a self, workspace: &'a WorkspaceId) -> Result<Option<View<'a>>> {
         let began_at = Instant::now();
         let partition = Partition::of(workspace, self.parts.partitions);
-        let (waiting, erased_ms) = self.journal()?.waiting_erasures(workspace).await?;
-        let retention = self.parts.store.workspace(workspace).await?.unwrap_or_default().retention;
-        let tail = self.tail(partition, workspace).await?;
+        // Followers ask every second, so these share a round trip. The status comes later, to have every gap before the tail.
+        let (erasures, settings, tail) = join3(
+            self.journal()?.waiting_erasures(workspace),
+            self.parts.store.workspace(workspace),
+            self.tail(partition, workspace),
+        )
+        .await;
+        let (waiting, erased_ms) = erasures?;
+        let retention = settings?.unwrap_or_default().retention;
+        let tail = tail?;
         if tail.oldest_ms.is_some_and(|oldest_ms| oldest_ms <= erased_ms) {
             return Ok(None);
         }

@@ -4,7 +4,7 @@ mod element;
 mod needed_keys;
 pub(crate) mod scripts;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use async_trait::async_trait;
 use futures_util::future::join_all;
@@ -87,22 +87,16 @@ impl JournalStore for RedisStore {
     }
 
     async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
-        let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after: first });
-        let ElementsReply { now_ms, removed, position, elements, has_more, cuts, .. } =
-            self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
-        // The script has counted compressed bodies, which can grow a thousandfold.
-        let mut records = Vec::new();
-        let mut size = 0;
-        while size < PART_BYTES_MAX
-            && let Some(element) = elements.get(records.len())
-        {
-            let (at_ms, record) = self.read_element(element, 0);
-            size += record.size();
-            records.push((at_ms, record));
-        }
-        let has_more = has_more || records.len() < elements.len();
-        self.check_keys_of(&records).await?;
-        Ok(JournalSlice { now_ms, start: JournalStart { removed, position, cuts }, records, has_more })
+        self.read_slice(partition, first, None).await
+    }
+
+    async fn read_journal_for(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        workspaces: &BTreeSet<WorkspaceId>,
+    ) -> Result<JournalSlice> {
+        self.read_slice(partition, first, Some(workspaces)).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
@@ -215,6 +209,40 @@ impl RedisStore {
                 .collect(),
             Err(error) => vec![Err(error); partitions.len()],
         }
+    }
+
+    async fn read_slice(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        only: Option<&BTreeSet<WorkspaceId>>,
+    ) -> Result<JournalSlice> {
+        let call = self.call(&ReadJournal { partition: self.journal_keys(partition), after: first });
+        let ElementsReply { now_ms, removed, position, elements, has_more, cuts, .. } =
+            self.timed(StoreOperation::ReadJournal, self.connections.run(&call)).await?;
+        // The script has counted compressed bodies, which can grow a thousandfold.
+        let mut records = Vec::new();
+        let mut size = 0;
+        let mut left_out_bytes = 0;
+        while size < PART_BYTES_MAX
+            && let Some(element) = elements.get(records.len())
+        {
+            if let Some(wanted) = only
+                && (1..elements.len() - 1).contains(&records.len())
+                && let Some((at_ms, workspace)) = element::time_and_workspace(element)
+                && !wanted.contains(&workspace)
+            {
+                left_out_bytes += element.len();
+                records.push((at_ms, Record::Nothing));
+                continue;
+            }
+            let (at_ms, record) = self.read_element(element, 0);
+            size += record.size();
+            records.push((at_ms, record));
+        }
+        let has_more = has_more || records.len() < elements.len();
+        self.check_keys_of(&records).await?;
+        Ok(JournalSlice { now_ms, start: JournalStart { removed, position, cuts }, records, has_more, left_out_bytes })
     }
 
     /// Reads a part without its gap and its erasures, in several calls.

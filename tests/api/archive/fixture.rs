@@ -12,6 +12,7 @@ use recadero::observe::telemetry::Telemetry;
 use recadero::store::history::EventState;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::clock::Clock;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
 use serde_json::Value;
@@ -64,7 +65,7 @@ impl Archived {
         let mut service = Service::with_policy(kind, policy).await;
         service.store.heartbeat(None).await.unwrap();
         let (objects, way) = (Arc::new(InMemory::new()), Arc::default());
-        let archive = open(&service, &objects, &way);
+        let archive = open(&service, &objects, &way, service.api.clock.clone());
         service.serve_with(archive.clone()).await;
         assert_eq!(service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await.status, 200);
         Self { service, archive, objects, way }
@@ -85,7 +86,11 @@ impl Archived {
 
     /// Continues with another process, which has cached nothing.
     pub async fn restart(&mut self) {
-        self.archive = open(&self.service, &self.objects, &self.way);
+        self.restart_with_clock(self.service.api.clock.clone()).await;
+    }
+
+    pub async fn restart_with_clock(&mut self, clock: Clock) {
+        self.archive = open(&self.service, &self.objects, &self.way, clock);
         self.service.serve_with(self.archive.clone()).await;
     }
 
@@ -192,7 +197,7 @@ impl Archived {
     }
 }
 
-fn open(service: &Service, objects: &Arc<InMemory>, way: &Arc<WayToStorage>) -> Arc<Archive> {
+fn open(service: &Service, objects: &Arc<InMemory>, way: &Arc<WayToStorage>, clock: Clock) -> Arc<Archive> {
     Arc::new(Archive::new(Parts {
         storage: storage::gated(objects.clone(), way.clone()),
         store: service.store.clone(),
@@ -200,7 +205,7 @@ fn open(service: &Service, objects: &Arc<InMemory>, way: &Arc<WayToStorage>) -> 
         policy: ArchivePolicy::default(),
         limits: service.api.policy.limits.clone(),
         cipher: None,
-        clock: service.api.clock.clone(),
+        clock,
         telemetry: Telemetry::default(),
         seed: rand::random(),
     }))

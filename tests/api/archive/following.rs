@@ -1,11 +1,13 @@
 //! Following the log of a workspace's events (contract, section 5, *Following the log*).
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
 
-use recadero_core::clock::millis;
+use recadero_core::clock::{Clock, TimeSource, millis};
 use recadero_core::ids::{Partition, WorkspaceId};
-use recadero_core::store::journal::{ArchiveLink, LinkState};
+use recadero_core::store::journal::{ArchiveLink, LinkState, Record};
 use serde_json::{Value, json};
 
 use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
@@ -248,4 +250,51 @@ async fn one_read_of_a_journal_is_bounded_by_the_size_of_its_bodies_after_decomp
     let slice = it.store.journal().unwrap().read_journal_from(it.partition(), None).await.unwrap();
     assert_eq!((slice.records.len(), slice.has_more), (8, true));
     assert_eq!(it.all(EVENTS).await.len(), 12);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_records_of_workspaces_without_readers_are_not_decoded() {
+    let it = Archived::start(StoreKind::Redis).await;
+    it.deliver_new(&it.endpoint().await, names("e", 0..3)).await;
+    let journal = it.store.journal().unwrap();
+    let read_for = async |workspace: &str| {
+        let workspaces = BTreeSet::from([WorkspaceId::trusted(workspace)]);
+        journal.read_journal_for(it.partition(), None, &workspaces).await.unwrap().records
+    };
+    let mut expected = journal.read_journal_from(it.partition(), None).await.unwrap().records;
+    assert_eq!(read_for("acme").await, expected);
+    for (_, record) in &mut expected[1..5] {
+        *record = Record::Nothing;
+    }
+    assert_eq!(read_for("acm").await, expected);
+}
+
+/// A clock on which each step takes six seconds.
+struct Overloaded(Clock, AtomicU64);
+
+impl TimeSource for Overloaded {
+    fn monotonic(&self) -> Duration {
+        Duration::from_secs(self.1.fetch_add(6, Ordering::SeqCst))
+    }
+
+    fn unix(&self) -> Duration {
+        self.0.unix()
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_journal_that_takes_too_long_to_read_gives_an_incomplete_page_and_the_rest_later() {
+    let mut it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    for id in names("e", 0..12) {
+        it.append_body(&endpoint, &id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(1 << 20))).await;
+    }
+    it.restart_with_clock(Clock::new(Overloaded(it.api.clock.clone(), AtomicU64::new(0)))).await;
+    let mut follower = Follower::default();
+    let page = follower.page(&it, 50).await;
+    assert_eq!((follower.seen.len(), &page["incomplete"], &page["gaps"]), (8, &json!(true), &Value::Null));
+    assert_eq!(follower.page(&it, 50).await["incomplete"], Value::Null);
+    assert_eq!(follower.seen, names("e", 0..12));
 }

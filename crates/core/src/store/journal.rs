@@ -9,7 +9,7 @@
 mod cuts;
 mod link;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use async_trait::async_trait;
@@ -63,6 +63,17 @@ pub trait JournalStore: Send + Sync {
     /// include the records that were removed. There are no records if that one was removed.
     async fn read_journal_from(&self, _partition: Partition, _first: Option<u64>) -> Result<JournalSlice> {
         Err(StoreError::Refused("this store can only read the beginning of a journal".to_owned()))
+    }
+
+    /// The same for a reader of only these workspaces. To save decoding, the store may return [`Record::Nothing`] in place of a
+    /// record of another one, but not of the first or the last.
+    async fn read_journal_for(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        _workspaces: &BTreeSet<WorkspaceId>,
+    ) -> Result<JournalSlice> {
+        self.read_journal_from(partition, first).await
     }
 
     /// Removes what is left of a part, which the archive has stored. `position` is that of its last record.
@@ -285,6 +296,8 @@ pub struct JournalSlice {
     pub records: Vec<(u64, Record)>,
     /// Whether further records follow.
     pub has_more: bool,
+    /// The stored size of the records that [`JournalStore::read_journal_for`] has left out.
+    pub left_out_bytes: usize,
 }
 
 /// Where a journal begins. While this stays the same, its records keep their numbers.

@@ -102,11 +102,11 @@ impl JournalStore for MemoryStore {
         let journal = state.journal(partition);
         let start = JournalStart { removed: journal.removed, position: journal.position, cuts: journal.cuts };
         let Some(skipped) = first.unwrap_or(start.removed).checked_sub(start.removed) else {
-            return Ok(JournalSlice { now_ms, start, records: Vec::new(), has_more: true });
+            return Ok(JournalSlice { now_ms, start, records: Vec::new(), has_more: true, left_out_bytes: 0 });
         };
         let mut rest = journal.records.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX));
         let records = rest.by_ref().take(SLICE_RECORDS_MAX).cloned().collect();
-        Ok(JournalSlice { now_ms, start, records, has_more: rest.next().is_some() })
+        Ok(JournalSlice { now_ms, start, records, has_more: rest.next().is_some(), left_out_bytes: 0 })
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {

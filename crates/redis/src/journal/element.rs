@@ -51,6 +51,14 @@ impl RedisStore {
     }
 }
 
+/// Reads only the beginning of an element. `None` if it belongs to no workspace.
+pub(super) fn time_and_workspace(element: &[u8]) -> Option<(u64, WorkspaceId)> {
+    let (at_ms, rest) = split_text(element, b' ')?;
+    let (_kind, rest) = split_text(rest, b' ')?;
+    let (path, _) = split_text(rest, b' ')?;
+    Some((at_ms.parse().ok()?, WorkspaceId::trusted(path.split('/').next()?)))
+}
+
 fn read_dropped(element: &[u8]) -> Option<Record> {
     let (workspace, endpoint, drop) = split_endpoint(element)?;
     let drop = DropText::parse(drop)?;
