@@ -79,6 +79,7 @@ fn record(
 ) -> CommitResult {
     let class = classify(endpoint, commit, operation);
     let ended_ms = operation.now_ms.saturating_sub(millis(commit.ended_ago));
+    let leased_until_ms = lane.leased_until_ms(operation.now_ms);
     let lease = lane.lease.take();
     let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
     let rows = rows_of(lane, commit, is_before_erasure);
@@ -105,7 +106,7 @@ fn record(
         Some(at_ms) => await_retry(endpoint, lane, at_ms, operation.now_ms),
         None => {
             let may_continue = lane.pool == previous_pool && !effect.is_unwanted && !is_before_erasure;
-            let lease_end_ms = if commit.wants_next && may_continue { lease.map(|lease| lease.end_ms) } else { None };
+            let lease_end_ms = if commit.wants_next && may_continue { Some(leased_until_ms) } else { None };
             continue_lane(endpoint, lane, commit.token, lease_end_ms, operation)
         }
     };
