@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use super::client::{Api, Client, PAGE_SIZE, Record, Refusal, encoded, endpoint_path, with_query, workspace_path};
 use super::output::{self, count, text};
 use super::progress::Progress;
+use crate::command::UsageError;
 use crate::input::flags::{self, Cleaned};
 
 const EXAMPLES: &str = "\
@@ -122,6 +123,9 @@ pub fn run(options: Options) -> anyhow::Result<()> {
 }
 
 async fn list(options: &List) -> anyhow::Result<()> {
+    if options.since.zip(options.until).is_some_and(|(since, until)| until < since) {
+        bail!(UsageError { option: "until", problem: "must be later than --since".to_owned() });
+    }
     let (client, progress) = (options.api.client()?, Progress::default());
     let path = format!("{}/events", workspace_path(&options.workspace));
     let (mut rows, mut cursor) = (Vec::new(), None);

@@ -167,6 +167,8 @@ async fn events_are_listed_shown_and_resent_within_the_scopes_of_a_token() {
             "{options}"
         );
     }
+    let (status, refusal) = run_as(&dev, ADMIN_TOKEN, "events list --workspace acme --since 1h --until 2h").await;
+    assert!(status == 2 && refusal.contains("must be later than --since"), "{refusal}");
     let at = "--workspace acme a/b?#%";
     for line in [
         "events list --workspace acme --json --payloads",
