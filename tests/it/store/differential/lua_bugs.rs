@@ -204,7 +204,7 @@ const BUGS: &[Bug] = &[
     (61, "(lane.is_tried == 0 or not may_send(lane.endpoint))", "lane.is_tried == 0"),
     (61, "+ policy.backlog_age_ms > now then", "+ policy.backlog_age_ms >= now - 60000 then"),
     (61, "time_of(element) + log_age_ms > now", "time_of(element) + log_age_ms > now - 60000"),
-    (15, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
+    (10, "keep_newest(endpoint.log_failures, policy.log_attempts)", ""),
     (61, "make_numbered_row(removed + i, rows[i])", "make_numbered_row(removed, rows[i])"),
     (61, "seq > after and not is_failure(elements[i])", "seq > after"),
     (61, "if age >= policy.log_payloads then return nil end", ""),
@@ -216,7 +216,7 @@ const BUGS: &[Bug] = &[
     (61, "lane.kept_events - (excess - aside), true", "lane.kept_events, true"),
     (61, "inactive and unleased + dropped or 0", "unleased + dropped"),
     (104, "return number + count == removed + 1", "return true"),
-    (17, "summary.contact_high, summary.contact_low = 0, 0", ""),
+    (4, "summary.contact_high, summary.contact_low = 0, 0", ""),
 ];
 
 /// The same for the seeds with batches.
@@ -245,7 +245,7 @@ const BATCH_BUGS: &[Bug] = &[
     (100, "2 * (batch.followers + 1)", "1"),
     (100, "if size.ceiling_until_ms > now and", "if false and"),
     (100, " and batch.verdict ~= VERDICT_UNANSWERED", ""),
-    (100, "if is_too_large or size.accepted_bytes > 0 then", "if is_too_large then"),
+    (104, "if is_too_large or size.accepted_bytes > 0 then", "if is_too_large then"),
     // the log
     (100, "and may_have_contact(list, first + i - 1, row) then", "then"),
     (100, "if list ~= endpoint.log or is_failure(first_row) then", "if false then"),
@@ -298,15 +298,15 @@ const JOURNAL_BUGS: &[Bug] = &[
 const VISIT_BUGS: &[Bug] = &[
     (
         70,
-        "if is_stuck(lane) or endpoint.workspace.deletes_payloads then",
+        "if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then",
         "if endpoint.workspace.deletes_payloads then",
     ),
-    (78, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
+    (74, "if state == HELD or is_stuck(lane) then request_visit(lane.endpoint) end", ""),
     (70, "ipairs(call('ZRANDMEMBER', due_healthy, SAMPLED_LANES))", "ipairs({})"),
-    (73, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
-    (73, "if first_ms then plan(", "if false then plan("),
-    (72, "plan(endpoint, expiry.warn_at_ms)", ""),
-    (71, "if previous_plan ~= args.plan or args.retention ~= previous_retention then", "if false then"),
+    (77, "if first then plan(endpoint, math.max(", "if false then plan(endpoint, math.max("),
+    (76, "if first_ms then plan(", "if false then plan("),
+    (76, "plan(endpoint, expiry.warn_at_ms)", ""),
+    (79, "if previous_plan ~= args.plan or args.retention ~= previous_retention then", "if false then"),
 ];
 
 /// The number of times that the scripts contain a text.

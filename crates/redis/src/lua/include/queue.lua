@@ -29,7 +29,6 @@ local function push_event(lane, bytes, rest, body)
   endpoint.events_bound, endpoint.bytes_bound = endpoint.events_bound + 1, endpoint.bytes_bound + bytes
   lane.waiting_events, lane.waiting_bytes, lane.changed = lane.waiting_events + 1, lane.waiting_bytes + bytes, true
   count_waiting(endpoint, 1)
-  if is_stuck(lane) or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
   return call('RPUSH', lane.queue, decimal(endpoint.last_seq) .. ' ' .. now_text .. ' ' .. rest, body)
 end
 
