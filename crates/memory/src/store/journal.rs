@@ -133,15 +133,17 @@ impl JournalStore for MemoryStore {
         let journal = state.journal(partition);
         let mut lost = Vec::new();
         let mut last_ms = None;
+        let mut until_ms = 0;
         while journal.bytes > bytes || journal.records.front().is_some_and(|(at_ms, _)| Some(*at_ms) == last_ms) {
             let Some((at_ms, record)) = journal.pop() else { break };
             last_ms = Some(at_ms);
+            until_ms = until_ms.max(at_ms);
             if record != Record::Nothing {
                 lost.push(at_ms);
             }
         }
-        if let (Some(first_ms), Some(until_ms)) = (lost.first(), last_ms) {
-            journal.add_gap(Gap { since_ms: *first_ms, until_ms, records: lost.len() as u64 }, None);
+        if let Some(&since_ms) = lost.iter().min() {
+            journal.add_gap(Gap { since_ms, until_ms, records: lost.len() as u64 }, None);
         }
         Ok(lost.len() as u64)
     }
@@ -150,7 +152,7 @@ impl JournalStore for MemoryStore {
         let mut state = self.lock();
         let journal = state.journal_of(workspace);
         let lost = journal.cut_workspace(workspace, bytes);
-        if let Some((&since_ms, &until_ms)) = lost.first().zip(lost.last()) {
+        if let Some((&since_ms, &until_ms)) = lost.iter().min().zip(lost.iter().max()) {
             journal.add_gap(Gap { since_ms, until_ms, records: lost.len() as u64 }, Some(workspace));
         }
         Ok(lost.len() as u64)

@@ -29,7 +29,7 @@ end
 
 -- Cuts the millisecond that begins at an index, and returns the index behind it. Positions count from its first element, so
 -- one in front of another workspace's leaves an element of the kind `n`.
-local records, deleted, since_ms, until_ms = 0, 0, nil, nil
+local records, deleted, since_ms, until_ms = 0, 0, math.huge, 0
 local function cut_millisecond(from)
   local at_ms, behind, is_followed = time_of(elements[from]), from, false
   while element_at(behind) and time_of(elements[behind]) == at_ms do behind = behind + 1 end
@@ -39,7 +39,7 @@ local function cut_millisecond(from)
       call('LSET', partition.journal, index, is_followed and rest or DELETED)
       partition.removed_bytes = partition.removed_bytes + #elements[index] - #rest
       records, deleted = records + 1, deleted + (is_followed and 0 or 1)
-      since_ms, until_ms = since_ms or at_ms, at_ms
+      since_ms, until_ms = math.min(since_ms, at_ms), math.max(until_ms, at_ms)
     elseif workspace_of(elements[index]) then
       is_followed = true
     end

@@ -9,6 +9,7 @@ use crate::store::store_fixture::{MINUTE, StoreFixture, ep, partition_of, ws};
 promises! {
     cutting_a_workspace_leaves_the_records_of_others_in_their_places,
     a_journal_is_read_from_any_record_that_it_still_has,
+    a_gap_covers_its_records_although_the_clock_has_stepped_back,
 }
 
 /// The archive recognises a record that it has already by its place within its millisecond.
@@ -48,5 +49,26 @@ async fn a_journal_is_read_from_any_record_that_it_still_has(open: &Open) {
         let slice = journal.read_journal_from(partition, first).await.expect("read_journal_from");
         assert_eq!((&slice.records[..], slice.has_more), (expected, has_more), "from {first:?}");
         assert_eq!((slice.start.removed, slice.start.position, slice.now_ms), (1, 77, fixture.now_ms()));
+    }
+}
+
+async fn a_gap_covers_its_records_although_the_clock_has_stepped_back(open: &Open) {
+    for only_workspace in [false, true] {
+        let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
+        let (fixture, partition) = (StoreFixture::open_with(open, policy).await, partition_of("w"));
+        let journal = fixture.store.journal().expect("the archive is on");
+        fixture.create_endpoint("ep_a", 1).await;
+        fixture.publish(&["1"]).await;
+        let latest_ms = fixture.now_ms();
+        fixture.clock.step(-60_000);
+        fixture.publish(&["2"]).await;
+
+        if only_workspace {
+            journal.cut_journal_of(&ws("w"), 0).await.expect("cut_journal_of");
+        } else {
+            journal.cut_journal(partition, 0).await.expect("cut_journal");
+        }
+        let gap = journal.read_journal(partition).await.expect("read_journal").gap.expect("a gap");
+        assert_eq!((gap.since_ms, gap.until_ms, gap.records), (fixture.now_ms(), latest_ms, 2));
     }
 }

@@ -278,7 +278,7 @@ const JOURNAL_BUGS: &[Bug] = &[
     (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
     (400, "batch.followers + 1 and policy.archives == 0 then", "batch.followers + 1 then"),
     (400, "if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end", ""),
-    (400, "if records > 0 then add_gap(partition.key, since_ms, last_ms, records, '') end", ""),
+    (400, "if records > 0 then add_gap(partition.key, since_ms, until_ms, records, '') end", ""),
     (400, "if workspace_of(elements[index]) == workspace then", "if workspace_of(elements[index]) then"),
     (400, "if partition.cuts > args.cuts then", "if false then"),
     (400, "if workspace ~= last_of and waiting then", "if false then"),
