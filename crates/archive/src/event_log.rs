@@ -9,7 +9,6 @@ mod deliveries;
 use std::ops::Range;
 
 use recadero_core::ids::{EventId, WorkspaceId};
-use recadero_core::store::StoreError;
 use recadero_core::store::event_log::{EventPage, EventQuery, LISTED_DELIVERIES_MAX, LogCursor, LoggedEvent};
 use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
 use recadero_core::store::queued_event::QueuedEvent;
@@ -196,7 +195,7 @@ pub async fn event(view: View<'_>, id: &EventId) -> Result<Option<LoggedEvent>> 
         return Ok(with_deliveries(&view, vec![(position_of(&key), entry.event()?)], Breadth::All).await?.pop());
     }
     if view.passed_over.has_any() {
-        return Err(StoreError::Unavailable("an unreadable part of the archive may have the event".to_owned()).into());
+        return Err(view.may_have_event());
     }
     Ok(None)
 }

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use object_store::ObjectStoreExt;
 use object_store::path::Path;
+use recadero_core::ids::Partition;
 use recadero_core::store::StoreError;
 use recadero_core::store::journal::{ArchiveLink, JournalStatus, LinkState, POSITIONS_PER_MS};
 use recadero_core::store::seek::Seek;
@@ -113,6 +114,17 @@ impl Archive {
             }
             result => result,
         }
+    }
+
+    /// The files of a partition. A folder that has vanished since the last check looks empty, so an empty listing counts only
+    /// right after a check.
+    pub(crate) async fn list_unless_missing(&self, partition: Partition) -> Result<Vec<File>> {
+        let files = self.list(partition).await?;
+        if !files.is_empty() || lock(&self.last_check.linked).is_none() {
+            return Ok(files);
+        }
+        self.examine().await?;
+        self.list(partition).await
     }
 
     /// Makes sure that the archive is linked to the store, before a write.

@@ -152,7 +152,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
         }
     }
     if found.event.is_none() && view.passed_over.has_any() {
-        return Err(StoreError::Unavailable("an unreadable part of the archive may have the event".to_owned()).into());
+        return Err(view.may_have_event());
     }
     Ok(found)
 }

@@ -13,6 +13,7 @@ use futures_util::future::join3;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::store::StoreError;
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::queued_event::QueuedEvent;
 use tokio::time::Instant;
@@ -191,7 +192,7 @@ impl Archive {
     /// Lists the files of a partition whose status has just been read, also for the views that follow.
     pub(crate) async fn list_anew(&self, status: &JournalStatus) -> Result<Arc<[File]>> {
         let listed_at = self.parts.clock.monotonic();
-        let files: Arc<[File]> = self.list(status.partition).await?.into();
+        let files: Arc<[File]> = self.list_unless_missing(status.partition).await?.into();
         let listing = Listing { state: Listing::state_of(status), listed_at, files: files.clone() };
         lock(&self.listings.0).insert(status.partition, listing);
         Ok(files)
@@ -253,6 +254,16 @@ impl<'a> View<'a> {
             self.passed_over.add(since_ms, self.hidden_until_ms);
         }
         Bounds { keys, period: since_ms.max(self.hidden_until_ms + 1)..period.end }
+    }
+
+    /// The error for an event that was not found while something was passed over.
+    pub fn may_have_event(&self) -> Error {
+        let part = if self.tail.is_cut_short() {
+            "too many records wait for the archive, and the newest"
+        } else {
+            "an unreadable part of the archive"
+        };
+        StoreError::Unavailable(format!("{part} may have the event")).into()
     }
 
     /// About how many entries a scan would return.

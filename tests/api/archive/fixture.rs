@@ -6,7 +6,9 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
+use futures_util::TryStreamExt;
 use object_store::memory::InMemory;
+use object_store::{ObjectStore, ObjectStoreExt};
 use recadero::archive::{Archive, Exported, Parts, Selection};
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::history::EventState;
@@ -77,6 +79,21 @@ impl Archived {
 
     pub fn set_away(&self, is_away: bool) {
         self.way.is_away.store(is_away, Ordering::SeqCst);
+    }
+
+    /// Does something while the storage has no objects, like a volume that is not mounted.
+    pub async fn while_unmounted<T>(&self, action: impl Future<Output = T>) -> T {
+        let copy = self.objects.fork();
+        let objects: Vec<_> = copy.list(None).try_collect().await.unwrap();
+        for object in &objects {
+            self.objects.delete(&object.location).await.unwrap();
+        }
+        let result = action.await;
+        for object in &objects {
+            let content = copy.get(&object.location).await.unwrap().bytes().await.unwrap();
+            self.objects.put(&object.location, content.into()).await.unwrap();
+        }
+        result
     }
 
     /// The number of requests to the storage since the last call.

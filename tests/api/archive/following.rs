@@ -19,6 +19,7 @@ promises! {
     a_follower_is_told_of_a_gap_and_of_an_expired_cursor_once,
     a_follower_sees_nothing_that_was_erased_after_it_was_read_from_the_journal,
     followers_have_a_rate_per_workspace,
+    a_follower_skips_nothing_while_the_folder_of_the_archive_is_missing,
     a_follower_is_told_once_that_the_archive_was_off_or_is_another,
 }
 
@@ -150,6 +151,25 @@ async fn a_follower_is_told_once_that_the_archive_was_off_or_is_another(kind: St
     it.restart_with_empty_storage().await;
     assert_eq!(follower.page(&it, 50).await["gaps"], gaps(1, 2));
     assert_eq!(follower.page(&it, 50).await["gaps"], Value::Null);
+}
+
+async fn a_follower_skips_nothing_while_the_folder_of_the_archive_is_missing(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    let mut follower = Follower::default();
+    follower.catch_up(&it).await;
+    it.deliver_new(&endpoint, names("e", 0..3)).await;
+    it.after(SECOND).await.after(SECOND).await;
+
+    let next_page = format!("{EVENTS}?order=asc&cursor={}", follower.cursor);
+    for path in [&next_page, &format!("{EVENTS}/e-1"), EVENTS] {
+        let response = it.while_unmounted(it.get(path)).await;
+        assert_eq!(response.status, 503, "{path}: {}", response.body);
+    }
+    // A refusal is remembered for five seconds.
+    tokio::time::sleep(5 * SECOND).await;
+    follower.catch_up(&it).await;
+    assert_eq!(follower.seen, names("e", 0..3));
 }
 
 async fn followers_have_a_rate_per_workspace(kind: StoreKind) {
