@@ -114,7 +114,8 @@ impl Generator {
             visits_due: VISITS_SEEDS.contains(&seed),
             renews: seed >= FIRST_TIMEOUT_SEED,
             hands_over: seed % 10 == 2,
-            batches: (seed >= batches::FIRST_SEED).then(Batches::default),
+            batches: (seed >= batches::FIRST_SEED && !super::journal::UNBATCHED_SEEDS.contains(&seed))
+                .then(Batches::default),
         }
     }
 
