@@ -27,6 +27,8 @@ impl S3 {
         let ports = std::array::from_fn(|_| Port::take());
         let mut server = Self { process: launch(&directory, &ports), ports, directory };
         server.ready().await;
+        // The first object can wait 15 seconds for its volume.
+        server.put("recadero/first", "<first/>");
         server
     }
 
@@ -39,6 +41,10 @@ impl S3 {
 
     /// Turns the bucket's versioning on.
     pub fn keep_versions(&self) {
+        self.put("recadero?versioning=", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>");
+    }
+
+    fn put(&self, path: &str, xml: &str) {
         let mut curl = std::process::Command::new("curl");
         curl.args([
             "-fsS",
@@ -50,9 +56,8 @@ impl S3 {
             &format!("{}:{}", KEY[0].1, KEY[1].1),
         ]);
         curl.args(["-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD", "-H", "content-type: application/xml"]);
-        curl.args(["-d", "<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>"]);
-        let output =
-            curl.arg(format!("http://127.0.0.1:{}/recadero?versioning=", self.ports[0].number())).output().unwrap();
+        curl.args(["-d", xml]);
+        let output = curl.arg(format!("http://127.0.0.1:{}/{path}", self.ports[0].number())).output().unwrap();
         assert!(output.status.success(), "{output:?}");
     }
 
