@@ -20,6 +20,7 @@ promises! {
     an_event_that_is_being_attempted_ends_normally_and_is_erased,
     an_attempt_of_an_erased_event_ends_without_its_contact_after_the_endpoint_was_disabled,
     events_that_a_worker_may_have_read_ahead_are_not_sent,
+    erased_events_are_not_sent_although_the_lane_was_held_during_its_attempt,
     a_lane_does_not_wait_to_retry_an_erased_event,
     an_erased_event_is_neither_retried_nor_kept_for_resending,
     payloads_dropped_events_and_log_rows_of_the_contact_are_erased,
@@ -131,6 +132,20 @@ async fn events_that_a_worker_may_have_read_ahead_are_not_sent(open: &Open) {
     assert!(third.event.is_erased());
     let skip = commit_of(&fixture, &third, Outcome::Skipped(SkipReason::Erased));
     assert!(expect_next(fixture.commit(&skip).await).event.is_erased());
+}
+
+async fn erased_events_are_not_sent_although_the_lane_was_held_during_its_attempt(open: &Open) {
+    for is_repeated in [false, true] {
+        let fixture = fixture_with_events(open, &[OTHER, OTHER, ERASED]).await;
+        let first = fixture.lease(&lane("ep_a")).await;
+        let second = expect_next(fixture.deliver(&first).await);
+        erase(&fixture).await;
+        fixture.disable("ep_a").await;
+        assert!(matches!(fixture.claim_as(&lane("ep_a"), second.token).await, Claim::Held));
+        fixture.enable("ep_a").await;
+        let result = fixture.deliver(if is_repeated { &first } else { &second }).await;
+        assert!(matches!(result.next_step, NextStep::Ready), "{result:?}");
+    }
 }
 
 async fn a_lane_does_not_wait_to_retry_an_erased_event(open: &Open) {

@@ -31,7 +31,6 @@ promises! {
     only_the_current_attempt_renews_a_lease_and_only_until_it_ends,
     a_repeated_claim_or_commit_does_not_shorten_a_lease,
     the_next_event_does_not_inherit_a_shortened_lease,
-    a_lane_that_was_held_during_its_attempt_continues_with_a_new_lease,
 }
 
 async fn due_lanes_are_returned_longest_due_first(open: &Open) {
@@ -302,18 +301,6 @@ async fn a_repeated_claim_or_commit_does_not_shorten_a_lease(open: &Open) {
     expect_next(fixture.deliver(&first).await);
     expect_leased(fixture.claim_as(&lane("ep_a"), first.token).await);
     assert_lease_ends_after(&fixture, 70 * SECOND).await;
-}
-
-async fn a_lane_that_was_held_during_its_attempt_continues_with_a_new_lease(open: &Open) {
-    let fixture = StoreFixture::with_endpoint(open, "ep_a").await;
-    fixture.publish(&["1", "2"]).await;
-    let first = fixture.lease(&lane("ep_a")).await;
-    assert!(renew(&fixture, &first, 60).await);
-    fixture.disable("ep_a").await;
-    assert!(matches!(fixture.claim_as(&lane("ep_a"), first.token).await, Claim::Held));
-    fixture.enable("ep_a").await;
-    expect_next(fixture.deliver(&first).await);
-    assert_lease_ends_after(&fixture, LEASE).await;
 }
 
 async fn the_next_event_does_not_inherit_a_shortened_lease(open: &Open) {

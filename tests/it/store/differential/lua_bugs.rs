@@ -235,7 +235,7 @@ const BATCH_BUGS: &[Bug] = &[
     // commits
     (100, "request.body_bytes + batch.follower_bytes", "request.body_bytes"),
     (100, "if lane.state ~= LEASED then forget_erased_followers", "if false then forget_erased_followers"),
-    (100, "if lane.state == LEASED_BEFORE_ERASURE and shares_request(request.row) then", "if false then"),
+    (100, "if shares_request(request.row) then", "if false then"),
     (100, "if request.batch.verdict ~= VERDICT_UNANSWERED then", "if false then"),
     (100, "request.ended_ms + request.repeat_delay_ms", "request.ended_ms"),
     (100, "attempt.retry_cycle = attempt.retry_cycle + 1", ""),

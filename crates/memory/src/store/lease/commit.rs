@@ -53,7 +53,7 @@ fn repeat(endpoint: &mut EndpointState, lane: &mut Lane, operation: &Operation<'
     let (token, mut result) = (commit.token, result.clone());
     match &mut result.next_step {
         NextStep::Next(_) if !lane.is_leased_to(token) => result.next_step = NextStep::Lost,
-        NextStep::Next(_) if lane.lease.as_ref().is_some_and(|lease| lease.is_before_erasure) => {
+        NextStep::Next(_) if lane.may_have_missed_erasure() => {
             lane.lease = None;
             lane.make_ready(operation.now_ms);
             result.next_step = NextStep::Ready;
@@ -79,9 +79,8 @@ fn record(
 ) -> CommitResult {
     let class = classify(endpoint, commit, operation);
     let ended_ms = operation.now_ms.saturating_sub(millis(commit.ended_ago));
-    let leased_until_ms = lane.leased_until_ms(operation.now_ms);
+    let is_before_erasure = lane.may_have_missed_erasure();
     let lease = lane.lease.take();
-    let is_before_erasure = lease.as_ref().is_some_and(|lease| lease.is_before_erasure);
     let rows = rows_of(lane, commit, is_before_erasure);
     let previous_pool = lane.pool;
     lane.pool = commit.pool_after(previous_pool);
@@ -106,7 +105,7 @@ fn record(
         Some(at_ms) => await_retry(endpoint, lane, at_ms, operation.now_ms),
         None => {
             let may_continue = lane.pool == previous_pool && !effect.is_unwanted && !is_before_erasure;
-            let lease_end_ms = if commit.wants_next && may_continue { Some(leased_until_ms) } else { None };
+            let lease_end_ms = if commit.wants_next && may_continue { lease.map(|lease| lease.end_ms) } else { None };
             continue_lane(endpoint, lane, commit.token, lease_end_ms, operation)
         }
     };

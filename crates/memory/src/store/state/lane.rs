@@ -164,6 +164,11 @@ impl Lane {
         }
     }
 
+    /// Whether the worker may have events that were erased since. Redis cannot tell once the lane was held during its attempt.
+    pub fn may_have_missed_erasure(&self) -> bool {
+        self.lease.as_ref().is_some_and(|lease| lease.is_before_erasure || self.due_ms != Some(lease.end_ms))
+    }
+
     /// Whether this token has the last lease, which may have ended.
     pub fn is_leased_to(&self, token: Token) -> bool {
         self.lease.as_ref().is_some_and(|lease| lease.token == token)

@@ -67,7 +67,7 @@ local function repeat_result(lane, token)
     result.step = STEP_LOST
     return pack_commit_result(result)
   end
-  if lane.state == LEASED_BEFORE_ERASURE then
+  if may_have_missed_erasure(lane) then
     end_lease(lane)
     set_state(lane, READY, now)
     result.step = STEP_READY
@@ -92,11 +92,11 @@ end
 
 -- Takes out of the row what was erased during the attempt, although the worker had it.
 local function forget_erased(lane, request)
-  if lane.state == LEASED then return end
+  if not may_have_missed_erasure(lane) then return end
   if request.body_bytes > 0 and is_erased(read_metadata(waiting_metadata(lane, 0))) then
     request.row, request.body_bytes = without_contact(request.row), 0
   end
-  if lane.state == LEASED_BEFORE_ERASURE and shares_request(request.row) then request.row = summary_of(request.row) end
+  if shares_request(request.row) then request.row = summary_of(request.row) end
 end
 
 -- Adds the rows of a request to the attempts log. Returns whether it has too many.
@@ -111,7 +111,7 @@ end
 local function record(lane, request, record_class)
   -- A lane can be held during its attempt. From now on, it is no longer one of those that wait for the prober.
   if lane.state == HELD then set_state(lane, READY) end
-  local previous_pool, is_before_erasure = lane.pool, lane.state == LEASED_BEFORE_ERASURE
+  local previous_pool, is_before_erasure = lane.pool, may_have_missed_erasure(lane)
   forget_erased(lane, request)
   if request.batch then record_batch(lane, request.batch) end
   lane.followers = 0

@@ -34,7 +34,7 @@ end
 
 -- Whether the head is still to be sent. The endpoint may have changed during the attempt, or the event been erased.
 local function is_still_wanted(lane, request)
-  local has_changed = request.config_version ~= lane.endpoint.config_version or lane.state == LEASED_BEFORE_ERASURE
+  local has_changed = request.config_version ~= lane.endpoint.config_version or may_have_missed_erasure(lane)
   return not has_changed or wants_head(config_of(lane.endpoint), lane)
 end
 

@@ -37,6 +37,10 @@ local function is_leased(lane)
   return (lane.state == LEASED or lane.state == LEASED_BEFORE_ERASURE) and lane.due_ms > now
 end
 
+-- Whether the lane's worker may have events that were erased since. A lane that is held during its attempt loses the state
+-- that would say so.
+local function may_have_missed_erasure(lane) return lane.state ~= LEASED end
+
 -- Ends a lease. The token can no longer commit.
 local function end_lease(lane)
   lane.attempt, lane.changed = NO_TOKEN .. string.sub(lane.attempt, TOKEN_BYTES + 1), true
