@@ -3,6 +3,7 @@
 #[path = "../it/rig/storage.rs"]
 mod storage;
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -171,6 +172,15 @@ impl JournalStore for Connection {
 
     async fn read_journal_from(&self, partition: Partition, first: Option<u64>) -> Result<JournalSlice> {
         self.process.call(self.memory().read_journal_from(partition, first)).await
+    }
+
+    async fn read_journal_for(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        workspaces: &BTreeSet<WorkspaceId>,
+    ) -> Result<JournalSlice> {
+        self.process.call(self.memory().read_journal_for(partition, first, workspaces)).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {

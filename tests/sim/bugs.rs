@@ -651,7 +651,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::CutsInSilence,
         file: "crates/memory/src/store/journal.rs",
-        correct: "«lost.first()».zip(",
+        correct: "«lost.iter().min()».zip(",
         wrong: "None",
     },
     Patch {

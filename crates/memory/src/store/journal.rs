@@ -1,5 +1,7 @@
 //! Keeps the journals.
 
+use std::collections::BTreeSet;
+
 use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
@@ -107,6 +109,16 @@ impl JournalStore for MemoryStore {
         let mut rest = journal.records.iter().skip(usize::try_from(skipped).unwrap_or(usize::MAX));
         let records = rest.by_ref().take(SLICE_RECORDS_MAX).cloned().collect();
         Ok(JournalSlice { now_ms, start, records, has_more: rest.next().is_some(), left_out_bytes: 0 })
+    }
+
+    /// Nothing has to be decoded here, so nothing is left out.
+    async fn read_journal_for(
+        &self,
+        partition: Partition,
+        first: Option<u64>,
+        _workspaces: &BTreeSet<WorkspaceId>,
+    ) -> Result<JournalSlice> {
+        self.read_journal_from(partition, first).await
     }
 
     async fn trim_journal(&self, partition: Partition, part: &JournalPart, position: u64) -> Result<()> {
