@@ -367,7 +367,8 @@ async fn a_held_lane_that_its_previous_worker_continues_is_not_released() {
     fixture.advance(HOUR);
     let without = with_policy(&fixture, |policy| policy.plans.entitled.clear()).await;
     assert!(matches!(without.claim(&lane("ep_a")).await, Claim::Held));
-    assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Next(_)));
+    assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Ready));
+    assert_eq!(fixture.lease(&lane("ep_a")).await.event.id, ev("2"));
     assert_eq!(fixture.run_maintenance().await.ready, [], "the worker is sending the next event");
 }
 
