@@ -55,7 +55,7 @@ async fn open(seed: u64, change: fn(RedisStore) -> RedisStore) -> Subject {
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_usual_and_the_general_paths_leave_the_same_data() {
-    for seed in [SEED, journal::UNBATCHED_SEEDS.start] {
+    for seed in [SEED, journal::FIRST_SEED] {
         let (usual, general) = (open(seed, |store| store).await, open(seed, RedisStore::without_usual_cases).await);
         let mut generator = Generator::new(seed, policy(seed));
         let mut compared = 0;
