@@ -82,12 +82,16 @@ class Guides(unittest.TestCase):
         (site.etc / "docs").symlink_to(TOP / "docs")
         port, output = site.ports["receiver"], site.etc / "listener.log"
         wait = {
+            "recadero dev": f"curl -sf {site.url('api', '/openapi.json')} >/dev/null",
+            "%?--empty": f"while command curl -s {site.url('ops', '/healthz')} >/dev/null; do sleep 0.1; done",
+            # The test event of the first guide has the same sample.
+            "endpoints apply -f -": f"samples=$(grep -c firstName {output})",
             "recadero serve": f"curl -sf {site.url('ops', '/readyz')} >/dev/null",
             "recadero listen": f"until (: </dev/tcp/127.0.0.1/{port}) 2>/dev/null; do sleep 0.1; done",
-            "recadero publish --workspace": f"until grep -q firstName {output}; do sleep 0.1; done",
-            '"event_id": "order-1"': f'until grep -q "order-1  " {output}; do sleep 0.1; done',
-            "order-1/resend": f'until (($(grep -c "order-1  " {output}) >= 2)); do sleep 0.1; done',
-            "dropped/order-2/resend": f'until grep -q "order-2  " {output}; do sleep 0.1; done',
+            "recadero publish --workspace": f"until (($(grep -c firstName {output}) > samples)); do sleep 0.1; done",
+            '"event_id": "evt-1"': f'until grep -q "evt-1  " {output}; do sleep 0.1; done',
+            "evt-1/resend": f'until (($(grep -c "evt-1  " {output}) >= 2)); do sleep 0.1; done',
+            "dropped/evt-2/resend": f'until grep -q "evt-2  " {output}; do sleep 0.1; done',
             "--file events.ndjson --workspace": f'until grep -q "file-1  " {output}; do sleep 0.1; done',
             "$publisher": f'until grep -q "http-1  " {output}; do sleep 0.1; done',
         }
@@ -110,7 +114,7 @@ class Guides(unittest.TestCase):
         verdicts = {re.sub(r" \(secrets? [^)]*\)", "", verdict) for _, verdict in requests}
         self.assertEqual(verdicts, {"X-Webhook-Signature ok, webhook-signature ok"})
         ids = [event for event, _ in requests]
-        self.assertLessEqual({"order-1", "order-2", "python-1", "python-3", "file-1", "http-1"}, set(ids))
+        self.assertLessEqual({"evt-1", "evt-2", "python-1", "python-3", "file-1", "http-1"}, set(ids))
         self.assertTrue(any(event.startswith("test-") for event in ids), ids)
         self.assertIn('"endpoints":1,"waiting_events":', shell.printed(), "the deletion comes last")
 
