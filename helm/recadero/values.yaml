@@ -188,7 +188,7 @@ config:
   # Require the receiver at a new URL to answer a challenge before it gets events.
   verify-urls: false
   # Signature to send beside Recadero's own: github, stripe, shopify, svix, or a description in quotes, as in
-  # docs/reference/deliveries.md.
+  # docs/reference/custom-signature.md.
   signature: ""
   # Header User-Agent of requests to endpoints. Empty means Recadero's name and version.
   user-agent: ""

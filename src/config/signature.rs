@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     fn the_description_in_the_contract_is_valid() {
-        let contract = include_str!("../../docs/reference/deliveries.md");
+        let contract = include_str!("../../docs/reference/custom-signature.md");
         let example = contract.split("RECADERO_SIGNATURE='").nth(1).and_then(|rest| rest.split('\'').next());
         assert_eq!(parse(example.expect("an example")).expect("valid").header().spelling, "X-Shop-Signature");
     }

@@ -105,7 +105,7 @@ async fn the_document_agrees_with_the_contract() {
             .find(&format!("`{word}`"))
             .unwrap_or_else(|| panic!("{word} is missing in the contract, or in another order"));
     }
-    let api = include_str!("../../../docs/reference/api.md");
+    let api = include_str!("../../../docs/reference/audit-log.md");
     let is_in_contract = |kind: &String| match kind.strip_prefix("audit.") {
         Some(action) => api.contains(&format!("`{action}`")),
         None => contract.contains(&format!("`{kind}`")),

@@ -15,7 +15,7 @@ use crate::rig::receiver::{Receiver, Request};
 use crate::service::{Service, TIMEOUT};
 
 const HERE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/foreign");
-const REFERENCE: &str = include_str!("../../../docs/reference/deliveries.md");
+const REFERENCE: &str = include_str!("../../../docs/reference/custom-signature.md");
 
 /// Runs a program with this input.
 async fn execute(program: &str, arguments: &[&str], variables: &[(&str, &str)], input: String) -> Output {
