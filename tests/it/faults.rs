@@ -5,7 +5,7 @@
 //! must be kept, and events may be repeated only as the contract allows. The ledger depends on the contract, not on the
 //! code.
 //!
-//! Each test prints figures for docs/operations/reliability.md. By default the tests run in a short form.
+//! Each test prints figures for `tests/reliability`. By default the tests run in a short form.
 //! `RECADERO_FAULTS=full` makes them longer.
 
 mod behind;

@@ -52,16 +52,6 @@ class Receiver:
         """Returns the required paths that do not exist."""
         return [path for path in self.needs if not glob.glob(str(path))]
 
-    def restarted_by(self):
-        """Describes the restart for the table in docs/operations/reliability.md."""
-        names = {
-            SIGHUP: "SIGHUP", SIGUSR1: "SIGUSR1", SIGUSR2: "SIGUSR2", None: "stop, start", CHAIN_RELOAD: "chain reload",
-            CADDY_RELOAD: "`caddy reload`",
-        }
-        if set(self.restart.values()) == {None}:
-            return names[None]
-        return ", ".join(f"{name} {names[method]}" if len(self.restart) > 1 else names[method] for name, method in self.restart.items())
-
     def stops(self):
         """Whether connections are refused during a restart."""
         return None in self.restart.values()

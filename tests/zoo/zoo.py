@@ -5,8 +5,6 @@ import collections
 import http.client
 import json
 import os
-import platform
-import re
 import subprocess
 import sys
 import tempfile
@@ -22,7 +20,6 @@ from keeper import Keeper
 sys.path.insert(0, str(receivers.TOP / "tests/ops"))
 from servers import Site, free_port  # noqa: E402
 
-DOC = receivers.TOP / "docs/operations/reliability.md"
 TOKEN = "compose-admin-token-for-trying-only"
 # The parts of a visit, in their order. Long pauses come first, because Recadero takes a restart for an idle timeout.
 MODES = ("long-pauses", "restart", "batches")
@@ -344,38 +341,13 @@ def print_result(visit):
             print(f"    {json.dumps(row)[:600]}")
 
 
-def table(visits):
-    lines = ["| receiver | restart | incidents |", "|---|---|---|"]
-    for visit in visits:
-        receiver = visit.keeper.receiver
-        counts = {
-            "reconnects": visit.reconnects, "repeats": visit.repeats, "refused": len(visit.refused),
-            "cut off": len(visit.cut), "other failed attempts": len(visit.failed),
-        }
-        incidents = "; ".join(f"{name}: {count}" for name, count in counts.items() if count)
-        lines.append(f"| {receiver.about} | {receiver.restarted_by()} | {incidents or 'none'} |")
-    return "\n".join(lines)
-
-
-def write(visits, form):
-    page = DOC.read_text()
-    note = f"a machine of {os.cpu_count()} cores, {platform.freedesktop_os_release()['PRETTY_NAME']}, the {form} form"
-    page = re.sub(r"(<!-- zoo -->\n).*?(<!-- /zoo -->)", lambda match: match[1] + table(visits) + "\n" + match[2], page, flags=re.S)
-    page = re.sub(r"(<!-- zoo machine -->).*?(<!-- /zoo machine -->)", lambda match: f"{match[1]} {note} {match[2]}", page)
-    DOC.write_text(page)
-
-
 def main():
     parser = argparse.ArgumentParser(add_help=False)
     parser.add_argument("--short", action="store_true")
     parser.add_argument("--mode", action="append", choices=MODES)
     parser.add_argument("--list", action="store_true")
-    parser.add_argument("--write", action="store_true")
     parser.add_argument("names", nargs="*")
     options = parser.parse_args()
-    if options.write and (options.names or options.mode):
-        print("--write cannot be combined with names or --mode: the table has all of them", file=sys.stderr)
-        return 2
     if unknown := set(options.names) - {receiver.name for receiver in receivers.ALL}:
         print(f"unknown receiver: {', '.join(sorted(unknown))}; see --list", file=sys.stderr)
         return 2
@@ -393,8 +365,6 @@ def main():
     if os.environ.get("RECADERO_TEST_LANGUAGES") == "all":
         bad += missing
     print(f"{len(visits)} receivers; failed: {', '.join(bad) or 'none'}")
-    if options.write:
-        write(visits, form)
     return 1 if bad else 77 if missing else 0  # 77 means skipped.
 
 

@@ -1,5 +1,4 @@
-//! Prints the figures of a test as one line of JSON. `tests/reliability` writes them into
-//! `docs/operations/reliability.md`.
+//! Prints the figures of a test as one line of JSON. `tests/reliability` collects them.
 
 use serde_json::{Value, json};
 
