@@ -200,3 +200,46 @@ async fn a_retry_prefers_another_address_and_later_requests_stay_there() {
         assert_eq!(status(&post(&sender, &format!("http://a.example:{port}")).await), Some(expected));
     }
 }
+
+#[tokio::test]
+async fn if_the_other_address_fails_in_any_way_the_next_request_returns() {
+    let proxy = Receiver::start_proxy().await;
+    let forbidden = "HTTP/1.1 403 Forbidden\r\ncontent-length: 0\r\n\r\n";
+    for (other, statuses, is_proxied) in [
+        (forbidden, [200, 502, 403, 200, 200], false),
+        (forbidden, [200, 502, 403, 200, 200], true),
+        (forbidden, [502, 403, 200, 200, 200], false),
+        ("HTTP/1.1 204 No Content\r\n\r\n", [200, 502, 204, 200, 200], false),
+        ("HTTP/1.1 500 Error\r\ncontent-length: 0\r\n\r\n", [200, 502, 500, 200, 200], false),
+    ] {
+        let count = Arc::new(AtomicUsize::new(0));
+        let working = Receiver::start(move |log, mut stream| {
+            let count = count.clone();
+            async move {
+                while !log.request(&mut stream).await.is_empty() {
+                    let fails = statuses[count.fetch_add(1, Ordering::SeqCst)] == 502;
+                    write(&mut stream, &OK.replace("200", if fails { "502" } else { "200" })).await;
+                }
+            }
+        })
+        .await;
+        let port = working.address.port();
+        let addresses = ["127.0.0.1", "127.0.0.2", "127.0.0.3", "127.0.0.4", "127.0.0.5"];
+        let mut others = Vec::new();
+        for address in &addresses[1..] {
+            others.push(Receiver::start_at(address, port, answering(other)).await);
+        }
+        let mut setup = setup(&addresses);
+        if is_proxied {
+            setup.options.egress_proxy = Some(EgressProxy::parse(&format!("http://{}", proxy.address)).unwrap());
+        }
+        let sender = setup.sender();
+        for expected in statuses {
+            assert_eq!(
+                status(&post(&sender, &format!("http://a.example:{port}")).await),
+                Some(expected),
+                "{statuses:?}"
+            );
+        }
+    }
+}

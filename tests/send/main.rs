@@ -10,6 +10,7 @@ mod addresses;
 #[path = "../it/rig/ca.rs"]
 mod ca;
 mod client_certificates;
+mod controls;
 mod excerpts;
 mod frames;
 mod hostile;

@@ -13,6 +13,7 @@ use tokio::time::Instant;
 
 use crate::connection::ConnectionState;
 use crate::dial_log::DialLog;
+use crate::failed_addresses::Failures;
 use crate::resolve::lookup_permits::LookupPermit;
 
 tokio::task_local! {
@@ -31,8 +32,8 @@ pub struct AttemptContext {
     shortage: OnceLock<Shortage>,
     awaited: Mutex<Option<Awaited>>,
     progress: Mutex<Progress>,
-    /// Addresses that are dialled last, in this order.
-    pub avoided: OnceLock<Vec<IpAddr>>,
+    /// The recent failures of the URL, which change the order of its addresses.
+    pub failures: OnceLock<Failures>,
 }
 
 /// How far a new connection has got.
@@ -67,7 +68,7 @@ impl AttemptContext {
             shortage: OnceLock::new(),
             awaited: Mutex::default(),
             progress: Mutex::default(),
-            avoided: OnceLock::new(),
+            failures: OnceLock::new(),
         })
     }
 

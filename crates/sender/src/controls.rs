@@ -1,5 +1,7 @@
 //! Controls: lookups and connections without a request, which show whether this process can reach a host. They take the
 //! way of an attempt, through the guard and the proxy.
+//!
+//! A connection to an `https` host always completes its handshake and is closed in order. Servers log anything else as an error.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -11,6 +13,7 @@ use recadero_core::attempts::egress::{Reach, Stage};
 use recadero_core::webhook::guard::Guard;
 use rustls::ClientConfig;
 use rustls::client::Resumption;
+use tokio::io::{AsyncRead, AsyncWrite, AsyncWriteExt as _};
 use tokio::time::timeout;
 use tower_service::Service;
 
@@ -32,7 +35,6 @@ const LOOKUPS_MAX: usize = 128;
 pub struct Controls {
     guard: Arc<Guard>,
     resolver: Resolver,
-    route: Route,
     connector: Connector,
 }
 
@@ -41,10 +43,10 @@ impl Controls {
     pub fn new(guard: Arc<Guard>, lookup: Arc<dyn Lookup>, route: Route, mut tls: ClientConfig) -> Self {
         let permits = Arc::new(LookupPermits::new(LOOKUPS_MAX, LOOKUPS_MAX));
         let resolver = Resolver::new(guard.clone(), lookup, permits);
-        let route = route.with_resolver(resolver.clone());
+        let route = route.for_controls(resolver.clone());
         // A resumed session would skip the check of the certificate.
         tls.resumption = Resumption::disabled();
-        Self { guard, resolver, connector: Connector::new(route.clone(), &tls, TIME_MAX), route }
+        Self { guard, resolver, connector: Connector::new(route, &tls, TIME_MAX) }
     }
 
     /// See [`Sender::control`](recadero_core::webhook::Sender::control).
@@ -55,6 +57,9 @@ impl Controls {
         let going = context.clone().scope(self.go(Uri::try_from(url.as_str()).ok()?, stage, &context));
         let result = timeout(TIME_MAX, going).await.unwrap_or_else(|_| Some(Err(ConnectTimeout(TIME_MAX).into())));
         let Err(error) = result? else { return Some((context.reach(None), String::new())) };
+        if context.progress().stage == Some(Stage::Tls) && stage != Stage::Tls {
+            return Some((context.reach(None), String::new()));
+        }
         let (reason, remark) = classify(&*error);
         // A filtering resolver gives forbidden addresses to names that worked. Any other such name shows nothing.
         if reason == FailureReason::Blocked && (stage != Stage::Lookup || witness.worked_ms.is_none()) {
@@ -71,8 +76,16 @@ impl Controls {
                 context.progress().network = addresses.as_deref().ok().map(network_of);
                 addresses.map(drop).map_err(SendError::from)
             }
-            Stage::Connect | Stage::Tunnel => self.route.clone().call(origin).await.map(drop),
-            Stage::Tls => self.connector.clone().call(origin).await.map(drop),
+            Stage::Connect | Stage::Tunnel | Stage::Tls => {
+                let connected = self.connector.clone().call(origin).await;
+                connected.map(|stream| drop(tokio::spawn(timeout(TIME_MAX, close(stream.into_inner())))))
+            }
         })
     }
+}
+
+/// Ends a connection, and reads what the server still sends. Unread session tickets would make the kernel reset it.
+async fn close(mut stream: impl AsyncRead + AsyncWrite + Unpin) -> std::io::Result<u64> {
+    stream.shutdown().await?;
+    tokio::io::copy(&mut stream, &mut tokio::io::sink()).await
 }

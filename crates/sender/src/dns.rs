@@ -246,7 +246,22 @@ impl Dns {
             Err(error @ (NetError::Timeout | NetError::Dns(DnsError::ResponseCode(ResponseCode::ServFail)))) => {
                 Err(error)
             }
+            // Some resolvers refuse every unknown type, and dnsmasq refuses whatever its upstream does not answer.
+            Err(NetError::Dns(DnsError::ResponseCode(_))) if records.is_ok() => {
+                self.query_random_subdomain(name).await.and(records)
+            }
             _ => records,
+        }
+    }
+
+    /// Checks that the name servers can say whether a name exists that no cache has.
+    async fn query_random_subdomain(&self, name: &Name) -> Result<(), NetError> {
+        let Ok(subdomain) = name.prepend_label(format!("recadero-{:08x}", rand::random::<u32>())) else {
+            return Ok(());
+        };
+        match self.ask(&subdomain, RecordType::A).await {
+            Err(error) if !error.is_no_records_found() => Err(error),
+            _ => Ok(()),
         }
     }
 

@@ -175,17 +175,29 @@ impl Tunnels {
     }
 }
 
-/// Sends a request, and returns the status of the answer. Nothing of the tunnel is lost, because the client speaks first in it.
+/// Sends a request, and returns the status of the final answer. Nothing of the tunnel is lost, because the client speaks first
+/// in it.
 async fn exchange(stream: &mut TcpStream, request: &str) -> Result<u16, SendError> {
     stream.write_all(request.as_bytes()).await?;
-    let mut head = Vec::with_capacity(HEAD_BYTES_MAX);
-    while head.len() < HEAD_BYTES_MAX && stream.read_buf(&mut head).await? > 0 {
-        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
-        let mut answer = httparse::Response::new(&mut headers);
-        let is_complete = answer.parse(&head)?.is_complete();
-        if let Some(status) = answer.code.filter(|status| is_complete || *status >= 300) {
+    let mut heads = Vec::with_capacity(HEAD_BYTES_MAX);
+    while heads.len() < HEAD_BYTES_MAX && stream.read_buf(&mut heads).await? > 0 {
+        if let Some(status) = final_status(&heads)? {
             return Ok(status);
         }
     }
     Err("the proxy has not sent a complete answer".into())
+}
+
+/// The status behind any interim answers (RFC 9110, 15.2), or `None` if more has to be read.
+fn final_status(mut heads: &[u8]) -> Result<Option<u16>, httparse::Error> {
+    loop {
+        let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
+        let mut answer = httparse::Response::new(&mut headers);
+        match (answer.parse(heads)?, answer.code) {
+            // After 101, the connection would speak another protocol.
+            (httparse::Status::Complete(length), Some(100 | 102..=199)) => heads = &heads[length..],
+            (httparse::Status::Complete(_), status) | (_, status @ Some(300..)) => return Ok(status),
+            (httparse::Status::Partial, _) => return Ok(None),
+        }
+    }
 }

@@ -1,68 +1,167 @@
-//! Remembers at which of a host's addresses a URL has failed, so that its retry goes to another one.
+//! Remembers at which of a host's addresses a URL has failed, so that its retry goes to another one. If that one fails too,
+//! in any way, the next request returns to the address that has delivered.
 //!
 //! This is kept per URL and not per host. Many customers can share a host, and the errors of one must not steer the others.
 
 use std::net::IpAddr;
 use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
 
 use lru::LruCache;
 use url::Url;
 
 use crate::resolve::ADDRESSES_MAX;
 
-/// How many URLs are remembered.
+/// How many URLs are remembered with their failures, and how many with their last delivery.
 const URLS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+
+/// For how long after its last failure a URL that works again avoids addresses. An address that stays broken costs one
+/// failed attempt in each such period.
+const AVOIDED_FOR: Duration = Duration::from_secs(10 * 60);
 
 /// The failures of one URL.
 #[derive(Clone, Default)]
 pub struct Failures {
-    /// The address that failed last comes last.
-    pub addresses: Vec<IpAddr>,
+    /// The address that is dialled first.
+    preferred: Option<IpAddr>,
+    /// Those that are dialled last. The one that failed last comes last.
+    avoided: Vec<IpAddr>,
     /// Whether the last request has failed. The pool may have further connections to its address.
     pub needs_new_connection: bool,
+    /// When the last one was, in monotonic time.
+    last_at: Duration,
 }
 
-/// The failures of URLs whose hosts have several addresses.
-pub struct FailedAddresses(Mutex<LruCache<Arc<Url>, Failures>>);
+impl Failures {
+    /// Puts a host's addresses into the order in which they are dialled.
+    pub fn sort(&self, addresses: &mut [IpAddr]) {
+        let rank = |address: &IpAddr| self.avoided.iter().position(|avoided| avoided == address);
+        addresses.sort_by_key(|address| (self.preferred != Some(*address), rank(address)));
+    }
+}
+
+/// What is known about the URLs whose hosts have several addresses.
+pub struct FailedAddresses(Mutex<Urls>);
+
+struct Urls {
+    failures: LruCache<Arc<Url>, Failures>,
+    /// The address and the status of the last delivery. They only matter after a failure.
+    deliveries: LruCache<Arc<Url>, (IpAddr, u16)>,
+}
 
 impl Default for FailedAddresses {
     fn default() -> Self {
-        Self(Mutex::new(LruCache::sparse(URLS_MAX)))
+        Self(Mutex::new(Urls { failures: LruCache::sparse(URLS_MAX), deliveries: LruCache::sparse(URLS_MAX) }))
     }
 }
 
 impl FailedAddresses {
-    /// The failures of a URL, if it has had any.
-    pub fn of(&self, url: &Arc<Url>) -> Option<Failures> {
-        self.lock().peek(url).cloned()
-    }
-
-    /// Records that a request has failed at an address.
-    pub fn record_failure(&self, url: &Arc<Url>, address: IpAddr) {
+    /// The recent failures of a URL. The request after a failure always learns of it, however long its retry delay is.
+    pub fn of(&self, url: &Arc<Url>, now: Duration) -> Option<Failures> {
         let mut urls = self.lock();
-        let failures = urls.get_or_insert_mut(url.clone(), Failures::default);
+        let failures = urls.failures.peek(url)?;
+        if failures.needs_new_connection || now < failures.last_at + AVOIDED_FOR {
+            return Some(failures.clone());
+        }
+        urls.failures.pop(url);
+        None
+    }
+
+    /// Records how a request has ended: with a status, or without a response. `address` is `None` if the host has only one,
+    /// or if none has connected. Returns whether the next request avoids the address.
+    pub fn record(&self, url: &Arc<Url>, address: Option<IpAddr>, status: Option<u16>, now: Duration) -> bool {
+        let mut urls = self.lock();
+        if address.is_none() && status.is_some() {
+            urls.failures.pop(url);
+            return false;
+        }
+        let delivery = urls.deliveries.peek(url).copied();
+        let elsewhere = delivery.filter(|(delivering, _)| Some(*delivering) != address);
+        if let (Some(address), Some(status @ 200..=299)) = (address, status) {
+            // The endpoint may accept only 200.
+            let is_worse = status != 200 && elsewhere.is_some_and(|(_, before)| before == 200);
+            let has_tried_to_return = urls.failures.peek(url).is_some_and(|it| it.avoided.last() == Some(&address));
+            if !is_worse || has_tried_to_return {
+                urls.record_delivery(url, address, status);
+                return false;
+            }
+        }
+        let blames_address = address.is_some() && status.is_none_or(depends_on_address);
+        if !blames_address && elsewhere.is_none() && !urls.failures.contains(url) {
+            return false;
+        }
+        let failures = urls.failures.get_or_insert_mut(url.clone(), Failures::default);
+        failures.avoided.retain(|avoided| Some(*avoided) != address);
+        failures.preferred = match delivery {
+            Some(_) => elsewhere.map(|(delivering, _)| delivering),
+            // No delivery is known. An address that has had an error is more promising than one that refuses us.
+            None if !blames_address && failures.preferred.is_none() => failures.avoided.last().copied(),
+            None => None,
+        };
+        if failures.avoided.len() == ADDRESSES_MAX {
+            failures.avoided.remove(0);
+        }
+        failures.avoided.extend(address);
         failures.needs_new_connection = true;
-        failures.addresses.retain(|failed| *failed != address);
-        if failures.addresses.len() == ADDRESSES_MAX {
-            failures.addresses.remove(0);
-        }
-        failures.addresses.push(address);
+        failures.last_at = now;
+        true
     }
 
-    /// Records that a request has ended in any other way. New connections keep their order of addresses.
-    pub fn record_other(&self, url: &Arc<Url>) {
-        if let Some(failures) = self.lock().peek_mut(url) {
-            failures.needs_new_connection = false;
-        }
-    }
-
-    fn lock(&self) -> MutexGuard<'_, LruCache<Arc<Url>, Failures>> {
+    fn lock(&self) -> MutexGuard<'_, Urls> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
+impl Urls {
+    fn record_delivery(&mut self, url: &Arc<Url>, address: IpAddr, status: u16) {
+        self.deliveries.put(url.clone(), (address, status));
+        if let Some(failures) = self.failures.peek_mut(url) {
+            failures.preferred = Some(address);
+            failures.avoided.retain(|avoided| *avoided != address);
+            failures.needs_new_connection = false;
+        }
+    }
+}
+
 /// Whether another server of the same host may well give a better answer than this status.
-pub fn depends_on_address(status: u16) -> bool {
+fn depends_on_address(status: u16) -> bool {
     matches!(status, 404 | 421 | 500..)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Sends a request for each status, at these seconds, to the first of four addresses. Returns their numbers.
+    fn addresses_for(requests: &[(u64, u16)]) -> Vec<u8> {
+        let known = FailedAddresses::default();
+        let url = Arc::new(Url::parse("https://a.example").unwrap());
+        let send = |(seconds, status): &(u64, u16)| {
+            let now = Duration::from_secs(*seconds);
+            let mut addresses = [1, 2, 3, 4].map(|number| IpAddr::from([1, 1, 1, number]));
+            known.of(&url, now).unwrap_or_default().sort(&mut addresses);
+            known.record(&url, Some(addresses[0]), Some(*status), now);
+            let IpAddr::V4(address) = addresses[0] else { unreachable!() };
+            address.octets()[3]
+        };
+        requests.iter().map(send).collect()
+    }
+
+    #[test]
+    fn an_address_is_avoided_for_ten_minutes_or_until_the_retry() {
+        assert_eq!(addresses_for(&[(0, 502), (30, 200), (599, 200), (600, 200)]), [1, 2, 2, 1]);
+        assert_eq!(addresses_for(&[(0, 502), (3_600, 200), (3_601, 200)]), [1, 2, 1]);
+    }
+
+    #[test]
+    fn each_address_is_tried_while_the_one_that_delivered_stays_broken() {
+        assert_eq!(addresses_for(&[200, 502, 403, 502, 500, 502, 200].map(|it| (0, it))), [1, 1, 2, 1, 3, 1, 4]);
+        assert_eq!(addresses_for(&[(0, 502); 5]), [1, 2, 3, 4, 1]);
+    }
+
+    #[test]
+    fn the_refusal_of_an_event_moves_no_request() {
+        assert_eq!(addresses_for(&[422, 200, 422, 200].map(|it| (0, it))), [1; 4]);
+    }
 }

@@ -93,7 +93,7 @@ use connection::{ChosenConnection, ConnectionState};
 use controls::Controls;
 pub use egress::EgressProxy;
 use egress::ProxyDown;
-use failed_addresses::{FailedAddresses, depends_on_address};
+use failed_addresses::FailedAddresses;
 use keep_alive::{CAUTIOUS_IDLE_MAX, ClosingHosts};
 use open_connections::OpenConnections;
 use repeat::Unanswered;
@@ -357,11 +357,11 @@ impl HttpSender {
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
-        if let Some(failures) = self.failed_addresses.of(&request.url) {
-            context.avoided.get_or_init(|| failures.addresses);
+        if let Some(failures) = self.failed_addresses.of(&request.url, limit.started_at) {
             if failures.needs_new_connection {
                 connections = Connections::New;
             }
+            context.failures.get_or_init(|| failures);
         }
         let next_connection = ConnectionState::next_number();
         let start = RequestStart::new(self.clock.clone());
@@ -429,7 +429,8 @@ impl HttpSender {
                 _ => None,
             };
             outage.map_or(Ok(()), Err)?;
-            limit.started_at += self.clock.monotonic().saturating_sub(failed_at);
+            transport.control_time = self.clock.monotonic().saturating_sub(failed_at);
+            limit.started_at += transport.control_time;
         }
         self.record_address(request, &result, &start, context);
         Ok(result)
@@ -443,26 +444,22 @@ impl HttpSender {
         start: &RequestStart,
         context: &AttemptContext,
     ) {
-        let has_failed = match result {
-            RequestResult::Answered(response) => depends_on_address(response.status().as_u16()),
-            RequestResult::Status(status) => depends_on_address(*status),
-            RequestResult::Failed(..) => true,
-            RequestResult::Unanswered(..) => false,
+        let status = match result {
+            RequestResult::Answered(response) => Some(response.status().as_u16()),
+            RequestResult::Status(status) => Some(*status),
+            RequestResult::Failed(..) => None,
+            RequestResult::Unanswered(..) => return,
         };
-        if !has_failed {
-            if context.avoided.get().is_some() {
-                self.failed_addresses.record_other(&request.url);
-            }
-            return;
-        }
         let lifetime = start.connection().map(|(connection, _)| connection.lifetime());
         let address = match lifetime {
             Some(lifetime) => lifetime.history().one_of_several,
             None => context.progress().one_of_several,
         };
-        let Some(address) = address else { return };
-        self.failed_addresses.record_failure(&request.url, address);
-        if let Some(lifetime) = lifetime {
+        if address.is_none() && context.failures.get().is_none() {
+            return;
+        }
+        let is_avoided = self.failed_addresses.record(&request.url, address, status, self.clock.monotonic());
+        if is_avoided && let Some(lifetime) = lifetime {
             lifetime.retire();
         }
     }

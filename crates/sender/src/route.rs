@@ -10,6 +10,7 @@ use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
 use std::sync::Arc;
 use std::task::{Context, Poll};
+use std::time::Duration;
 
 use http::Uri;
 use hyper_util::client::legacy::connect::HttpConnector;
@@ -28,7 +29,7 @@ use tower_service::Service;
 use crate::attempt_context::{AttemptContext, Awaited, Progress};
 use crate::bounded::ByteLimit;
 use crate::dial_log::DialLog;
-use crate::egress::{EgressProxy, ProxyDown, Tunnels};
+use crate::egress::{EgressProxy, ProxyDown, TunnelRefused, Tunnels};
 use crate::error::{SendError, find_cause};
 use crate::happy_eyeballs::{connect_first, interleave, or_late};
 use crate::inspected_io::InspectedIo;
@@ -45,6 +46,11 @@ const DESCRIPTORS_SHARE: usize = 16;
 /// A workspace may have one in this many of those parallel connections.
 const WORKSPACE_SHARE: usize = 4;
 
+/// How often an attempt dials an address that fails at once, and until when. One broken gateway or proxy among several then
+/// fails few attempts. The receiver's application sees nothing of it.
+const DIALS_MAX: usize = 8;
+const REDIAL_WITHIN: Duration = Duration::from_millis(250);
+
 /// A TCP stream with a limit on received bytes.
 pub type LimitedTcpStream = TokioIo<InspectedIo<Socket, ByteLimit>>;
 
@@ -53,6 +59,7 @@ pub type LimitedTcpStream = TokioIo<InspectedIo<Socket, ByteLimit>>;
 pub struct Route {
     resolver: Resolver,
     dialler: Dialler,
+    dials_max: usize,
     /// Permits for the second and further parallel connections of an attempt.
     parallel: Arc<KeyedPermits<WorkspaceId>>,
     pub outages: Arc<OutageLog>,
@@ -77,15 +84,16 @@ impl Route {
         Self {
             resolver,
             dialler,
+            dials_max: DIALS_MAX,
             parallel: Arc::new(KeyedPermits::new(parallel_max, share)),
             outages: Arc::default(),
             open,
         }
     }
 
-    /// The same route with other permits for its lookups.
-    pub fn with_resolver(self, resolver: Resolver) -> Self {
-        Self { resolver, ..self }
+    /// The same route for controls. They have other permits for their lookups, and dial once, so that they see each failure.
+    pub fn for_controls(self, resolver: Resolver) -> Self {
+        Self { resolver, dials_max: 1, ..self }
     }
 
     /// The outage that explains why no connection was established in time, if there is one. Takes up to a few seconds.
@@ -112,8 +120,8 @@ impl Route {
         let host = endpoint.host().ok_or("the URL has no host")?;
         let port = endpoint.port_u16().unwrap_or(if endpoint.scheme_str() == Some("http") { 80 } else { 443 });
         let mut addresses = self.addresses_of(host, &context).await?;
-        if let Some(avoided) = context.avoided.get() {
-            addresses.sort_by_key(|address| avoided.iter().position(|avoided| avoided == address));
+        if let Some(failures) = context.failures.get() {
+            failures.sort(&mut addresses);
         }
         let is_proxied = matches!(self.dialler, Dialler::Proxied(_));
         let stage = if is_proxied { Stage::Tunnel } else { Stage::Connect };
@@ -158,6 +166,25 @@ impl Route {
         Ok(interleave(resolved))
     }
 
+    /// Connects to an address. A proxy that is down or answers 407 is not asked again, because the operator must hear of it.
+    async fn dial(&self, address: SocketAddr) -> Result<TcpStream, SendError> {
+        let started = Instant::now();
+        let mut dials = 0;
+        loop {
+            let error = match self.dialler.clone().dial(address).await {
+                Ok(stream) => return Ok(stream),
+                Err(error) => error,
+            };
+            dials += 1;
+            let is_ours = shortage_of(&*error, address.ip()).is_some()
+                || find_cause::<ProxyDown>(&*error).is_some()
+                || matches!(find_cause(&*error), Some(TunnelRefused(407)));
+            if is_ours || dials == self.dials_max || started.elapsed() >= REDIAL_WITHIN {
+                return Err(error);
+            }
+        }
+    }
+
     /// Connects to the first of these addresses that answers.
     async fn dial_first(
         &self,
@@ -168,7 +195,7 @@ impl Route {
     ) -> Result<(TcpStream, IpAddr), SendError> {
         let permit = || self.parallel.try_acquire(context.workspace.clone()).ok();
         let dial = |address| async move {
-            let result = self.dialler.clone().dial(SocketAddr::new(address, port)).await;
+            let result = self.dial(SocketAddr::new(address, port)).await;
             if let Err(error) = &result {
                 if let Some(shortage) = shortage_of(&**error, address) {
                     context.record_shortage(shortage);
