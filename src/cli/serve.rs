@@ -241,7 +241,7 @@ pub(crate) fn api(
 ) -> Arc<Api> {
     Arc::new(Api {
         store: components.store.clone(),
-        sender: judged(components.sender.clone(), components.store.clone(), components.clock.clone(), &settings.policy),
+        sender: components.sender.clone(),
         publisher: components.publisher.clone(),
         rejected_messages,
         exchange: settings.amqp.topology.exchange.clone(),
@@ -385,8 +385,8 @@ pub(crate) fn components(
         .map_err(|error| ConfigError::new("ca-file", error))?;
     let sender: Arc<dyn Sender> = Arc::new(sender.with_names_of(settings.policy.signature.as_deref()));
     let writer = email_writer(settings, store.clone());
-    let notice_sender = judged(sender.clone(), store.clone(), clock.clone(), &settings.policy);
-    let notice_urls = UrlChannel::all(&writer, &notice_sender, &clock);
+    let sender = judged(sender, store.clone(), clock.clone(), &settings.policy);
+    let notice_urls = UrlChannel::all(&writer, &sender, &clock);
     let mail = settings
         .mail
         .clone()

@@ -3,6 +3,7 @@
 
 mod controls;
 mod customers;
+mod dead_hosts;
 mod real_network;
 mod server_fixture;
 

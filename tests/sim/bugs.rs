@@ -121,7 +121,7 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::RetryDelayFromStart,
         file: "crates/delivery/src/worker.rs",
-        correct: "ended_at: «clock.monotonic()»",
+        correct: "ended_at: «clock.monotonic().saturating_sub(control_time)»",
         wrong: "now",
     },
     Patch {
@@ -313,14 +313,26 @@ const PATCHES: &[Patch] = &[
     Patch {
         bug: Bug::NoStoredWitnesses,
         file: "crates/delivery/src/egress/judge.rs",
-        correct: "!known.is_full || evidence.is_outage(began_at)",
+        correct: "if «reads_store» {",
         wrong: "false",
     },
     Patch {
         bug: Bug::FailingWitnesses,
         file: "crates/core/src/attempts/egress/witnesses.rs",
-        correct: "self.failing.contains(&witness.origin)",
+        correct: "reached.len() == PASSES_NEEDED",
         wrong: "false",
+    },
+    Patch {
+        bug: Bug::PostponedForEver,
+        file: "crates/delivery/src/egress/postponed.rs",
+        correct: "self.allowance >= 1.0",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::EvictsInTotalOutage,
+        file: "crates/core/src/attempts/egress/traffic.rs",
+        correct: "last.at > served_from || is_spared(url)",
+        wrong: "true",
     },
     Patch {
         bug: Bug::CutOffKeepsLanes,

@@ -80,6 +80,7 @@ fn written_scenario(bug: Bug) -> Option<Scenario> {
             (20_010, publish(1)),
             (24_000, Action::StoreOutage { for_ms: 20_000 }),
         ],
+        Bug::EvictsInTotalOutage => return Some(crate::regressions::full_store_in_a_total_outage()),
         _ => return None,
     };
     actions.push((220_000, behave(Behaviour::Healthy)));
@@ -215,6 +216,8 @@ bugs! {
     cuts_in_silence CutsInSilence 600_000_003,
     follower_skips_files FollowerSkipsFiles 600_000_000,
     no_stored_witnesses NoStoredWitnesses 700_000_002,
+    postponed_for_ever PostponedForEver 700_000_000,
+    evicts_in_total_outage EvictsInTotalOutage 700_000_000,
     failing_witnesses FailingWitnesses 700_000_085,
     cut_off_keeps_lanes CutOffKeepsLanes 700_000_002,
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use recadero::store::append::{Append, AppendOptions, Appended, Appender, ReservedPermits};
 use recadero::store::erasure::{ErasedData, ErasurePosition};
 use recadero::store::hand_over::HandoverRequest;
-use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Token};
+use recadero::store::lease::{ClaimRequest, Commit, Due, DueQuery, Lease, Postponement, Token};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
 use recadero::store::records::{Config, ResendFrom, Unblock, Workspace};
@@ -36,6 +36,7 @@ pub enum Op {
     LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
+    Postpone(Vec<(LaneId, Token)>, Postponement),
     Maintain(Partition),
     Evict(EvictionCandidate, u64),
     EvictBehind(EvictionCandidate, u64),
@@ -120,6 +121,7 @@ pub async fn apply(store: &dyn Store, appender: &dyn Appender, op: &Op) -> Strin
         Op::Renew(lease, timeout) => format_reply(&store.renew(lease, *timeout).await),
         Op::LeaseFollowers(lease, limits) => format_reply(&store.lease_followers(lease, *limits).await),
         Op::Commit(commits) => format_reply(&store.commit(commits).await),
+        Op::Postpone(leases, how) => format_reply(&store.postpone(leases, *how).await),
         Op::GiveBack(lane, token) => format_reply(&store.give_back(lane, *token).await),
         Op::Maintain(partition) => format_maintenance_step(&maintain(store, *partition).await),
         Op::Evict(candidate, bytes) => format_evicted(&store.evict(candidate, *bytes).await),

@@ -3,6 +3,9 @@
 //! `regressions.txt` lists seeds. A change of [`Scenario::from_seed`] gives a seed another scenario, so the scenarios
 //! that must not get lost are written out here, in reduced form.
 
+use recadero_core::attempts::egress::{Cause, Fault, Stage};
+
+use crate::network::Ways;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::scenario::{Action, Role, Scenario};
@@ -102,4 +105,20 @@ fn a_process_that_starts_right_after_an_outage_waits_for_the_outcomes_of_others(
     for slot in 0..2 {
         assert_no_violation(&attempt_before_outage((1, Action::Crash { slot, steps: 0, down_ms: 25_000 })));
     }
+}
+
+/// Five workspaces work. During the outage, only one has events, and they fill the store.
+pub fn full_store_in_a_total_outage() -> Scenario {
+    let publish = |workspace, events| Action::Publish { workspace, contacts: vec![Some(1); events] };
+    let fault = Fault { stage: Stage::Connect, cause: Cause::Refused };
+    let mut actions: Vec<_> = (0..5).map(|workspace| (1_000, publish(workspace, 1))).collect();
+    actions.push((10_000, Action::Cut { ways: Ways::All, fault, for_ms: 60_000 }));
+    actions.extend((11..31).map(|second| (second * 1_000, publish(0, 10))));
+    let endpoints = (0..5).map(|workspace| (workspace, 1)).collect();
+    Scenario { endpoints, actions, memory_max: Some(20_000), ..empty_scenario() }
+}
+
+#[test]
+fn a_total_egress_outage_evicts_no_event() {
+    assert_no_violation(&full_store_in_a_total_outage());
 }

@@ -20,7 +20,7 @@ use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::{EventState, History, LogReach, PastEvent};
 use recadero::store::journal::JournalStore;
 use recadero::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Token,
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Postponement, Token,
 };
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep, PartitionStats};
 use recadero::store::memory::MemoryStore;
@@ -507,6 +507,18 @@ impl LeaseStore for Connection {
             for (lane, token) in leases {
                 store.op_log.record(|| (Op::GiveBack(lane, token), format_reply(&reply)));
             }
+            reply
+        };
+        self.process.call_with_faults("give back", effect).await
+    }
+
+    async fn postpone(&self, leases: &[(LaneId, Token)], how: Postponement) -> Result<Vec<bool>> {
+        self.assert_one_group(leases.iter().map(|(lane, _)| &lane.workspace));
+        let store = self.store.clone();
+        let leases = leases.to_vec();
+        let effect = async move {
+            let reply = store.memory.postpone(&leases, how).await;
+            store.op_log.record(|| (Op::Postpone(leases, how), format_reply(&reply)));
             reply
         };
         self.process.call_with_faults("give back", effect).await

@@ -6,9 +6,11 @@
 //! 1. above 70 % of its limit, the [history] of deliveries
 //! 2. above 80 %, which is *memory pressure*, the history of failures, and records that the archive is late for
 //! 3. if that is not enough, all records for the archive, and then the dropped and waiting events of inactive endpoints
-//! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind]
+//! 4. above 90 %, where the intake is about to stop for other workspaces, also those of endpoints that are [behind], or
+//!    that an egress outage has postponed
 //!
-//! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`].
+//! After Recadero itself has delayed deliveries, enabled endpoints keep their events for a [`drain_time`]. An egress outage
+//! starts none while most workspaces are served.
 //!
 //! Maintenance measures each endpoint and adds up a [report] for each partition. From the reports of a node, [`relief`]
 //! decides how much of each has to go, so all deliverers come to the same result.

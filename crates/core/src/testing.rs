@@ -97,6 +97,12 @@ pub enum Bug {
     /// Receivers that have died together are each other's witnesses.
     #[doc(hidden)]
     FailingWitnesses,
+    /// Postponed lanes are never attempted again.
+    #[doc(hidden)]
+    PostponedForEver,
+    /// Postponed endpoints lose events to a full store although no workspace is served.
+    #[doc(hidden)]
+    EvictsInTotalOutage,
     /// A deliverer that alone is cut off keeps its lanes.
     #[doc(hidden)]
     CutOffKeepsLanes,

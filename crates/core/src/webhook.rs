@@ -16,6 +16,7 @@ pub mod probe;
 pub mod reconstructed_headers;
 pub mod sign;
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -100,6 +101,12 @@ pub trait Sender: Send + Sync {
     /// returns the fault in words. `None` if the host shows nothing about the stage.
     #[doc(hidden)]
     async fn control(&self, _witness: &Witness, _stage: Stage) -> Option<(Reach, String)> {
+        None
+    }
+
+    /// What decides whose failures are, if this sender makes controls. The roles of a process share it.
+    #[doc(hidden)]
+    fn judge(&self) -> Option<Arc<dyn Any + Send + Sync>> {
         None
     }
 }

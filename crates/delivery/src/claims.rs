@@ -181,14 +181,18 @@ pub fn leases(claims: &[Claim]) -> Vec<(LaneId, Token)> {
 
 /// Gives back leases that will not be used.
 pub async fn give_back(context: Arc<WorkerContext>, mut leases: Vec<(LaneId, Token)>) {
-    let store = &*context.components.store;
+    for leases in call_groups(&context, &mut leases) {
+        // If this fails, the lanes are due again when their leases expire.
+        let _ = give_back_group(&*context.components.store, leases).await;
+    }
+}
+
+/// Splits leases into those that can share a call.
+pub fn call_groups<'a>(context: &WorkerContext, leases: &'a mut [(LaneId, Token)]) -> Vec<&'a [(LaneId, Token)]> {
+    let store = &context.components.store;
     let group = |(lane, _): &(LaneId, Token)| store.call_group(Partition::of(&lane.workspace, context.partitions));
     leases.sort_by_key(group);
-    let groups: Vec<_> = leases.chunk_by(|a, b| group(a) == group(b)).collect();
-    for leases in groups {
-        // If this fails, the lanes are due again when their leases expire.
-        let _ = give_back_group(store, leases).await;
-    }
+    leases.chunk_by(|a, b| group(a) == group(b)).collect()
 }
 
 #[cfg(test)]

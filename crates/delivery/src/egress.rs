@@ -1,20 +1,23 @@
 //! A sender that postpones a failed attempt if the failure is an outage of our own network. The rules are in
 //! [`attempts::egress`](recadero_core::attempts::egress).
 //!
-//! A failure waits for its verdict, so that even the first one of an outage is not counted. Attempts are never held back:
-//! whoever can be reached is served.
+//! A failure waits for its verdict, so that even the first one of an outage is not counted. Only lanes that have
+//! failed are held back: whoever can be reached is served.
 
 mod judge;
+pub(crate) mod postponed;
+mod round;
 mod stored_witnesses;
 pub(crate) mod watch;
 
+use std::any::Any;
 use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero_core::attempts::attempt::{FinishedAttempt, Postponed};
+use recadero_core::attempts::attempt::{AttemptResult, FailureReason, FinishedAttempt, Postponed};
 use recadero_core::attempts::egress::witnesses::{Origin, Witness};
-use recadero_core::clock::{Clock, millis};
+use recadero_core::clock::Clock;
 use recadero_core::credentials::client_certificate::ClientCertificate;
 use recadero_core::settings::policy::Policy;
 use recadero_core::store::Store;
@@ -23,21 +26,21 @@ use recadero_core::webhook::{Request, Sender};
 
 pub(crate) use self::judge::Judge;
 
-/// A sender for requests other than deliveries, such as test events and notices. A deliverer makes its own.
+/// Gives a sender a judge, unless it has one or the policy has no controls.
 pub fn judged(sender: Arc<dyn Sender>, store: Arc<dyn Store>, clock: Clock, policy: &Policy) -> Arc<dyn Sender> {
-    sender_of(Judge::new(sender, store, clock), policy)
+    if !policy.egress_controls || sender.judge().is_some() {
+        return sender;
+    }
+    Arc::new(JudgedSender { judge: Judge::new(sender.clone(), store, clock), inner: sender })
 }
 
-pub(crate) fn sender_of(judge: Arc<Judge>, policy: &Policy) -> Arc<dyn Sender> {
-    let inner = judge.sender.clone();
-    if policy.egress_controls { Arc::new(JudgedSender { inner, judge, has_certificate: false }) } else { inner }
+pub(crate) fn judge_of(sender: &dyn Sender) -> Option<Arc<Judge>> {
+    sender.judge()?.downcast().ok()
 }
 
-#[derive(Clone)]
 struct JudgedSender {
     inner: Arc<dyn Sender>,
     judge: Arc<Judge>,
-    has_certificate: bool,
 }
 
 #[async_trait]
@@ -45,22 +48,29 @@ impl Sender for JudgedSender {
     async fn send(&self, request: Request) -> Result<FinishedAttempt, Postponed> {
         let workspace = request.workspace.clone();
         let url = request.url.clone();
-        let began_at = self.judge.clock.monotonic();
+        let tokens = request.tokens.clone();
+        let clock = &self.judge.clock;
+        let began_at = clock.monotonic();
         let sent = self.inner.send_unjudged(request).await;
-        let attempted = sent.inspect_err(|postponed| self.judge.record_postponed(*postponed))?;
+        let mut attempted = sent.inspect_err(|postponed| self.judge.record_postponed(*postponed))?;
         let reach = attempted.transport.reach;
-        if reach.fault.is_some() {
-            // Boxed, to keep the future small for attempts that succeed.
-            Box::pin(self.judge.check_failure(&workspace, &Origin::of(&url), &attempted, began_at)).await?;
-        } else if reach.network.is_some() && attempted.status().is_some() {
-            self.judge.record_answer(Witness {
-                workspace,
-                origin: Origin::of(&url),
-                network: reach.network,
-                worked_ms: Some(millis(self.judge.clock.unix())),
-                wants_certificate: self.has_certificate,
-            });
+        let Some(fault) = reach.fault else {
+            if attempted.status().is_some() {
+                self.judge.traffic().record_answer(workspace, url, began_at);
+            }
+            return Ok(attempted);
+        };
+        let origin = match (&attempted.result, tokens) {
+            (AttemptResult::Failed { reason: FailureReason::Auth, .. }, Some(tokens)) => Origin::of(&tokens.url),
+            _ => Origin::of(&url),
+        };
+        let host = Witness { workspace, origin, network: reach.network, worked_ms: None, wants_certificate: false };
+        let ended_at = clock.monotonic();
+        // Boxed, to keep the future small for attempts that succeed.
+        if Box::pin(self.judge.is_ours(&host, fault, attempted.detail(), began_at)).await {
+            return Err(Postponed(fault.stage.shortage()));
         }
+        attempted.transport.control_time += clock.monotonic().saturating_sub(ended_at);
         Ok(attempted)
     }
 
@@ -68,11 +78,14 @@ impl Sender for JudgedSender {
         self: Arc<Self>,
         certificate: &ClientCertificate,
     ) -> Result<Arc<dyn Sender>, CertificateProblem> {
-        let inner = self.inner.clone().with_certificate(certificate)?;
-        Ok(Arc::new(Self { inner, judge: self.judge.clone(), has_certificate: true }))
+        Ok(Arc::new(Self { inner: self.inner.clone().with_certificate(certificate)?, judge: self.judge.clone() }))
     }
 
     fn with_timeout(&self, timeout: Duration) -> Option<Arc<dyn Sender>> {
-        Some(Arc::new(Self { inner: self.inner.with_timeout(timeout)?, ..self.clone() }))
+        Some(Arc::new(Self { inner: self.inner.with_timeout(timeout)?, judge: self.judge.clone() }))
+    }
+
+    fn judge(&self) -> Option<Arc<dyn Any + Send + Sync>> {
+        Some(self.judge.clone())
     }
 }

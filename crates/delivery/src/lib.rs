@@ -47,7 +47,6 @@ use std::sync::Arc;
 
 use commits::CommitQueue;
 pub use components::Components;
-use egress::Judge;
 use members::Members;
 use memory::{Histories, Memory};
 pub use options::Options;
@@ -64,19 +63,18 @@ pub struct Deliverer {
     scheduler: Scheduler,
     waker: Waker,
     histories: Arc<Histories>,
-    judge: Arc<Judge>,
 }
 
 impl Deliverer {
     /// Creates a deliverer. It does nothing until [`Deliverer::run`].
-    pub fn new(options: Options, components: Components, members: Arc<Members>) -> Self {
+    pub fn new(options: Options, mut components: Components, members: Arc<Members>) -> Self {
         let commits = CommitQueue::new(options.partitions, components.clone());
         let histories = commits.histories();
-        let judge = Judge::new(components.sender.clone(), components.store.clone(), components.clock.clone());
-        let sender = egress::sender_of(judge.clone(), &options.policy);
-        let endpoints = PreparedEndpoints::new(sender).with_policy(&options.policy);
+        components.sender =
+            egress::judged(components.sender, components.store.clone(), components.clock.clone(), &options.policy);
+        let endpoints = PreparedEndpoints::new(components.sender.clone()).with_policy(&options.policy);
         let (scheduler, waker) = Scheduler::new(&options, components.clone(), commits, endpoints, members.clone());
-        Self { options, components, members, scheduler, waker, histories, judge }
+        Self { options, components, members, scheduler, waker, histories }
     }
 
     /// A handle through which this process reports lanes that became ready.
@@ -87,7 +85,8 @@ impl Deliverer {
     /// Delivers until `stop`. Attempts in progress may then finish within the grace period.
     pub async fn run(self, stop: CancellationToken) {
         let ended = CancellationToken::new();
-        let delays = self.scheduler.delays();
+        let context = self.scheduler.context();
+        let delays = context.delays.clone();
         let maintenance = tokio::spawn(maintenance::run(
             self.options.partitions,
             self.components.clone(),
@@ -98,10 +97,11 @@ impl Deliverer {
         ));
         let member = self.options.member.clone();
         let listener = tokio::spawn(self.waker.clone().listen(member, self.components.store.clone(), ended.clone()));
-        let watch = tokio::spawn(egress::watch::run(self.judge, self.components, self.members, ended.clone()));
+        let watch = tokio::spawn(egress::watch::run(context.clone(), ended.clone()));
+        let postponed = tokio::spawn(egress::postponed::run(context, self.waker, ended.clone()));
         self.scheduler.run(stop).await;
         ended.cancel();
         // The tasks end at their next await. A panic in one of them was already printed, and the process is stopping.
-        let _ = tokio::join!(maintenance, listener, watch);
+        let _ = tokio::join!(maintenance, listener, watch, postponed);
     }
 }

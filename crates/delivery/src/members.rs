@@ -82,9 +82,14 @@ impl Members {
         }
     }
 
+    /// Whether this deliverer leaves its partitions to the others.
+    pub(crate) fn is_aside(&self) -> bool {
+        self.is_aside.load(Ordering::Relaxed)
+    }
+
     /// Whether this process must not even take the overdue lanes of a partition.
     pub(crate) fn leaves_to_others(&self, partition: Partition) -> bool {
-        self.is_aside.load(Ordering::Relaxed) && !self.is_mine(partition)
+        self.is_aside() && !self.is_mine(partition)
     }
 
     async fn deregister(&self, store: &dyn Store) {

@@ -43,6 +43,7 @@ use crate::claims::PollResult;
 use crate::cold_starts::ColdStarts;
 use crate::commits::CommitQueue;
 use crate::components::Components;
+use crate::egress::postponed::PostponedLanes;
 use crate::members::Members;
 use crate::memory::Delays;
 use crate::options::Options;
@@ -51,7 +52,7 @@ use crate::permits::{AttemptSlot, Permits, SLOW_AFTER, SLOW_AFTER_CONTENDED};
 use crate::predecessors::Predecessors;
 use crate::ready::ReadyQueue;
 use crate::worker::{WorkerContext, Yielded};
-use crate::{claims, worker};
+use crate::{claims, egress, worker};
 
 /// How often this process polls its partitions. A poll finds the lanes whose notification was lost.
 const POLL_EVERY: Duration = Duration::from_millis(500);
@@ -143,6 +144,8 @@ impl Scheduler {
         let (sender, ready_notifications) = mpsc::channel(READY_NOTIFICATIONS_MAX);
         let context = WorkerContext {
             delays: Arc::new(Delays::new(components.clock.clone())),
+            judge: egress::judge_of(&*components.sender),
+            postponed: PostponedLanes::default(),
             components,
             policy: options.policy.clone(),
             partitions: options.partitions,
@@ -193,9 +196,9 @@ impl Scheduler {
         (scheduler, waker)
     }
 
-    /// The delays that its polls and workers notice.
-    pub fn delays(&self) -> Arc<Delays> {
-        self.context.delays.clone()
+    /// What its workers share.
+    pub fn context(&self) -> Arc<WorkerContext> {
+        self.context.clone()
     }
 
     /// Schedules lanes until `stop`. Attempts in progress may then finish within the grace period.

@@ -24,6 +24,8 @@ use self::report::Report;
 use crate::batches::BatchBudget;
 use crate::commits::CommitQueue;
 use crate::components::Components;
+use crate::egress::Judge;
+use crate::egress::postponed::PostponedLanes;
 use crate::members::Members;
 use crate::memory::Delays;
 use crate::per_pool::PerPool;
@@ -35,9 +37,6 @@ const TURN_EVENTS_MAX: u32 = 64;
 
 /// A turn is also over after this time, under the same conditions.
 const TURN_TIME_MAX: Duration = Duration::from_millis(250);
-
-/// How long a process leaves a lane alone after an egress outage has postponed its attempt.
-const OUTAGE_PAUSE: Duration = Duration::from_secs(2);
 
 /// What all workers of a deliverer share.
 #[allow(missing_docs, reason = "the names say it")]
@@ -56,12 +55,15 @@ pub struct WorkerContext {
     pub predecessors: Predecessors,
     pub batches: BatchBudget,
     pub delays: Arc<Delays>,
+    /// `None` if the process makes no controls.
+    pub judge: Option<Arc<Judge>>,
+    pub postponed: PostponedLanes,
 }
 
 /// The state in which a worker left its lane.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Yielded {
-    /// The lane needs no worker now: it is idle, held or deleted, or its lease was lost.
+    /// The lane needs no worker now: it is idle, held, postponed or deleted, or its lease was lost.
     NothingToDo,
     /// The lane has more events, and any deliverer may claim it.
     Ready,
@@ -170,6 +172,13 @@ async fn attempt(
     let signed_at = clock.unix();
     slot.begin(now);
     let attempted = context.endpoints.send_in(lease, batch.as_ref(), signed_at, begin_by).await?;
+    if attempted.status().is_some() {
+        context.postponed.record_answer(&lease.lane);
+        if let Some(judge) = &context.judge {
+            judge.record_answer(lease, &attempted);
+        }
+    }
+    let control_time = attempted.transport.control_time;
     let success = lease.config.success_under(&context.policy);
     let outcome = attempted.result.outcome(success);
     slot.end(outcome == Outcome::Delivered && attempted.transport.connect_times.is_empty());
@@ -180,24 +189,27 @@ async fn attempt(
         attempted: Some(attempted),
         batch,
         signed_at,
-        ended_at: clock.monotonic(),
-        ended_at_unix: clock.unix(),
+        ended_at: clock.monotonic().saturating_sub(control_time),
+        ended_at_unix: clock.unix().saturating_sub(control_time),
     })
 }
 
-/// Gives back a lane whose attempt was postponed. The attempt has already waited for a resource, but not for a server.
+/// Leaves a lane whose attempt was postponed. The attempt has already waited for a resource, but not for a server.
 async fn postpone(context: &WorkerContext, slot: &AttemptSlot, lease: &Lease, shortage: Shortage) -> Yielded {
-    context.delays.record_postponed(shortage);
+    slot.end(false);
+    // During an outage, `egress::watch` decides whether the drain time starts.
+    if !shortage.is_outage() || context.judge.is_none() {
+        context.delays.record_postponed(shortage);
+    }
     if !shortage.is_outage() {
-        slot.end(false);
         return give_back(context, lease).await;
     }
-    // The pause comes without the lease, so that the age limit applies to the head and a process whose servers work can
-    // take the lane. It is part of the attempt, which therefore becomes slow and frees its permit.
-    let yielded = give_back(context, lease).await;
-    tokio::time::sleep(OUTAGE_PAUSE).await;
-    slot.end(false);
-    yielded
+    let Components { store, clock, .. } = &context.components;
+    let how = context.postponed.postponement();
+    // After an error, the lane may still be leased. Resuming it gives it back all the same.
+    let _ = store.postpone(&[(lease.lane.clone(), lease.token)], how).await;
+    context.postponed.add(lease.lane.clone(), lease.token, how.wait, clock.monotonic());
+    Yielded::NothingToDo
 }
 
 async fn give_back(context: &WorkerContext, lease: &Lease) -> Yielded {

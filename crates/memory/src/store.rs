@@ -60,7 +60,7 @@ impl MemoryStore {
     pub fn footprint(&self) -> Footprint {
         let state = self.lock();
         let endpoints = state.workspaces.values().flat_map(|it| it.endpoints.values());
-        endpoints.map(|endpoint| endpoint.footprint(&state.policy)).sum()
+        endpoints.map(|endpoint| endpoint.footprint(&state.policy, state.now_ms)).sum()
     }
 
     /// Starts an operation. It has the store to itself until the guard is dropped.

@@ -18,12 +18,12 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, LEASE_MARGIN, Lease, LeaseStore, Pool,
-    ReadAhead, Token,
+    Postponement, ReadAhead, Token,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Config;
 
-use self::scripts::{ClaimCode, ClaimLanes, ClaimReply, DueSetReply, FindDue, GiveBack, Renew};
+use self::scripts::{ClaimCode, ClaimLanes, ClaimReply, DueSetReply, FindDue, GiveBack, Postpone, Renew};
 use crate::connection::ScriptCall;
 use crate::event::StoredEvent;
 use crate::frame::{Frame, Layout};
@@ -86,6 +86,23 @@ impl LeaseStore for RedisStore {
             self.timed(StoreOperation::GiveBack, self.connections.run(&call)).await?;
         }
         Ok(())
+    }
+
+    async fn postpone(&self, leases: &[(LaneId, Token)], how: Postponement) -> Result<Vec<bool>> {
+        let mut waits = Vec::with_capacity(leases.len());
+        for leases in distinct_lanes(leases, |(lane, _)| lane) {
+            let (frame, order) = self.lanes_in_order(leases, |(lane, _)| lane);
+            let tokens = order.iter().map(|at| Bytes::copy_from_slice(&token_bytes(leases[*at].1))).collect();
+            let call = self.frame_call(
+                &frame,
+                &Postpone { tokens, wait_ms: millis(how.wait), may_lose_events: how.may_lose_events },
+            );
+            let replies = self.timed(StoreOperation::GiveBack, self.connections.run(&call)).await?;
+            let mut replies: Vec<_> = order.into_iter().zip(replies).collect();
+            replies.sort_unstable();
+            waits.extend(replies.into_iter().map(|(_, waits)| waits));
+        }
+        Ok(waits)
     }
 }
 

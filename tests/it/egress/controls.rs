@@ -201,3 +201,47 @@ async fn a_certificate_that_fails_for_every_host_is_our_outage() {
     *acceptor.lock().unwrap() = trusted;
     customers.assert_delivered(&service, 3).await;
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn if_one_of_two_proxies_refuses_our_password_all_events_arrive_and_the_operator_is_told() {
+    let proxy = Proxy::start(ProxyState::Working).await;
+    let service = Service::start(&[STRICT[0], STRICT[1], ("RECADERO_EGRESS_PROXY", &proxy.url())]).await;
+    let customers = Customers::by_address(&service, 1).await;
+    customers.warm_up(&service).await;
+    proxy.set(ProxyState::HalfUnauthorized);
+    customers.publish(&service, 1..4).await;
+    customers.assert_delivered(&service, 4).await;
+    assert!(postponed(&service, "proxy").await > 0.0);
+    let log = service.process.log();
+    assert!(log.lines().any(|line| line.contains("egress outage") && line.contains("407")), "{log}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_resolver_that_refuses_unknown_types_is_no_outage_until_it_refuses_what_it_has_not_cached() {
+    let has_upstream = Arc::new(AtomicBool::new(true));
+    let works = has_upstream.clone();
+    let names = NameServer::with_codes(0, move |name, kind| {
+        let exists = name.starts_with('h');
+        let is_known = works.load(Ordering::SeqCst) || exists && name != "h6.example";
+        Some(match kind {
+            RecordType::A | RecordType::AAAA if is_known && exists => ResponseCode::NoError,
+            RecordType::A | RecordType::AAAA if is_known => ResponseCode::NXDomain,
+            _ => ResponseCode::Refused,
+        })
+    })
+    .await;
+    let service = Service::start(&[STRICT[0], STRICT[1], ("RECADERO_NAME_SERVERS", &names.address())]).await;
+    let customers = Customers::by_name(&service).await;
+    customers.warm_up(&service).await;
+    let typo = service.connect("typo", "http://typo.example").await;
+    publish(&service, "typo", "1").await;
+    until_disabled(&service, &typo).await;
+
+    has_upstream.store(false, Ordering::SeqCst);
+    customers.publish(&service, 1..3).await;
+    customers.until_told(&service).await;
+    has_upstream.store(true, Ordering::SeqCst);
+    customers.assert_delivered(&service, 3).await;
+}

@@ -49,6 +49,15 @@ impl Server {
         Self::start("unbound", &["-d", "-c"], port, &configuration).await
     }
 
+    async fn dnsmasq(port: &Port, upstream: &Port) -> Self {
+        let configuration = format!(
+            "port={}\nlisten-address=127.0.0.1\nbind-interfaces\nno-resolv\nno-hosts\nserver=127.0.0.1#{}\n",
+            port.number(),
+            upstream.number()
+        );
+        Self::start("dnsmasq", &["--no-daemon", "-C"], port, &configuration).await
+    }
+
     async fn squid(port: &Port, access: &str) -> Self {
         let configuration = format!(
             "http_port 127.0.0.1:{}\nhttp_access {access} all\npid_filename none\naccess_log none\ncache_log /dev/null\n\
@@ -86,6 +95,13 @@ async fn start(preset: &str, more: &[(&str, &str)]) -> Service {
     Service::start(&[&STRICT[..], &[("RECADERO_PRESET", preset)], more].concat()).await
 }
 
+/// The names of the customers, for unbound. Half of them stay in a cache.
+fn zone() -> String {
+    let record = |n| format!("local-data: 'h{n}.example. {} A 127.0.0.1'\n", if n <= 3 { 3_600 } else { 1 });
+    let zone = "local-zone: example. static\nlocal-data: 'example. 3600 SOA example. example. 1 1 1 1 3600'\n";
+    zone.to_owned() + &String::from_iter((1..=6).map(record))
+}
+
 /// Publishes events during an outage, and kills the process in the middle of it.
 async fn sit_out(service: &mut Service, customers: &Customers, first_id: u32, reason: &str) {
     customers.publish(service, first_id..5).await;
@@ -101,10 +117,7 @@ async fn sit_out(service: &mut Service, customers: &Customers, first_id: u32, re
 async fn everything_arrives_after_a_resolver_with_a_warm_cache_has_lost_its_upstream() {
     let check = async |preset| {
         let (upstream, resolver) = (Port::take(), Port::take());
-        // Half of the names stay in the cache.
-        let record = |n| format!("local-data: 'h{n}.example. {} A 127.0.0.1'\n", if n <= 3 { 3_600 } else { 1 });
-        let zone = "local-zone: example. static\nlocal-data: 'example. 3600 SOA example. example. 1 1 1 1 3600'\n";
-        let _upstream = Server::unbound(&upstream, &(zone.to_owned() + &String::from_iter((1..=6).map(record)))).await;
+        let _upstream = Server::unbound(&upstream, &zone()).await;
         let forward = format!("forward-zone:\nname: .\nforward-addr: 127.0.0.1@{}\n", upstream.number());
         let _resolver = Server::unbound(&resolver, &forward).await;
         let mut service =
@@ -200,4 +213,23 @@ async fn a_deliverer_that_alone_is_cut_off_leaves_its_lanes_to_the_other_and_ret
         customers.assert_delivered(&service, 11).await;
     };
     join(check("", 4), check("general", 5)).await;
+}
+
+#[ignore = "needs a network namespace: run tests/run --all egress"]
+#[tokio::test]
+async fn everything_arrives_after_the_upstream_of_a_forwarder_has_refused_all_queries() {
+    let upstream = Port::take();
+    let forwarder = Port::take();
+    let working = Server::unbound(&upstream, &zone()).await;
+    let _forwarder = Server::dnsmasq(&forwarder, &upstream).await;
+    let mut service = start("", &[("RECADERO_NAME_SERVERS", &format!("127.0.0.1:{}", forwarder.number()))]).await;
+    let customers = Customers::by_name(&service).await;
+    customers.warm_up(&service).await;
+    drop(working);
+    let refusing = Server::unbound(&upstream, "local-zone: example. refuse\n").await;
+    tokio::time::sleep(Duration::from_secs(3)).await; // Half of the names expire.
+    sit_out(&mut service, &customers, 1, "name_servers").await;
+    drop(refusing);
+    let _working = Server::unbound(&upstream, &zone()).await;
+    customers.assert_delivered(&service, 10).await;
 }

@@ -21,6 +21,8 @@ pub enum ProxyState {
     Working,
     /// Answers 407.
     Unauthorized,
+    /// Answers 407 on every second connection, like a balancer before two proxies of which one has another password.
+    HalfUnauthorized,
     /// Answers with this status for the addresses that begin with this text.
     Denying(u16, &'static str),
     /// Closes each connection at once, like a load balancer without a backend.
@@ -51,8 +53,12 @@ impl Proxy {
             // Declared last, so that it is closed before the tunnels are.
             let listener = listener;
             while let Ok((stream, _)) = listener.accept().await {
-                connections.fetch_add(1, Ordering::SeqCst);
-                tunnels.spawn(serve(stream, *state.lock().unwrap()));
+                let number = connections.fetch_add(1, Ordering::SeqCst);
+                let state = match *state.lock().unwrap() {
+                    ProxyState::HalfUnauthorized if number % 2 == 0 => ProxyState::Unauthorized,
+                    state => state,
+                };
+                tunnels.spawn(serve(stream, state));
             }
         })));
     }

@@ -269,3 +269,32 @@ async fn a_backlog_of_postponed_attempts_is_not_evicted() {
     process.term(LIMIT).await;
     assert_drains(&servers, &servers.installation().serve().await, &slow, &receiver).await;
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn dead_receivers_that_look_like_our_outage_do_not_stop_the_intake_for_a_shared_host() {
+    let servers = Servers::start(10 * MIB).await;
+    let process = servers.installation().serve().await;
+    let shared = Receiver::ok().await;
+    let mut dying = Vec::new();
+    for host in 1..=3 {
+        dying.push(Receiver::start_at([127, 0, 1, host].into(), |_| Response::ok()).await);
+    }
+    for tenant in 0..13 {
+        let receiver = dying.get(tenant).unwrap_or(&shared);
+        create(&process, tenant, receiver, json!({})).await;
+        servers.publish(tenant, 0..1).await;
+        received(receiver, tenant, 0).await;
+    }
+    dying.iter_mut().for_each(Receiver::stop);
+    servers.publish(1, 1..3).await;
+    servers.publish(0, 1..TOO_MANY).await;
+    for tenant in 3..13 {
+        servers.publish(tenant, 1..5).await;
+        assert_eq!(received(&shared, tenant, 4).await, Vec::from_iter(0..5));
+    }
+    assert_eq!((metric(&process, "egress_outage", "").await, backlog(&process, 1).await), (1.0, 2));
+    let evicted = evicted(&process).await;
+    assert!(evicted > 0.0 && backlog(&process, 0).await > 100, "{evicted}");
+    report(&[("events", TOO_MANY.into()), ("evicted", evicted.into()), ("of others", 0.into())]);
+}

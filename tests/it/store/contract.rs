@@ -24,6 +24,7 @@ mod outbox;
 mod outcomes;
 mod pace;
 mod parts;
+mod postponed;
 mod pre_leases;
 mod queries;
 mod queue_positions;

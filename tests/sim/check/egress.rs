@@ -30,6 +30,9 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
                 excused_from_ms = Some(if *for_ms < NOTICED_WITHIN_MS { at_ms + NOTICED_WITHIN_MS } else { *at_ms });
                 alone = only.as_ref().map(|process| (process, at_ms + for_ms));
             }
+            TraceEvent::EventsEvicted { endpoint, .. } if excused_from_ms.is_some() && !dead.contains_key(endpoint) => {
+                add(Invariant::EgressOutages, at, format!("our outage costs {endpoint} events"));
+            }
             TraceEvent::ReceiverDied { endpoint, for_ms } => {
                 dead.insert(endpoint, at_ms + for_ms);
             }

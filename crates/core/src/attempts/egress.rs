@@ -6,6 +6,7 @@
 //! Rejected: the share of attempts that fail. One customer can produce any number of failures, and a quiet installation
 //! has too few attempts.
 
+pub mod traffic;
 pub mod witnesses;
 
 use std::time::Duration;
@@ -19,6 +20,11 @@ pub const EXCUSED_FOR: Duration = Duration::from_secs(10);
 /// For how long controls that have passed also decide for a host whose previous failure was its own. This bounds the
 /// controls that dead receivers cause.
 const PASS_VALID_FOR: Duration = Duration::from_secs(5);
+
+/// For this long after an outage, or after a host that had failed has passed, a host must pass so many controls together.
+/// A network that loses every second connection would otherwise seem to work half of the time.
+const WARY_FOR: Duration = Duration::from_secs(5 * 60);
+const WARY_CONTROLS: usize = 3;
 
 /// A step of an attempt before its request is sent.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -162,7 +168,10 @@ pub enum Verdict {
     Ours,
     /// The witnesses work.
     Theirs,
-    /// There are too few witnesses.
+    /// Enough witnesses fail, and enough work. The failure is the receiver's if those work a second time, which is unlikely in a
+    /// network that loses connections at random.
+    Mixed,
+    /// Too few witnesses have passed, and too few have failed. The failure is counted.
     NoEvidence,
 }
 
@@ -173,6 +182,8 @@ pub struct Evidence {
     last_controls: Option<(Duration, Verdict)>,
     /// When the failure was last shown to be ours.
     confirmed_at: Option<Duration>,
+    /// When a host that had failed last passed a control.
+    recovered_at: Option<Duration>,
 }
 
 impl Evidence {
@@ -184,9 +195,19 @@ impl Evidence {
         }
     }
 
+    /// Takes in that a host has passed a control after a failure.
+    pub fn record_recovery(&mut self, now: Duration) {
+        self.recovered_at = Some(now);
+    }
+
     /// When the last controls began.
     pub fn controlled_at(&self) -> Option<Duration> {
         self.last_controls.map(|(at, _)| at)
+    }
+
+    /// How many controls a host must pass at the same time.
+    pub fn controls_per_host(&self, now: Duration) -> usize {
+        if self.confirmed_at.max(self.recovered_at).is_some_and(|at| now <= at + WARY_FOR) { WARY_CONTROLS } else { 1 }
     }
 
     /// The verdict on a failed attempt that began at `began_at`, or `None` if it needs fresh controls. `was_theirs` says
@@ -197,7 +218,13 @@ impl Evidence {
         }
         let (at, verdict) = self.last_controls?;
         let valid_for = if was_theirs { PASS_VALID_FOR } else { Duration::ZERO };
-        (began_at <= at + valid_for).then_some(verdict)
+        (verdict != Verdict::Mixed && began_at <= at + valid_for).then_some(verdict)
+    }
+
+    /// Whether an attempt that cannot wait for its verdict is postponed. It is counted only if the last controls, which
+    /// must be recent, would have counted it too.
+    pub fn is_in_doubt(&self, now: Duration) -> bool {
+        !matches!(self.last_controls, Some((at, Verdict::Theirs | Verdict::NoEvidence)) if now <= at + EXCUSED_FOR)
     }
 
     /// Whether there is an outage: it was confirmed lately, and no controls have passed since.

@@ -27,6 +27,10 @@ pub(super) const LEASE_POLL_INTERVAL: Duration = Duration::from_millis(100);
 /// set of due lanes is a good part of what a commit costs.
 pub const LEASE_RENEWAL: Duration = Duration::from_secs(2);
 
+/// The longest wait of a postponed lane.
+#[doc(hidden)]
+pub const POSTPONEMENT_MAX: Duration = Duration::from_secs(60);
+
 /// Leases lanes to workers.
 #[async_trait]
 pub trait LeaseStore: Send + Sync {
@@ -103,6 +107,30 @@ pub trait LeaseStore: Send + Sync {
         }
         Ok(())
     }
+
+    /// Lets lanes of one call group wait because of an egress outage. Returns for each whether it waits.
+    ///
+    /// - The lane becomes *waiting*, and its lease ends. The token stays valid, so another call extends the wait, and
+    ///   [`give_back`](Self::give_back) ends it.
+    /// - Nothing changes if the token is not the lane's, or if the lane is held or ready.
+    /// - With [`Postponement::may_lose_events`], memory pressure treats the endpoint like one that is behind, except that its
+    ///   owner is not warned of being slow. That lasts for [`POSTPONEMENT_MAX`], until this event leaves its lane, or until a
+    ///   call without it.
+    ///
+    /// With the default, the lanes stay leased until they are given back or their leases end.
+    #[doc(hidden)]
+    async fn postpone(&self, leases: &[(LaneId, Token)], _how: Postponement) -> Result<Vec<bool>> {
+        Ok(vec![true; leases.len()])
+    }
+}
+
+/// How lanes wait during an egress outage.
+#[doc(hidden)]
+#[derive(Clone, Copy, Debug)]
+pub struct Postponement {
+    pub wait: Duration,
+    /// Set while most workspaces are served, for whom a full store must not stop the intake.
+    pub may_lose_events: bool,
 }
 
 /// The two kinds of lanes. Each has its own permits (contract, section 3, *Isolation*).

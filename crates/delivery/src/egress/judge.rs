@@ -1,24 +1,27 @@
-//! Makes the controls for a suspicion, and keeps what they find. All attempts that wait for a verdict share them.
+//! Decides suspicions, and keeps the verdicts. All requests of a process that wait for a verdict share its controls.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
+use std::num::NonZeroUsize;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use futures_util::StreamExt;
 use futures_util::future::join_all;
-use futures_util::stream::FuturesUnordered;
+use lru::LruCache;
 use recadero_core::attempts::attempt::{FinishedAttempt, Postponed};
-use recadero_core::attempts::egress::witnesses::{Origin, Panel, Witness, Witnesses};
+use recadero_core::attempts::egress::traffic::Traffic;
+use recadero_core::attempts::egress::witnesses::{
+    KnownWitness, Origin, PASSES_NEEDED, Results, Witness, can_show_outage,
+};
 use recadero_core::attempts::egress::{Cause, Evidence, Fault, Stage, Suspicion, Verdict};
 use recadero_core::clock::Clock;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::store::Store;
-use recadero_core::store::seek::Seek;
+use recadero_core::store::lease::Lease;
 use recadero_core::webhook::Sender;
-use tokio::sync::Notify;
 use tokio::time::{sleep, timeout};
 
-use super::stored_witnesses;
+use super::round::Round;
+use super::stored_witnesses::{StoredWitnesses, witness_of};
 
 /// The shortest time between the controls for one suspicion.
 const CONTROL_INTERVAL_MIN: Duration = Duration::from_secs(1);
@@ -26,9 +29,25 @@ const CONTROL_INTERVAL_MIN: Duration = Duration::from_secs(1);
 /// How long a failed attempt waits for its verdict. Its lease lasts at least six seconds longer than the attempt.
 const VERDICT_WAIT_MAX: Duration = Duration::from_secs(4);
 
-/// How long the store is searched for witnesses, and how many further workspaces are read at once.
+/// How long the two hosts that passed last have before others are asked too.
+const FIRST_HOSTS_WAIT_MAX: Duration = Duration::from_millis(750);
+
+/// How long the store is searched for witnesses, and how often during an outage.
 const SEARCH_TIME_MAX: Duration = Duration::from_secs(1);
-const SEARCHED_WORKSPACES_MAX: usize = 32;
+const SEARCH_INTERVAL: Duration = Duration::from_secs(10);
+
+/// A search begins with so many workspaces whose attempts have failed last. Unlike most in the store, they have traffic.
+const SEARCHED_SUSPECTS_MAX: usize = 8;
+
+/// How many origins that have raised a suspicion are remembered.
+const SUSPECTS_MAX: NonZeroUsize = NonZeroUsize::new(4096).expect("it is not 0");
+
+/// For how long a host whose failure was counted needs no fresh controls for each further one.
+const COUNTED_FOR: Duration = Duration::from_secs(120);
+
+/// A proxy denies a destination if it answers 407 to so many further tunnels. Behind a balancer, only some proxies may
+/// refuse our credentials.
+const DENIALS_NEEDED: usize = 16;
 
 /// An outage of our own.
 #[derive(Clone, Debug)]
@@ -38,24 +57,25 @@ pub struct Outage {
     pub detail: Option<String>,
     /// The workspaces whose witness hosts have failed the last controls.
     pub witnesses: Vec<WorkspaceId>,
+    /// The hosts that have passed them.
+    pub spared: Vec<Origin>,
 }
 
 /// Decides whose failures are.
 pub struct Judge {
     pub sender: Arc<dyn Sender>,
     pub clock: Clock,
-    /// Notified when an outage begins.
-    pub outage_began: Notify,
-    store: Arc<dyn Store>,
-    state: Mutex<State>,
+    pub(super) witnesses: StoredWitnesses,
+    traffic: Mutex<Traffic>,
+    suspects: Mutex<LruCache<Origin, Suspect>>,
+    cases: Mutex<BTreeMap<Suspicion, Case>>,
 }
 
-#[derive(Default)]
-struct State {
-    witnesses: Witnesses,
-    cases: BTreeMap<Suspicion, Case>,
-    /// The workspace after which the search for witnesses continues.
-    searched_until: Option<WorkspaceId>,
+/// An origin whose last attempt has raised a suspicion.
+struct Suspect {
+    workspace: WorkspaceId,
+    /// When a failure was last counted as its own.
+    counted_at: Option<Duration>,
 }
 
 #[derive(Default)]
@@ -63,65 +83,84 @@ struct Case {
     evidence: Evidence,
     /// How the last outage began. An alert would start anew if its labels changed.
     outage: Option<Outage>,
+    searched_at: Option<Duration>,
     /// Held during controls.
     controlling: Arc<tokio::sync::Mutex<()>>,
 }
 
 impl Judge {
     pub fn new(sender: Arc<dyn Sender>, store: Arc<dyn Store>, clock: Clock) -> Arc<Self> {
-        Arc::new(Self { sender, clock, outage_began: Notify::new(), store, state: Mutex::default() })
+        Arc::new(Self {
+            sender,
+            clock,
+            witnesses: StoredWitnesses::new(store),
+            traffic: Mutex::default(),
+            suspects: Mutex::new(LruCache::sparse(SUSPECTS_MAX)),
+            cases: Mutex::default(),
+        })
     }
 
-    /// Records that a host has answered a request on a new connection.
-    pub fn record_answer(&self, witness: Witness) {
-        let mut state = self.state();
-        state.witnesses.record_answer(&witness.origin);
-        state.witnesses.add(witness);
+    pub fn traffic(&self) -> MutexGuard<'_, Traffic> {
+        lock(&self.traffic)
+    }
+
+    /// Records that an endpoint has answered a delivery. If that took a new connection, its host is a witness.
+    pub fn record_answer(&self, lease: &Lease, attempted: &FinishedAttempt) {
+        let network = attempted.transport.reach.network;
+        if network.is_some()
+            && let Some(witness) = witness_of(&lease.lane.workspace, &lease.config)
+        {
+            lock(&self.suspects).pop(&witness.origin);
+            let witness = Witness { network, worked_ms: Some(self.clock.unix_ms()), ..witness };
+            self.witnesses.known().put(lease.lane.endpoint.clone(), witness);
+        }
     }
 
     /// Takes in that the sender has found the proxy or the name servers down.
     pub fn record_postponed(&self, Postponed(shortage): Postponed) {
         if let Some(stage) = Stage::ALL.into_iter().find(|stage| stage.shortage() == shortage) {
-            self.record_server_down(Fault { stage, cause: Cause::NoAnswer }, None);
+            self.record_proof(Suspicion::Server(stage), Fault { stage, cause: Cause::NoAnswer }, None);
         }
     }
 
-    /// Postpones an attempt that began at `began_at` if its failure is ours.
-    pub async fn check_failure(
-        self: &Arc<Self>,
-        workspace: &WorkspaceId,
-        origin: &Origin,
-        attempted: &FinishedAttempt,
-        began_at: Duration,
-    ) -> Result<(), Postponed> {
-        let reach = attempted.transport.reach;
-        let Some(fault) = reach.fault else { return Ok(()) };
-        let suspicion = Suspicion::of(fault, reach.network, origin.port());
-        let was_theirs = self.state().witnesses.record_failure(origin, workspace);
+    /// Whether the fault of an attempt that began at `began_at` is ours. `host` is the one that it has not reached.
+    pub async fn is_ours(self: &Arc<Self>, host: &Witness, fault: Fault, detail: String, began_at: Duration) -> bool {
+        let suspicion = Suspicion::of(fault, host.network, host.origin.port());
+        self.witnesses.known().record_failure(&host.origin, host.network, fault.stage, self.clock.unix_ms());
+        let suspect = |counted_at| Suspect { workspace: host.workspace.clone(), counted_at };
+        let counted_at = lock(&self.suspects).get_or_insert(host.origin.clone(), || suspect(None)).counted_at;
+        let was_theirs = counted_at.is_some_and(|at| began_at < at + COUNTED_FOR);
         let verdict_of = move |evidence: &Evidence| evidence.verdict(began_at, was_theirs);
-        if verdict_of(&self.evidence(suspicion)).is_none() {
-            // In a task, because other attempts need these controls even if this one stops waiting.
-            let controls = self.clone().control_if(suspicion, move |evidence| verdict_of(evidence).is_none());
-            let _ = timeout(VERDICT_WAIT_MAX, tokio::spawn(controls)).await;
-        }
-        match verdict_of(&self.evidence(suspicion)).unwrap_or(Verdict::NoEvidence) {
-            Verdict::Ours => {}
-            Verdict::NoEvidence if suspicion == Suspicion::ProxyCredentials => {
-                self.record_server_down(fault, Some(attempted.detail()));
+        let deciding = async {
+            if verdict_of(&self.evidence(suspicion)).is_none() {
+                // In a task, because other attempts need these controls even if this one stops waiting.
+                let _ = tokio::spawn(self.clone().control_if(suspicion, move |it| verdict_of(it).is_none())).await;
             }
-            Verdict::Theirs | Verdict::NoEvidence => {
-                self.state().witnesses.record_theirs(origin);
-                return Ok(());
+            match verdict_of(&self.evidence(suspicion)) {
+                Some(Verdict::Ours) => true,
+                verdict if suspicion == Suspicion::ProxyCredentials => {
+                    let is_denied = verdict == Some(Verdict::Theirs) && self.is_denied(host).await;
+                    if !is_denied {
+                        self.record_proof(suspicion, fault, Some(detail));
+                    }
+                    !is_denied
+                }
+                _ => false,
             }
+        };
+        let decided = timeout(VERDICT_WAIT_MAX, deciding).await;
+        let is_ours = decided.unwrap_or_else(|_| self.evidence(suspicion).is_in_doubt(self.clock.monotonic()));
+        if !is_ours {
+            lock(&self.suspects).put(host.origin.clone(), suspect(Some(self.clock.monotonic())));
         }
-        Err(Postponed(fault.stage.shortage()))
+        is_ours
     }
 
     /// The present outages.
     pub fn outages(&self) -> BTreeMap<Suspicion, Outage> {
         let now = self.clock.monotonic();
-        let state = self.state();
-        let present = state.cases.iter().filter(|(_, case)| case.evidence.is_outage(now));
+        let cases = lock(&self.cases);
+        let present = cases.iter().filter(|(_, case)| case.evidence.is_outage(now));
         present.filter_map(|(suspicion, case)| Some((*suspicion, case.outage.clone()?))).collect()
     }
 
@@ -130,112 +169,132 @@ impl Judge {
         join_all(self.outages().into_keys().map(|suspicion| self.clone().control_if(suspicion, |_| true))).await;
     }
 
+    async fn is_denied(&self, host: &Witness) -> bool {
+        let controls = join_all((0..DENIALS_NEEDED).map(|_| self.sender.control(host, Stage::Tunnel))).await;
+        controls.into_iter().flatten().all(|(reach, _)| reach.fault.is_some())
+    }
+
     /// Waits for controls in progress, and makes new ones if they are still needed.
     async fn control_if(self: Arc<Self>, suspicion: Suspicion, is_needed: impl Fn(&Evidence) -> bool) {
-        let controlling = self.state().cases.entry(suspicion).or_default().controlling.clone();
+        let controlling = self.with_case(suspicion, |case| case.controlling.clone());
         let _controlling = controlling.lock().await;
-        let evidence = self.evidence(suspicion);
-        if !is_needed(&evidence) {
+        if !is_needed(&self.evidence(suspicion)) {
             return;
         }
-        if let Some(last_at) = evidence.controlled_at() {
+        let mut began_at = self.await_interval(suspicion).await;
+        let results = self.control(suspicion, began_at).await;
+        if results.has_recovery(suspicion.stage()) {
+            self.with_case(suspicion, |case| case.evidence.record_recovery(began_at));
+        }
+        let mut verdict = results.verdict(suspicion, self.clock.unix_ms());
+        if verdict == Verdict::Mixed {
+            self.record(suspicion, verdict, None, began_at);
+            began_at = self.await_interval(suspicion).await;
+            let mut again = Round::new(self.clone(), suspicion, false);
+            again.ask(results.reached().unwrap_or_default());
+            again.finish().await;
+            verdict = if again.results.reached().is_some() { Verdict::Theirs } else { Verdict::Ours };
+        }
+        if verdict != Verdict::Ours {
+            self.witnesses.known().record_dead(&results);
+        }
+        self.record(suspicion, verdict, outage_of(results), began_at);
+    }
+
+    /// Waits until the next controls may begin, and returns that time.
+    async fn await_interval(&self, suspicion: Suspicion) -> Duration {
+        if let Some(last_at) = self.evidence(suspicion).controlled_at() {
             sleep((last_at + CONTROL_INTERVAL_MIN).saturating_sub(self.clock.monotonic())).await;
         }
-        let began_at = self.clock.monotonic();
-        let known = self.state().witnesses.panel(suspicion);
-        if !known.is_full || evidence.is_outage(began_at) {
-            // Without the store, the known witnesses decide.
-            let _ =
-                timeout(SEARCH_TIME_MAX, self.search_witnesses(suspicion, evidence.controlled_at().is_none())).await;
-        }
-        let panel = self.state().witnesses.panel(suspicion);
-        let (verdict, outage) = self.control(suspicion, &panel).await;
-        self.record(suspicion, verdict, outage, began_at);
+        self.clock.monotonic()
     }
 
-    /// Returns the verdict of a panel, and what the first control that failed has found.
-    async fn control(&self, suspicion: Suspicion, panel: &Panel) -> (Verdict, Option<Outage>) {
-        if !panel.can_decide() {
-            return (Verdict::NoEvidence, None);
-        }
-        let mut controls = FuturesUnordered::new();
-        for witness in &panel.witnesses {
-            controls.push(async move { (witness, self.sender.control(witness, suspicion.stage()).await) });
-        }
-        let mut passed = 0;
-        let mut failures = Vec::new();
-        while let Some((witness, result)) = controls.next().await {
-            let Some((reach, detail)) = result else { continue };
-            self.state().witnesses.add(Witness { network: reach.network, ..witness.clone() });
-            match reach.fault {
-                _ if !suspicion.concerns(reach.network) => {}
-                Some(fault) => failures.push((witness.workspace.clone(), fault, detail)),
-                None => passed += 1,
-            }
-            // A witness that hangs does not delay a verdict that it cannot change.
-            if panel.verdict(passed, failures.len() + controls.len()) == Verdict::Theirs {
-                return (Verdict::Theirs, None);
+    /// Asks the hosts that passed last. Unless they pass again, it looks for more witnesses, and asks the whole panel.
+    async fn control(self: &Arc<Self>, suspicion: Suspicion, now: Duration) -> Results {
+        let reads_store = self.with_case(suspicion, |case| {
+            !case.evidence.is_outage(now) || case.searched_at.is_none_or(|at| now >= at + SEARCH_INTERVAL)
+        });
+        let mut round = Round::new(self.clone(), suspicion, reads_store);
+        let mut first = self.panel(suspicion);
+        if can_show_outage(&first, self.clock.unix_ms()) {
+            first.truncate(PASSES_NEEDED);
+            round.ask(first);
+            let _ = timeout(FIRST_HOSTS_WAIT_MAX, round.finish()).await;
+            if round.results.reached().is_some() {
+                return round.results;
             }
         }
-        let verdict = panel.verdict(passed, failures.len());
-        let witnesses = failures.iter().map(|(workspace, ..)| workspace.clone()).collect();
-        (
-            verdict,
-            failures.into_iter().next().map(|(_, fault, detail)| Outage { fault, detail: Some(detail), witnesses }),
-        )
+        if reads_store {
+            let _ = timeout(SEARCH_TIME_MAX, self.search(suspicion, now)).await;
+        }
+        let panel = self.panel(suspicion);
+        if suspicion == Suspicion::ProxyCredentials || can_show_outage(&panel, self.clock.unix_ms()) {
+            round.ask(panel);
+            round.finish().await;
+        }
+        round.results
     }
 
-    /// Compares the known witnesses with the store, and looks for more. The first search goes on until it has enough.
-    async fn search_witnesses(&self, suspicion: Suspicion, is_first: bool) {
-        loop {
-            self.search_page(suspicion).await;
-            let state = self.state();
-            if !is_first || state.searched_until.is_none() || state.witnesses.panel(suspicion).can_decide() {
-                return;
-            }
-        }
-    }
-
-    async fn search_page(&self, suspicion: Suspicion) {
-        let known = self.state().witnesses.panel(suspicion);
-        let mut workspaces: BTreeSet<_> = known.witnesses.into_iter().map(|witness| witness.workspace).collect();
-        workspaces.extend(self.state().witnesses.failing_workspaces().cloned());
-        let after = self.state().searched_until.take();
-        let page = self.store.readable_workspaces(Seek::after(after.as_ref()), None, SEARCHED_WORKSPACES_MAX).await;
-        let page = page.unwrap_or_default().found;
-        self.state().searched_until = page.get(SEARCHED_WORKSPACES_MAX - 1).cloned();
-        workspaces.extend(page);
-        let read = |workspace: WorkspaceId| async move {
-            if let Ok(stored) = stored_witnesses::read(&*self.store, workspace).await {
-                stored.add_to(&mut self.state().witnesses);
-            }
+    /// Takes a step of the search in the store. The first search goes on until it has enough witnesses.
+    async fn search(&self, suspicion: Suspicion, now: Duration) {
+        let is_first = self.with_case(suspicion, |case| case.searched_at.replace(now).is_none());
+        let latest = |suspects: &LruCache<Origin, Suspect>| -> Vec<WorkspaceId> {
+            suspects.iter().take(SEARCHED_SUSPECTS_MAX).map(|(_, suspect)| suspect.workspace.clone()).collect()
         };
-        join_all(workspaces.into_iter().map(read)).await;
+        let workspaces = latest(&lock(&self.suspects));
+        let mut has_more = self.witnesses.search(workspaces).await;
+        while is_first && has_more && !can_show_outage(&self.panel(suspicion), self.clock.unix_ms()) {
+            has_more = self.witnesses.search(Vec::new()).await;
+        }
     }
 
-    fn record_server_down(&self, fault: Fault, detail: Option<String>) {
-        let outage = Outage { fault, detail, witnesses: Vec::new() };
-        self.record(Suspicion::Server(fault.stage), Verdict::Ours, Some(outage), self.clock.monotonic());
+    fn panel(&self, suspicion: Suspicion) -> Vec<KnownWitness> {
+        let mut panel = self.witnesses.known().panel(suspicion, self.clock.unix_ms());
+        if suspicion == Suspicion::ProxyCredentials {
+            // Only another destination can show that the credentials are right.
+            let suspects = lock(&self.suspects);
+            panel.retain(|known| !suspects.contains(&known.witness.origin));
+        }
+        panel
+    }
+
+    /// Records an outage that needs no witnesses.
+    fn record_proof(&self, suspicion: Suspicion, fault: Fault, detail: Option<String>) {
+        let outage = Outage { fault, detail, witnesses: Vec::new(), spared: Vec::new() };
+        self.record(suspicion, Verdict::Ours, Some(outage), self.clock.monotonic());
     }
 
     fn record(&self, suspicion: Suspicion, verdict: Verdict, outage: Option<Outage>, began_at: Duration) {
         let now = self.clock.monotonic();
-        let mut state = self.state();
-        let case = state.cases.entry(suspicion).or_default();
-        if verdict == Verdict::Ours && !case.evidence.is_outage(now) {
-            case.outage = outage;
-            self.outage_began.notify_one();
-        } else if let (Some(known), Some(outage)) = (&mut case.outage, outage) {
-            known.witnesses = outage.witnesses;
-        }
-        case.evidence.record(verdict, began_at, now);
+        self.with_case(suspicion, |case| {
+            if verdict == Verdict::Ours && !case.evidence.is_outage(now) {
+                case.outage = outage;
+            } else if let (Some(known), Some(outage)) = (&mut case.outage, outage) {
+                known.witnesses = outage.witnesses;
+                known.spared = outage.spared;
+            }
+            case.evidence.record(verdict, began_at, now);
+        });
     }
 
-    fn evidence(&self, suspicion: Suspicion) -> Evidence {
-        self.state().cases.entry(suspicion).or_default().evidence.clone()
+    pub(super) fn evidence(&self, suspicion: Suspicion) -> Evidence {
+        self.with_case(suspicion, |case| case.evidence.clone())
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    fn with_case<T>(&self, suspicion: Suspicion, work: impl FnOnce(&mut Case) -> T) -> T {
+        work(lock(&self.cases).entry(suspicion).or_default())
     }
+}
+
+/// The outage that these results describe, if the verdict is ours. The host that worked last is the least likely to have a
+/// fault of its own.
+fn outage_of(Results { passed, failed }: Results) -> Option<Outage> {
+    let witnesses = failed.iter().map(|failed| failed.known.witness.workspace.clone()).collect();
+    let spared = passed.into_iter().map(|known| known.witness.origin).collect();
+    let telling = failed.into_iter().max_by_key(|failed| failed.known.witness.worked_ms)?;
+    Some(Outage { fault: telling.fault, detail: Some(telling.detail), witnesses, spared })
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

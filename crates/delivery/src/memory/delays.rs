@@ -2,7 +2,8 @@
 //!
 //! - **No deliverer.** This process has not polled for a while, or never, and finds that nobody else has taken the lanes
 //!   that were due. Lanes that only wait for a permit do not count, because polls go on meanwhile.
-//! - **Postponed attempts**, unless what they lacked depends on the receiver.
+//! - **Postponed attempts**, unless what they lacked depends on the receiver, or most workspaces are served during an
+//!   egress outage.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;

@@ -9,10 +9,12 @@ use std::time::Duration;
 
 use async_trait::async_trait;
 use recadero_core::attempts::batch::BatchLimits;
+use recadero_core::clock::millis;
 use recadero_core::ids::LaneId;
 use recadero_core::store::Result;
 use recadero_core::store::lease::{
-    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep, Token,
+    Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, LeaseStore, NextStep, Postponement,
+    Token,
 };
 
 use super::MemoryStore;
@@ -84,6 +86,22 @@ impl LeaseStore for MemoryStore {
             }
         }
         Ok(())
+    }
+
+    async fn postpone(&self, leases: &[(LaneId, Token)], how: Postponement) -> Result<Vec<bool>> {
+        let mut state = self.lock();
+        let postpone = |(lane, token): &(LaneId, Token)| {
+            let Some((endpoint, operation)) = state.change_endpoint(&lane.workspace, &lane.endpoint) else {
+                return false;
+            };
+            let until_ms = operation.now_ms + millis(how.wait);
+            let Some(seq) = endpoint.lanes.get_mut(lane).and_then(|lane| lane.postpone(*token, until_ms)) else {
+                return false;
+            };
+            endpoint.postponed = how.may_lose_events.then_some((operation.now_ms, seq));
+            true
+        };
+        Ok(in_order_of_lanes(leases, |(lane, _)| lane, postpone))
     }
 }
 

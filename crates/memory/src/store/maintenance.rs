@@ -54,11 +54,11 @@ impl MaintenanceStore for MemoryStore {
                     step.oldest_enabled_ms = step.oldest_enabled_ms.max(age_ms);
                 }
                 step.paced_endpoints += u64::from(endpoint.is_paced(operation.now_ms));
-                step.eviction_candidates.extend(eviction_candidate(endpoint, operation.policy));
+                step.eviction_candidates.extend(eviction_candidate(endpoint, operation.policy, operation.now_ms));
                 if !endpoint.is_paused {
                     step.served_workspaces.insert(endpoint.workspace.clone());
                 }
-                let footprint = endpoint.footprint(operation.policy);
+                let footprint = endpoint.footprint(operation.policy, operation.now_ms);
                 if footprint.total() > 0 {
                     let may_send = endpoint.may_send();
                     let (workspace, endpoint) = (endpoint.workspace.clone(), endpoint.id.clone());
@@ -88,7 +88,9 @@ impl MaintenanceStore for MemoryStore {
             return Ok(Evicted::default());
         }
         let endpoint = state.change_endpoint(&candidate.workspace, &candidate.endpoint);
-        let endpoint = endpoint.filter(|(it, operation)| it.is_inactive() || it.is_behind(operation.policy));
+        let endpoint = endpoint.filter(|(it, operation)| {
+            it.is_inactive() || it.is_behind_or_postponed(operation.policy, operation.now_ms)
+        });
         Ok(endpoint.map(|(endpoint, operation)| evict(endpoint, bytes, operation)).unwrap_or_default())
     }
 
@@ -229,9 +231,9 @@ fn evict(endpoint: &mut EndpointState, bytes: u64, mut operation: Operation<'_>)
 }
 
 /// Returns an endpoint that is inactive or behind, and has bodies to evict.
-fn eviction_candidate(endpoint: &EndpointState, policy: &Policy) -> Option<EvictionCandidate> {
+fn eviction_candidate(endpoint: &EndpointState, policy: &Policy, now_ms: u64) -> Option<EvictionCandidate> {
     let bytes = endpoint.stored_bytes();
-    let is_candidate = bytes > 0 && (endpoint.is_inactive() || endpoint.is_behind(policy));
+    let is_candidate = bytes > 0 && (endpoint.is_inactive() || endpoint.is_behind_or_postponed(policy, now_ms));
     is_candidate.then(|| EvictionCandidate {
         bytes,
         workspace: endpoint.workspace.clone(),

@@ -180,7 +180,7 @@ impl State {
         let workspaces = self.workspaces.values();
         let ids: u64 = workspaces.clone().map(|workspace| workspace.seen_ids.count() * ID_BYTES).sum();
         let endpoints = workspaces.flat_map(|workspace| workspace.endpoints.values());
-        let used = ids + endpoints.map(|endpoint| endpoint.footprint(&self.policy).total()).sum::<u64>();
+        let used = ids + endpoints.map(|endpoint| endpoint.footprint(&self.policy, self.now_ms).total()).sum::<u64>();
         let journals: u64 = self.journals.values().map(|journal| journal.bytes).sum();
         (used + journals, self.policy.memory_max.unwrap_or(0))
     }

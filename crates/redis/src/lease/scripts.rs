@@ -35,6 +35,14 @@ declare_scripts! {
         tokens: Vec<Bytes>,
     } -> ();
 
+    /// Returns for each lane whether it waits.
+    Postpone = "postpone" {
+        /// The fencing token of each lane of the frame.
+        tokens: Vec<Bytes>,
+        wait_ms: u64,
+        may_lose_events: bool,
+    } -> Vec<bool>;
+
     /// Returns the metadata and the body of each follower.
     LeaseFollowers = "lease_followers" {
         endpoint: Key,

@@ -8,7 +8,7 @@
 --@include limits behind all_lanes
 --@constants EVICTION_WARNING_PREFIX
 local endpoint = endpoints[1]
-if not (is_inactive(endpoint) or args.includes_behind and is_behind(endpoint)) then return trim_reply{} end
+if not (is_inactive(endpoint) or args.includes_behind and is_behind_or_postponed(endpoint)) then return trim_reply{} end
 local list, events = dropped_list(endpoint), sum_backlog(endpoint.lanes)
 local gone_before = list.gone
 endpoint.is_evicted = true

@@ -241,7 +241,7 @@ local function maintain(endpoint)
   local events, bytes = sum_backlog(endpoint.lanes)
   local status = not is_entitled(endpoint.workspace) and 'paused' or endpoint.is_enabled == 0 and 'disabled'
   count_inactive_backlog(endpoint, status, events)
-  local evictable = (is_inactive(endpoint) or is_behind(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
+  local evictable = (is_inactive(endpoint) or is_behind_or_postponed(endpoint)) and bytes + dropped_list(endpoint).bytes or 0
   local paced = is_paced(endpoint, events)
   local oldest_ms = oldest_event_ms(endpoint)
   rank(endpoint, events, oldest_ms, paced)

@@ -14,6 +14,7 @@ use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MA
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
 use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, POSITIONS_PER_MS};
+use recadero_core::store::lease::POSTPONEMENT_MAX;
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
@@ -177,6 +178,7 @@ fn stored_values() -> Vec<(&'static str, String)> {
     vec![
         // The values of a lane's `state`.
         ("IDLE", IDLE.to_string()),
+        ("POSTPONEMENT_MS_MAX", millis(POSTPONEMENT_MAX).to_string()),
         ("READY", READY.to_string()),
         ("LEASED", 2.to_string()),
         ("WAITING", WAITING.to_string()),

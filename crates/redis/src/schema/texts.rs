@@ -193,6 +193,16 @@ text_record! {
 }
 
 text_record! {
+    /// The field `postponed` of an endpoint's hash: the last time that an egress outage made one of its lanes wait. It is
+    /// only set if the endpoint may lose events meanwhile.
+    struct PostponementText as "postponement" separated by ' ', extensible {
+        at_ms: u64,
+        /// The number of that lane's head.
+        seq: u64,
+    }
+}
+
+text_record! {
     /// The field `retention` of a workspace's hash.
     struct RetentionText<'a> as "retention" separated by ' ', extensible {
         /// The maximum age of logs, or `ABSENT`.
@@ -271,6 +281,7 @@ pub(super) const FORMATS: &[TextFormat] = &[
     EndedGenerationText::FORMAT,
     DeletedEndpointText::FORMAT,
     RateText::FORMAT,
+    PostponementText::FORMAT,
     RetentionText::FORMAT,
     CertificateText::FORMAT,
     ProcessText::FORMAT,

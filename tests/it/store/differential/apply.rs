@@ -8,7 +8,9 @@ use recadero::store::append::{Append, AppendOptions, Appender, PreLease, Reserve
 use recadero::store::condition_counts::{ConditionCounts, EndpointCounts};
 use recadero::store::erasure::ErasedData;
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
-use recadero::store::lease::{Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Token};
+use recadero::store::lease::{
+    Claim, ClaimRequest, Commit, DueQuery, Follower, Lease, NextStep, Pool, Postponement, Token,
+};
 use recadero::store::maintenance::{Evicted, HistoryCut, MaintenanceStep};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::{LeasedNotice, NoticeResult};
@@ -49,6 +51,7 @@ pub enum Op {
     LeaseFollowers(Box<Lease>, BatchLimits),
     Commit(Vec<Commit>),
     GiveBack(LaneId, Token),
+    Postpone(Vec<(LaneId, Token)>, Postponement),
     /// Sets the clock ahead or back by this many milliseconds.
     StepClock(i64),
     Maintain(Partition),
@@ -195,6 +198,7 @@ impl Subject {
                 }
                 text(result)
             }
+            Op::Postpone(leases, how) => format!("postponed {}", text(store.postpone(leases, *how).await)),
             Op::GiveBack(lane, token) => text(store.give_back(lane, *token).await),
             Op::MaintainDue(partition, workspaces, row_age) => {
                 self.maintain_due(*partition, workspaces, *row_age).await

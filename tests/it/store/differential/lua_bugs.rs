@@ -66,7 +66,7 @@ const BUGS: &[Bug] = &[
     (61, "delivered_below = seq + 1,", "delivered_below = 1,"),
     (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
     // endpoints that are behind
-    (61, "args.includes_behind and is_behind(endpoint))", "is_behind(endpoint))"),
+    (61, "args.includes_behind and is_behind_or", "is_behind_or"),
     (61, "math.floor(events / per_request) * interval_us", "0"),
     (61, "return 2 * in_failing_lanes > events or", "return"),
     (61, "if list.gone > gone_before and may_warn(list.eviction_warned_ms)", "if list.gone > gone_before"),

@@ -1,6 +1,8 @@
-use super::witnesses::{Origin, Witness, Witnesses};
+use super::witnesses::{FailedControl, Origin, Results, Witness, Witnesses};
 use super::*;
-use crate::ids::WorkspaceId;
+use crate::ids::{EndpointId, WorkspaceId};
+
+const NOW_MS: u64 = 100_000_000;
 
 const CONNECT: Suspicion = Suspicion::Stage(Stage::Connect, Some(Network::Public), Port::Https);
 
@@ -9,51 +11,93 @@ fn witness(workspace: &str, host: &str) -> Witness {
         workspace: WorkspaceId::trusted(workspace),
         origin: Origin::of(&format!("https://{host}/secret?key=secret").parse().unwrap()),
         network: Some(Network::Public),
-        worked_ms: Some(1),
+        worked_ms: Some(NOW_MS - 1),
         wants_certificate: false,
     }
 }
 
-/// One workspace and host per letter: works, has Died, has died and raised a Suspicion, is Private and works, works on an
-/// Other port, or has Never worked.
-fn verdict_among(hosts: &str, suspicion: Suspicion) -> Verdict {
+fn put(witnesses: &mut Witnesses, witness: Witness) {
+    witnesses.put(EndpointId::trusted(format!("ep_{}", witness.origin.url().host_str().unwrap())), witness);
+}
+
+/// One workspace and host per letter: Works, has Died, has died and raised a Suspicion, is Private and works, works on an
+/// Other port, has Never worked, was Abandoned more than a day ago, or has a name that is Gone.
+fn known(hosts: &str) -> Witnesses {
     let mut witnesses = Witnesses::default();
     for (number, kind) in hosts.chars().enumerate() {
         let name = format!("{kind}{number}");
         let mut witness = witness(&name, &name);
         match kind {
-            's' => assert!(!witnesses.record_failure(&witness.origin, &witness.workspace)),
             'p' => witness.network = Some(Network::Private),
             'o' => witness = self::witness(&name, &format!("{name}:8443")),
             'n' => witness.worked_ms = None,
+            'a' => witness.worked_ms = Some(1),
             _ => {}
         }
-        witnesses.add(witness);
+        put(&mut witnesses, witness.clone());
+        if kind == 's' {
+            witnesses.record_failure(&witness.origin, None, Stage::Connect, NOW_MS);
+        }
     }
-    let panel = witnesses.panel(suspicion);
-    let passed = panel.witnesses.iter().filter(|it| it.workspace.as_str().starts_with(['w', 'p', 'o'])).count();
-    panel.verdict(passed, panel.witnesses.len() - passed)
+    witnesses
+}
+
+fn control(witnesses: &mut Witnesses, suspicion: Suspicion) -> Results {
+    let mut results = Results::default();
+    for known in witnesses.panel(suspicion, NOW_MS) {
+        let name = known.witness.workspace.as_str();
+        let stage = if name.starts_with('g') { Stage::Lookup } else { suspicion.stage() };
+        if name.starts_with(['w', 'p', 'o']) {
+            results.passed.push(known);
+        } else {
+            witnesses.record_failure(&known.witness.origin, None, stage, NOW_MS);
+            results.failed.push(FailedControl {
+                known,
+                fault: Fault { stage, cause: Cause::Error },
+                detail: String::new(),
+            });
+        }
+    }
+    results
+}
+
+fn verdict_among(hosts: &str, suspicion: Suspicion) -> Verdict {
+    control(&mut known(hosts), suspicion).verdict(suspicion, NOW_MS)
 }
 
 #[test]
-fn a_failure_is_ours_while_most_controls_fail() {
-    for hosts in ["sdd", "ssssss", "wsssss", "wwwdddd"] {
+fn a_failure_is_ours_if_three_hosts_fail_and_at_most_one_passes() {
+    for hosts in ["sdd", "ssssss", "wsssss", "sgg", "wsssaaaaaaaaaaaaaaaa"] {
         assert_eq!(verdict_among(hosts, CONNECT), Verdict::Ours, "{hosts}");
     }
-    assert_eq!(verdict_among("sd", CONNECT), Verdict::NoEvidence);
+    assert_eq!(["sd", "wsd"].map(|hosts| verdict_among(hosts, CONNECT)), [Verdict::NoEvidence; 2]);
 }
 
 #[test]
-fn neither_three_workspaces_nor_many_dead_receivers_outvote_witnesses_that_work() {
-    for hosts in ["wwwddds", "wwdds", "wwwwwwwwddd", "wwssssssssss"] {
-        assert_eq!(verdict_among(hosts, CONNECT), Verdict::Theirs, "{hosts}");
+fn no_number_of_dead_receivers_outvotes_two_hosts_that_work() {
+    for hosts in ["wwwdddd", "wwwddds", "wwdds", "wwwwwwwwddd", "wwssssssssssssssssssss"] {
+        assert_eq!(verdict_among(hosts, CONNECT), Verdict::Mixed, "{hosts}");
     }
+    assert_eq!(["wwds", "wwsgggg"].map(|hosts| verdict_among(hosts, CONNECT)), [Verdict::Theirs; 2]);
 }
 
 #[test]
-fn hosts_that_have_never_worked_show_an_outage_only_if_nothing_works() {
-    assert_eq!(verdict_among("nnn", CONNECT), Verdict::Ours);
-    assert_eq!(verdict_among("wnnnnnnnn", CONNECT), Verdict::Theirs);
+fn hosts_that_have_not_worked_lately_show_an_outage_only_if_nothing_works() {
+    assert_eq!(["nnn", "aaa"].map(|hosts| verdict_among(hosts, CONNECT)), [Verdict::Ours; 2]);
+    assert_eq!(["wnnnnnnnn", "wsaaaa", "wsgggg"].map(|hosts| verdict_among(hosts, CONNECT)), [Verdict::NoEvidence; 3]);
+}
+
+#[test]
+fn a_host_that_has_failed_while_another_passed_has_no_vote_until_it_works_again() {
+    let mut witnesses = known("wdd");
+    let results = control(&mut witnesses, CONNECT);
+    witnesses.record_dead(&results);
+    for name in ["d1", "d3", "d4"] {
+        put(&mut witnesses, witness(name, name));
+    }
+    assert_eq!(control(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::NoEvidence);
+    put(&mut witnesses, Witness { worked_ms: Some(NOW_MS + 1), ..witness("d1", "d1") });
+    assert_eq!(control(&mut witnesses, CONNECT).verdict(CONNECT, NOW_MS), Verdict::Ours);
 }
 
 #[test]
@@ -75,20 +119,20 @@ fn another_port_does_not_vouch_for_443() {
 
 #[test]
 fn one_tunnel_that_opens_shows_that_the_credentials_are_right() {
-    let verdicts = ["swdd", "sd", "ss"].map(|hosts| verdict_among(hosts, Suspicion::ProxyCredentials));
-    assert_eq!(verdicts, [Verdict::Theirs, Verdict::Ours, Verdict::NoEvidence]);
+    let verdicts = ["swdd", "sd"].map(|hosts| verdict_among(hosts, Suspicion::ProxyCredentials));
+    assert_eq!(verdicts, [Verdict::Theirs, Verdict::NoEvidence]);
 }
 
 #[test]
 fn a_workspace_or_a_host_counts_once_and_displaces_nobody() {
     let mut witnesses = Witnesses::default();
-    witnesses.add(witness("quiet", "quiet.example"));
+    put(&mut witnesses, witness("quiet", "quiet.example"));
     for number in 0..200 {
-        witnesses.add(witness("large", &format!("h{number}.example")));
-        witnesses.add(witness(&format!("w{number}"), &format!("shared.example:{}", 1 + number % 3)));
+        put(&mut witnesses, witness("large", &format!("h{number}.example")));
+        put(&mut witnesses, witness(&format!("w{number}"), &format!("shared.example:{}", 1 + number % 3)));
     }
-    let panel = witnesses.panel(CONNECT);
-    let origins: Vec<_> = panel.witnesses.iter().map(|it| it.origin.url().as_str()).collect();
+    let panel = witnesses.panel(CONNECT, NOW_MS);
+    let origins: Vec<_> = panel.iter().map(|it| it.witness.origin.url().as_str()).collect();
     assert_eq!(origins, ["https://shared.example:2/", "https://h199.example/", "https://quiet.example/"]);
 }
 

@@ -48,6 +48,8 @@ pub struct EndpointState {
     pub backlog_events: u64,
     /// The total size of their bodies.
     pub backlog_bytes: u64,
+    /// When a lane was last postponed, and the number of its head, if the endpoint may lose events meanwhile.
+    pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
     pub attempts_log: AttemptsLog,
     /// The last events that were dropped, oldest first.
@@ -76,6 +78,7 @@ impl EndpointState {
             last_seq: 0,
             backlog_events: 0,
             backlog_bytes: 0,
+            postponed: None,
             dropped_list: DroppedList::default(),
             attempts_log: AttemptsLog::default(),
             drops: VecDeque::new(),

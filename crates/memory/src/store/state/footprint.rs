@@ -1,10 +1,11 @@
 //! The memory of an endpoint, and how its history is cut. The sizes are a model: about those of the Redis store.
 
+use recadero_core::clock::millis;
 use recadero_core::memory_pressure::behind::Backlog;
 use recadero_core::memory_pressure::history::{HistoryKind, ROWS_FLOOR, failures_after_cut};
 use recadero_core::memory_pressure::report::Footprint;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::lease::Pool;
+use recadero_core::store::lease::{POSTPONEMENT_MAX, Pool};
 use recadero_core::store::maintenance::HistoryCut;
 
 use super::attempts_log::keep_newest;
@@ -29,7 +30,7 @@ impl EndpointState {
 
     /// Whether it can lose events because its own rate or receiver is too slow. An inactive endpoint is not behind.
     pub fn is_behind(&self, policy: &Policy) -> bool {
-        if !policy.evict_behind || self.backlog_events == 0 || !self.may_send() || self.is_inactive() {
+        if !self.can_be_behind(policy) {
             return false;
         }
         let events_of = |lane: &Lane| (lane.queue.len() + usize::from(lane.current.is_some())) as u64;
@@ -43,7 +44,19 @@ impl EndpointState {
         backlog.is_behind()
     }
 
-    pub fn footprint(&self, policy: &Policy) -> Footprint {
+    /// Whether it can lose events when the intake is about to stop, although it is not inactive.
+    pub fn is_behind_or_postponed(&self, policy: &Policy, now_ms: u64) -> bool {
+        let is_head = |seq| self.lanes.values().any(|lane| lane.current.as_ref().is_some_and(|head| head.seq == seq));
+        let is_recent = |at_ms: u64| now_ms.abs_diff(at_ms) < millis(POSTPONEMENT_MAX);
+        let is_postponed = self.postponed.is_some_and(|(at_ms, seq)| is_recent(at_ms) && is_head(seq));
+        self.is_behind(policy) || self.can_be_behind(policy) && is_postponed
+    }
+
+    fn can_be_behind(&self, policy: &Policy) -> bool {
+        policy.evict_behind && self.backlog_events > 0 && self.may_send() && !self.is_inactive()
+    }
+
+    pub fn footprint(&self, policy: &Policy, now_ms: u64) -> Footprint {
         let size = |body_bytes: usize| body_bytes as u64 + EVENT_BYTES;
         let lanes = || self.lanes.values();
         let leased =
@@ -62,12 +75,12 @@ impl EndpointState {
             spare_deliveries: payloads + spare(recent) * ROW_BYTES + summaries * SUMMARY_BYTES,
             spare_failures: spare(failures) * ROW_BYTES + spare(drops) * SUMMARY_BYTES,
             evictable: if self.is_inactive() { waiting - leased + dropped } else { 0 },
-            behind: if self.is_behind(policy) { waiting - leased + dropped } else { 0 },
+            behind: if self.is_behind_or_postponed(policy, now_ms) { waiting - leased + dropped } else { 0 },
         }
     }
 
     pub fn cut_history(&mut self, kind: HistoryKind, policy: &Policy, now_ms: u64) -> HistoryCut {
-        let before = self.footprint(policy);
+        let before = self.footprint(policy, now_ms);
         let (rows, payloads) = match kind {
             HistoryKind::Deliveries => {
                 (self.attempts_log.cut_deliveries(), self.lanes.values_mut().map(cut_payloads).sum())
@@ -80,7 +93,7 @@ impl EndpointState {
         if rows + payloads > 0 {
             self.attempts_log.cut_ms = Some(now_ms);
         }
-        let left = self.footprint(policy);
+        let left = self.footprint(policy, now_ms);
         HistoryCut { rows, payloads, freed_bytes: before.history - left.history, left }
     }
 }

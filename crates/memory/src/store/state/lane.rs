@@ -223,6 +223,18 @@ impl Lane {
         self.is_ready = false;
     }
 
+    /// Ends the lease and waits until a time, but keeps the token. Returns the number of the head, or `None` if the token is
+    /// not the lane's, or the lane is held or ready.
+    pub fn postpone(&mut self, token: Token, until_ms: u64) -> Option<u64> {
+        let seq = self.current.as_ref()?.seq;
+        if !self.is_leased_to(token) || self.is_held() || self.is_ready {
+            return None;
+        }
+        self.lease = Some(LaneLease { token, end_ms: 0, is_before_erasure: false, followers: 0 });
+        self.wait_until(until_ms);
+        Some(seq)
+    }
+
     /// Moves the end of the lease.
     pub fn end_lease_at(&mut self, end_ms: u64) {
         if let Some(lease) = &mut self.lease {

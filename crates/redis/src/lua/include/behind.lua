@@ -1,6 +1,7 @@
 -- Whether an endpoint is behind because of its own rate or receiver. The rule is that of `memory_pressure::behind`.
 --@include backlog attempts_log
---@constants BEHIND_AFTER_US BEHIND_ROWS ROW_DURATION_MS
+--@records attempt postponement
+--@constants BEHIND_AFTER_US BEHIND_ROWS POSTPONEMENT_MS_MAX ROW_DURATION_MS
 
 -- Returns the receiver's shortest time for an event in microseconds, and the most events in a request, from the last
 -- deliveries.
@@ -19,10 +20,15 @@ local function best_delivery(endpoint)
   return receiver_us < math.huge and receiver_us or 0, per_request
 end
 
+local function can_be_behind(endpoint, events)
+  if policy.evict_behind == 0 or events == 0 or not may_send(endpoint) or is_inactive(endpoint) then return false end
+  return true
+end
+
 -- An inactive endpoint is not behind. All of its lanes must be loaded.
 local function is_behind(endpoint)
   local events, longest_lane, in_failing_lanes = sum_backlog(endpoint.lanes), 0, 0
-  if policy.evict_behind == 0 or events == 0 or not may_send(endpoint) or is_inactive(endpoint) then return false end
+  if not can_be_behind(endpoint, events) then return false end
   for _, lane in ipairs(endpoint.lanes) do
     longest_lane = math.max(longest_lane, lane.waiting_events)
     if lane.pool == SUSPECT then in_failing_lanes = in_failing_lanes + lane.waiting_events end
@@ -32,3 +38,17 @@ local function is_behind(endpoint)
   local by_rate_us = math.floor(events / per_request) * interval_us
   return 2 * in_failing_lanes > events or math.max(longest_lane * receiver_us, by_rate_us) > BEHIND_AFTER_US
 end
+
+-- Whether an egress outage has lately postponed an event that is still the head of its lane.
+local function is_postponed(endpoint)
+  local text = can_be_behind(endpoint, (sum_backlog(endpoint.lanes))) and call('HGET', endpoint.key, 'postponed')
+  local postponement = text and read_postponement(text)
+  if not postponement or math.abs(now - postponement.at_ms) >= POSTPONEMENT_MS_MAX then return false end
+  for _, lane in ipairs(endpoint.lanes) do
+    if lane.attempt ~= NO_ATTEMPT and read_attempt(lane.attempt).seq == postponement.seq then return true end
+  end
+  return false
+end
+
+-- Whether an endpoint can lose events when the intake is about to stop, although it is not inactive.
+local function is_behind_or_postponed(endpoint) return is_behind(endpoint) or is_postponed(endpoint) end

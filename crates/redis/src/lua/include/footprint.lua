@@ -53,7 +53,7 @@ end
 local function footprint_of(endpoint)
   -- One sample is too few to decide who loses events: other endpoints may have delivered or lost the older ones, whose
   -- bodies then fall to this endpoint alone.
-  local inactive, behind = is_inactive(endpoint), is_behind(endpoint)
+  local inactive, behind = is_inactive(endpoint), is_behind_or_postponed(endpoint)
   local samples_max = (inactive or behind) and SAMPLES_FOR_EVICTION or 1
   local waiting, unleased, payloads = 0, 0, 0
   for _, lane in ipairs(endpoint.lanes) do

@@ -1,0 +1,230 @@
+//! The lanes whose attempts an egress outage has postponed, and when they are attempted again.
+//!
+//! They wait in the store, where no poll finds them, and this process extends their waits in shared calls. A few are attempted
+//! each second, however many there are. Each that gets an answer brings more, and all resume when the outage ends. If the
+//! process dies, their waits run out.
+//!
+//! Rejected: a longer and longer pause for each lane. The cost would grow with the lanes, and they would resume late.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::ops::Bound;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use recadero_core::ids::{LaneId, WorkspaceId};
+use recadero_core::store::lease::{POSTPONEMENT_MAX, Postponement, Token};
+use tokio::sync::Notify;
+use tokio_util::sync::CancellationToken;
+
+use crate::claims;
+use crate::scheduler::Waker;
+use crate::worker::WorkerContext;
+
+/// How long a lane waits at least.
+const PAUSE_MIN: Duration = Duration::from_secs(2);
+
+/// How often the lanes are looked at, and how many all deliverers together resume each time.
+const TICK: Duration = Duration::from_millis(500);
+const LANES_PER_TICK: f64 = 2.0;
+
+/// How many further lanes resume for each one that has got an answer.
+const LANES_PER_ANSWER: f64 = 4.0;
+
+/// How much of that allowance can be saved up while no lane may resume.
+const SAVED_LANES_MAX: f64 = 8.0;
+
+/// The wait in the store. It grows with the number of lanes, so that extending all waits does not cost more.
+const WAIT_MIN: Duration = Duration::from_secs(15);
+const WAIT_PER_LANE: Duration = Duration::from_millis(10);
+
+/// For how long a lane that has resumed counts as postponed, unless it gets an answer. It covers an attempt and its verdict.
+const RESUMED_FOR: Duration = Duration::from_secs(10);
+
+/// Further lanes are attempted whenever their wait has run out.
+const LANES_MAX: usize = 262_144;
+
+#[derive(Default)]
+pub struct PostponedLanes {
+    state: Mutex<State>,
+    has_new_lane: Notify,
+}
+
+/// Times are monotonic.
+#[derive(Default)]
+struct State {
+    /// The lanes of each workspace, the longest waiting first.
+    waiting: BTreeMap<WorkspaceId, VecDeque<WaitingLane>>,
+    waiting_count: usize,
+    /// Workspaces take turns. A lane of this one resumed last.
+    last_workspace: Option<WorkspaceId>,
+    resumed_at: BTreeMap<LaneId, Duration>,
+    /// How many lanes may resume.
+    allowance: f64,
+    /// When the first wait is half over.
+    extend_at: Option<Duration>,
+    may_lose_events: bool,
+}
+
+struct WaitingLane {
+    lane: LaneId,
+    token: Token,
+    since: Duration,
+}
+
+impl PostponedLanes {
+    /// How the store should let a lane wait.
+    pub fn postponement(&self) -> Postponement {
+        let state = self.state();
+        let wait = (WAIT_PER_LANE * state.waiting_count as u32).clamp(WAIT_MIN, POSTPONEMENT_MAX);
+        Postponement { wait, may_lose_events: state.may_lose_events }
+    }
+
+    /// Sets whether the endpoints may lose events to a full store. The store learns of a change with the next tick.
+    pub fn set_may_lose_events(&self, may_lose_events: bool) {
+        let mut state = self.state();
+        if state.may_lose_events != may_lose_events {
+            state.may_lose_events = may_lose_events;
+            state.extend_at = Some(Duration::ZERO);
+        }
+    }
+
+    /// Adds a lane that waits in the store for `wait`.
+    pub fn add(&self, lane: LaneId, token: Token, wait: Duration, now: Duration) {
+        let mut state = self.state();
+        state.resumed_at.remove(&lane);
+        if state.waiting_count < LANES_MAX {
+            state.waiting.entry(lane.workspace.clone()).or_default().push_back(WaitingLane { lane, token, since: now });
+            state.waiting_count += 1;
+            state.extend_at = Some(state.extend_at.unwrap_or(Duration::MAX).min(now + wait / 2));
+        }
+        self.has_new_lane.notify_waiters();
+    }
+
+    /// Records that the receiver of a lane has answered.
+    pub fn record_answer(&self, lane: &LaneId) {
+        let mut state = self.state();
+        if state.resumed_at.remove(lane).is_some() {
+            state.allowance += LANES_PER_ANSWER;
+        }
+    }
+
+    pub fn is_empty(&self) -> bool {
+        let state = self.state();
+        state.waiting.is_empty() && state.resumed_at.is_empty()
+    }
+
+    /// The workspaces whose lanes wait.
+    pub fn workspaces(&self) -> Vec<WorkspaceId> {
+        self.state().waiting.keys().cloned().collect()
+    }
+
+    /// Waits until the next lane is postponed.
+    pub async fn until_next(&self) {
+        self.has_new_lane.notified().await;
+    }
+
+    async fn until_any(&self) {
+        let has_new_lane = self.has_new_lane.notified();
+        if self.is_empty() {
+            has_new_lane.await;
+        }
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl State {
+    /// Raises the allowance, and removes the lanes that resume.
+    fn resume(&mut self, allowance: f64, now: Duration) -> Vec<(LaneId, Token)> {
+        self.resumed_at.retain(|_, at| now < *at + RESUMED_FOR);
+        self.allowance += allowance;
+        let mut leases = Vec::new();
+        while self.allowance >= 1.0
+            && let Some(WaitingLane { lane, token, .. }) = self.pop(now)
+        {
+            self.allowance -= 1.0;
+            self.resumed_at.insert(lane.clone(), now);
+            leases.push((lane, token));
+        }
+        self.allowance = self.allowance.min(SAVED_LANES_MAX);
+        leases
+    }
+
+    /// Removes a lane that has had its pause, from the next workspace that has one.
+    fn pop(&mut self, now: Duration) -> Option<WaitingLane> {
+        let after = self.last_workspace.clone().map_or(Bound::Unbounded, Bound::Excluded);
+        let mut in_turn = self.waiting.range((after, Bound::Unbounded)).chain(&self.waiting);
+        let workspace = in_turn.find(|(_, lanes)| now >= lanes[0].since + PAUSE_MIN)?.0.clone();
+        let lanes = self.waiting.get_mut(&workspace)?;
+        let lane = lanes.pop_front();
+        if lanes.is_empty() {
+            self.waiting.remove(&workspace);
+        }
+        self.waiting_count -= 1;
+        self.last_workspace = Some(workspace);
+        lane
+    }
+
+    fn leases(&self) -> Vec<(LaneId, Token)> {
+        self.waiting.values().flatten().map(|waiting| (waiting.lane.clone(), waiting.token)).collect()
+    }
+
+    /// Forgets the lanes that wait under these tokens.
+    fn forget(&mut self, tokens: &BTreeSet<(LaneId, u64)>) {
+        for lanes in self.waiting.values_mut() {
+            lanes.retain(|waiting| !tokens.contains(&(waiting.lane.clone(), waiting.token.0)));
+        }
+        self.waiting.retain(|_, lanes| !lanes.is_empty());
+        self.waiting_count = self.waiting.values().map(VecDeque::len).sum();
+    }
+}
+
+/// Resumes lanes and extends the waits of the others until `stop`. Then it gives all of them back.
+pub async fn run(context: Arc<WorkerContext>, waker: Waker, stop: CancellationToken) {
+    let ticking = async {
+        loop {
+            context.postponed.until_any().await;
+            tokio::time::sleep(TICK).await;
+            resume(&context, &waker).await;
+            extend_waits(&context).await;
+        }
+    };
+    stop.run_until_cancelled(ticking).await;
+    let leases = context.postponed.state().leases();
+    claims::give_back(context, leases).await;
+}
+
+async fn resume(context: &Arc<WorkerContext>, waker: &Waker) {
+    let is_over = context.judge.as_ref().is_some_and(|judge| judge.outages().is_empty());
+    let allowance = if is_over || context.members.is_aside() {
+        f64::INFINITY
+    } else {
+        LANES_PER_TICK / (context.members.others().len() + 1) as f64
+    };
+    let leases = context.postponed.state().resume(allowance, context.components.clock.monotonic());
+    if !leases.is_empty() {
+        let lanes = leases.iter().map(|(lane, _)| lane.clone()).collect();
+        claims::give_back(context.clone(), leases).await;
+        waker.notify_ready(lanes);
+    }
+}
+
+async fn extend_waits(context: &WorkerContext) {
+    let now = context.components.clock.monotonic();
+    let how = context.postponed.postponement();
+    if context.postponed.state().extend_at.is_none_or(|at| now < at) {
+        return;
+    }
+    context.postponed.state().extend_at = Some(now + how.wait / 2);
+    let mut leases = context.postponed.state().leases();
+    let mut lost = BTreeSet::new();
+    for leases in claims::call_groups(context, &mut leases) {
+        // After an error, the waits may run out. The lanes are then attempted, and postponed with new tokens.
+        let Ok(still_wait) = context.components.store.postpone(leases, how).await else { continue };
+        let others = leases.iter().zip(still_wait).filter(|(_, still_waits)| !still_waits);
+        lost.extend(others.map(|((lane, token), _)| (lane.clone(), token.0)));
+    }
+    context.postponed.state().forget(&lost);
+}
