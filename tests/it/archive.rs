@@ -7,6 +7,7 @@ mod event_log;
 mod identity;
 mod ledger;
 mod on_virtual_time;
+mod privacy;
 
 use std::path::{Path, PathBuf};
 

@@ -38,6 +38,7 @@ mod redis_damage;
 mod redis_data;
 mod redis_durability;
 mod redis_encryption;
+mod redis_erasures;
 mod redis_later_data;
 mod redis_lists;
 mod redis_open;

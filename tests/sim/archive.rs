@@ -15,7 +15,7 @@ use recadero::observe::telemetry::Telemetry;
 use recadero::store::archive::Archive as _;
 use recadero::store::event_log::EventQuery;
 use recadero::store::journal::{
-    ArchiveLink, ArchivedResend, Erased, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
+    ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
 use recadero::store::{Result, Store};
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
@@ -208,10 +208,6 @@ impl JournalStore for Connection {
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
         self.process.call(self.memory().note_cleaned(partition, at_ms)).await
-    }
-
-    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
-        self.process.call(self.memory().mark_erased(workspace, subject)).await
     }
 
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {

@@ -649,6 +649,12 @@ const PATCHES: &[Patch] = &[
         wrong: "false",
     },
     Patch {
+        bug: Bug::ArchivesAfterDeletion,
+        file: "crates/memory/src/store/append.rs",
+        correct: "!workspace.is_deleted",
+        wrong: "true",
+    },
+    Patch {
         bug: Bug::CutsInSilence,
         file: "crates/memory/src/store/journal.rs",
         correct: "«lost.iter().min()».zip(",

@@ -136,6 +136,7 @@ pub enum Invariant {
     Blame,
     /// Section 5, *Archive*: it has each routed event, each recorded attempt and each drop once, within two minutes. What it
     /// lacks is counted in its gaps. A follower of the event log gets each of its events once, or is told of a gap.
+    /// It has no event that arrived while its workspace was deleted.
     Archive,
     /// Section 3, *Egress outages*: among several workspaces, an outage of our own counts no failure, so it drops nothing and
     /// disables nobody. A process that alone is cut off soon claims no lanes.

@@ -211,6 +211,7 @@ bugs! {
     wildcard_conditions_ignored WildcardConditionsIgnored 31,
     trims_unstored TrimsUnstored 600_000_000,
     archived_twice ArchivedTwice 600_000_000,
+    archives_after_deletion ArchivesAfterDeletion 600_000_002,
     held_event_stays HeldEventStays 58,
     cuts_in_silence CutsInSilence 600_000_003,
     follower_skips_files FollowerSkipsFiles 600_000_000,

@@ -68,7 +68,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         backlog_age: Duration::from_secs(scenario.backlog_age_s),
         ..Limits::default()
     };
-    Policy {
+    let mut policy = Policy {
         quota,
         limits,
         timeout_max: scenario.has_timeouts().then_some(Duration::from_secs(TIMEOUT_MAX_S.into())),
@@ -80,7 +80,12 @@ pub fn policy(scenario: &Scenario) -> Policy {
         id_conflicts: IdConflicts::Reject,
         archive: crate::archive::policy(scenario.seed),
         ..Policy::default()
+    };
+    if policy.keeps_unrouted_events() {
+        // Otherwise the plan alone would keep the events of a deleted workspace out of the archive.
+        policy.plans.default = "advanced".to_owned();
     }
+    policy
 }
 
 /// The service's processes and everything around them.

@@ -10,7 +10,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
-use recadero::store::append::{Append, AppendOptions, Appended, Appender, MemoryUsage, ReservedPermits};
+use recadero::store::append::{Append, AppendOptions, AppendOutcome, Appended, Appender, MemoryUsage, ReservedPermits};
 use recadero::store::audit::AuditRow;
 use recadero::store::condition_counts::{ConditionHour, EndpointCounts};
 use recadero::store::damage::Readable;
@@ -18,7 +18,7 @@ use recadero::store::ephemeral::EphemeralKey;
 use recadero::store::erasure::{ErasurePosition, ErasureStep};
 use recadero::store::hand_over::{HandoverRequest, HandoverStep};
 use recadero::store::history::{EventState, History, LogReach, PastEvent};
-use recadero::store::journal::JournalStore;
+use recadero::store::journal::{Erased, JournalStore, Marked};
 use recadero::store::lease::{
     Claim, ClaimRequest, Commit, CommitResult, Due, DueQuery, Follower, Lease, NextStep, Token,
 };
@@ -199,8 +199,12 @@ impl SimStore {
             self.trace_dropped_by_limit(&dropped_before).await;
         }
         // A full store has done nothing.
-        if reply.is_ok() {
-            for Append { id, lanes, .. } in &events {
+        if let Ok(appended) = &reply {
+            for (Append { workspace, id, lanes, .. }, outcome) in events.iter().zip(&appended.outcomes) {
+                if *outcome == AppendOutcome::Unmatched {
+                    self.trace
+                        .record(TraceEvent::EventUnmatched { workspace: workspace.to_string(), event: id.to_string() });
+                }
                 for LaneId { endpoint, index, .. } in lanes {
                     let (endpoint, event) = (endpoint.to_string(), id.to_string());
                     self.trace.record(TraceEvent::EventRouted { endpoint, event, lane: *index });
@@ -875,6 +879,10 @@ impl ErasureStore for Connection {
         from: ErasurePosition,
     ) -> Result<ErasureStep> {
         self.memory().erase_contact(workspace, endpoint, contact, contact_key, from).await
+    }
+
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Marked> {
+        self.process.call(self.memory().mark_erased(workspace, subject)).await
     }
 }
 

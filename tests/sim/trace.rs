@@ -104,12 +104,23 @@ pub enum TraceEvent {
         event: String,
         lane: u16,
     },
+    /// The store got a new event that has no lane.
+    EventUnmatched {
+        workspace: String,
+        event: String,
+    },
     /// A consumer acknowledged a message.
     MessageAcked {
         event: String,
     },
 
     // Changes through the API. Each has taken effect when its entry is written.
+    WorkspaceSet {
+        workspace: String,
+    },
+    WorkspaceDeleted {
+        workspace: String,
+    },
     /// Whether the workspace's plan includes webhooks.
     PlanChanged {
         workspace: String,

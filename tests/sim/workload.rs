@@ -213,6 +213,7 @@ impl Simulation {
             Workspace { plan, locale: "en".to_owned(), rate, ..Workspace::default() }
         };
         self.apply(Op::PutWorkspace(workspace_id(number), record)).await;
+        self.trace.record(TraceEvent::WorkspaceSet { workspace: workspace_id(number).to_string() });
     }
 
     /// Records the rates that have changed.
@@ -502,18 +503,20 @@ impl Simulation {
         *self.workload.lock().unwrap().resend_counts.entry((endpoint.id.clone(), event)).or_default() += 1;
     }
 
-    /// Deletes a workspace with its endpoints. It can be created again by [`Simulation::set_plan`].
+    /// Deletes a workspace with its endpoints. It has the default plan until it gets another one.
     pub async fn delete_workspace(&self, number: usize) {
         self.apply(Op::DeleteWorkspace(workspace_id(number))).await;
+        self.trace.record(TraceEvent::WorkspaceDeleted { workspace: workspace_id(number).to_string() });
+        let entitled = self.policy.plans.includes_webhooks(None);
         let mut workload = self.workload.lock().unwrap();
-        workload.entitled.insert(number, false);
+        workload.entitled.insert(number, entitled);
         workload.default_rates.remove(&number);
         for endpoint in workload.endpoints.iter_mut().filter(|it| it.workspace == number && !it.deleted) {
             endpoint.deleted = true;
             self.trace.record(TraceEvent::EndpointDeleted { endpoint: endpoint.id.to_string() });
         }
         let workspace = workspace_id(number).to_string();
-        self.trace.record(TraceEvent::PlanChanged { workspace, entitled: false });
+        self.trace.record(TraceEvent::PlanChanged { workspace, entitled });
     }
 
     /// Restores all plans and enables all endpoints, unless the scenario says otherwise.

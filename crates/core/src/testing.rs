@@ -206,6 +206,9 @@ pub enum Bug {
     ArchivedTwice,
     /// Records are given up without a gap.
     CutsInSilence,
+    /// The archive gets the events of a deleted workspace.
+    #[doc(hidden)]
+    ArchivesAfterDeletion,
     /// The head of a disabled endpoint never expires once it was tried.
     #[doc(hidden)]
     HeldEventStays,

@@ -114,6 +114,7 @@ struct AppendResult {
     is_repeat: bool,
     /// Whether the id is known with other content.
     is_conflict: bool,
+    is_workspace_deleted: bool,
 }
 
 impl Batch {
@@ -233,8 +234,11 @@ impl Item {
             Some(AppendResult { outcome: AppendOutcome::Duplicate, is_repeat: false, .. }) => {
                 telemetry.emit(&TelemetryEvent::Duplicate { workspace, event_id, traceparent });
             }
-            Some(AppendResult { lanes: 0, .. }) => {
+            Some(AppendResult { lanes: 0, is_workspace_deleted, .. }) => {
                 telemetry.emit(&TelemetryEvent::Unmatched { workspace, event_id, traceparent });
+                if *is_workspace_deleted {
+                    telemetry.emit(&TelemetryEvent::OfDeletedWorkspace { event });
+                }
             }
             Some(AppendResult { lanes, .. }) => {
                 let lanes = *lanes;

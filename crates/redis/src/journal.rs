@@ -12,20 +12,18 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart,
-    JournalStatus, JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart, JournalStatus,
+    JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
 
 use self::scripts::{
     ArchivedEvent, CutJournal, CutJournalOf, CutReply, ElementsReply, ErasuresReply, JournalKeys, JournalReply, Link,
-    LinkArchive, MarkErased, ReadJournal, ReadNotes, ReadStatus, ResendArchived, SampleJournal, StoredErasures,
-    TrimJournal,
+    LinkArchive, ReadJournal, ReadNotes, ReadStatus, ResendArchived, SampleJournal, StoredErasures, TrimJournal,
 };
 use crate::connection::ScriptCall;
 use crate::encryption::check_stored_keys;
-use crate::json::to_json;
 use crate::reply::{array_of, corrupt, number, optional_string};
 use crate::schema::texts::GapText;
 use crate::scripts::arguments::{Digits, Key};
@@ -141,11 +139,6 @@ impl JournalStore for RedisStore {
         let mut command = redis::cmd("HSET");
         command.arg(self.keys.partition(partition)).arg("journal_cleaned_ms").arg(at_ms);
         self.connections.send(&command).await.map(drop)
-    }
-
-    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
-        let call = self.workspace_call(workspace, &MarkErased { subject: to_json(subject).into() });
-        self.run_change(StoreOperation::EraseContact, self.partition(workspace), &call).await
     }
 
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {

@@ -151,6 +151,14 @@ impl Sink for LogSink {
             TelemetryEvent::Unmatched { workspace, event_id, traceparent } => {
                 trace!(%workspace, %event_id, trace_id = trace_id(*traceparent), "event without subscribed endpoints");
             }
+            TelemetryEvent::OfDeletedWorkspace { event } => {
+                debug!(
+                    workspace = %event.workspace,
+                    event_id = %event.id,
+                    trace_id = trace_id(event.traceparent.as_deref()),
+                    "event of a deleted workspace discarded"
+                );
+            }
             TelemetryEvent::Ignored { detail } => {
                 debug!(detail, "event of an unknown type ignored");
             }

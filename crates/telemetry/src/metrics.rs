@@ -65,6 +65,7 @@ pub struct Metrics {
     duplicate: IntCounter,
     id_conflicts: IntCounter,
     unmatched: IntCounter,
+    workspace_deleted: IntCounter,
     ignored: IntCounter,
     filtered: ByEventType,
     delivered: Attempts,
@@ -168,6 +169,10 @@ impl Metrics {
                 "Events that were not delivered because an earlier one had their id and other content",
             ),
             unmatched: make.counter("events_unmatched_total", "Events that no endpoint wants"),
+            workspace_deleted: make.counter(
+                "events_workspace_deleted_total",
+                "Unmatched events that were discarded because their workspace is deleted",
+            ),
             ignored: make.counter("events_ignored_total", "Events discarded because their type is unknown"),
             filtered: by_event_type(
                 "events_filtered_total",
@@ -323,6 +328,7 @@ impl Sink for Metrics {
             TelemetryEvent::SchemaUnchecked { event } => self.schema_unchecked.increment(&event.event_type),
             TelemetryEvent::Duplicate { .. } => self.duplicate.inc(),
             TelemetryEvent::Unmatched { .. } => self.unmatched.inc(),
+            TelemetryEvent::OfDeletedWorkspace { .. } => self.workspace_deleted.inc(),
             TelemetryEvent::Ignored { .. } => self.ignored.inc(),
             TelemetryEvent::Filtered { event_type, endpoints } => self.filtered.add(event_type, *endpoints as u64),
             TelemetryEvent::IdConflict { .. } => self.id_conflicts.inc(),

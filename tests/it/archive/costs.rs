@@ -89,7 +89,7 @@ impl Counted {
 
     async fn erase(&self, contact: u64) {
         let subject = Erased::Events { key: 7, contact: ContactHash(contact).keyed(7) };
-        self.fixture.store.journal().unwrap().mark_erased(&ws("w"), &subject).await.unwrap();
+        self.fixture.store.mark_erased(&ws("w"), &subject).await.unwrap();
     }
 
     async fn deliver(&self) -> usize {

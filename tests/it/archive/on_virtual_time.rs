@@ -12,7 +12,7 @@ use recadero::observe::telemetry::Telemetry;
 use recadero::store::Store;
 use recadero::store::journal::{Erased, JournalStore};
 use recadero::store::memory::MemoryStore;
-use recadero::store::{AppendStore, QueryStore};
+use recadero::store::{AppendStore, ErasureStore, QueryStore};
 use recadero_core::ids::{LaneId, Partition};
 use recadero_core::settings::policy::{ArchivePolicy, Policy};
 use tokio_util::sync::CancellationToken;

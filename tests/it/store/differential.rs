@@ -226,6 +226,7 @@ const JOURNAL_RESULTS: &[&str] = &[
     "Nothing",
     "Some(Gap {",
     "subject: Workspace",
+    "of_deleted_workspaces: [0",
     "more: true",
     "archived None",
     "archived Some([LaneId",

@@ -43,7 +43,13 @@ pub fn check(trace: &[Entry]) -> Vec<Violation> {
         at,
         text: format!("the archive has `{record}` {archived} times, not {stored}; its gaps count {given_up} records"),
     };
-    counts.into_iter().filter(|(_, counts)| is_wrong(counts)).map(violation).chain(check_followers(trace, at)).collect()
+    counts
+        .into_iter()
+        .filter(|(_, counts)| is_wrong(counts))
+        .map(violation)
+        .chain(check_followers(trace, at))
+        .chain(check_deletions(trace, at))
+        .collect()
 }
 
 fn check_followers(trace: &[Entry], at: usize) -> Vec<Violation> {
@@ -64,4 +70,27 @@ fn check_followers(trace: &[Entry], at: usize) -> Vec<Violation> {
         text: format!("a follower got event {event} {count} times"),
     };
     followed.into_iter().map(violation).collect()
+}
+
+fn check_deletions(trace: &[Entry], at: usize) -> Vec<Violation> {
+    let mut deleted = BTreeSet::new();
+    let mut discarded = BTreeSet::new();
+    let mut violations = Vec::new();
+    for entry in trace {
+        match &entry.event {
+            TraceEvent::WorkspaceDeleted { workspace } => drop(deleted.insert(workspace)),
+            TraceEvent::WorkspaceSet { workspace } | TraceEvent::EndpointCreated { workspace, .. } => {
+                deleted.remove(workspace);
+            }
+            TraceEvent::EventUnmatched { workspace, event } if deleted.contains(workspace) => {
+                discarded.insert(event);
+            }
+            TraceEvent::EventArchived { event } | TraceEvent::EventFollowed { event } if discarded.contains(event) => {
+                let text = format!("the log has event {event}, which arrived while its workspace was deleted");
+                violations.push(Violation { invariant: Invariant::Archive, at, text });
+            }
+            _ => {}
+        }
+    }
+    violations
 }

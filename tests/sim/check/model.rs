@@ -318,6 +318,9 @@ impl Model {
             | TraceEvent::EventFollowed { .. }
             | TraceEvent::FollowerToldOfGap
             | TraceEvent::ArchiveExported
+            | TraceEvent::EventUnmatched { .. }
+            | TraceEvent::WorkspaceSet { .. }
+            | TraceEvent::WorkspaceDeleted { .. }
             | TraceEvent::EventRouted { .. }
             | TraceEvent::ReplayStarted { .. }
             | TraceEvent::RequestAccepted { .. }

@@ -12,11 +12,11 @@ use axum::http::StatusCode;
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use recadero_core::clock::{millis, rfc3339};
-use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
+use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId, fnv1a};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::store::archive::ERASURE_DEADLINE;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition};
-use recadero_core::store::journal::Erased;
+use recadero_core::store::journal::{Erased, Marked};
 use recadero_core::store::records::Endpoint;
 use recadero_core::store::replays::{Replay, ReplayState};
 use serde::Serialize;
@@ -131,7 +131,7 @@ impl Service {
         endpoints.sort_by(|one, other| one.id.cmp(&other.id));
         if from.is_none() {
             // From here on, no replay brings back what the steps erase.
-            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+            self.erase_archived_events(workspace, &contacts).await?;
         }
         let parts =
             (0..endpoints.len() * contacts.len()).map(|at| (&endpoints[at / contacts.len()], at % contacts.len()));
@@ -157,7 +157,7 @@ impl Service {
         }
         if from.is_none() || next_cursor.is_none() {
             // This includes what was recorded during the steps.
-            self.erase_archived_events(workspace, &endpoints, &contacts).await?;
+            self.erase_archived_events(workspace, &contacts).await?;
             for contact in &contacts {
                 let logs = endpoints.iter().map(|it| (listed_as(it), contact.keyed(it.config.contact_key)));
                 self.mark_erased(workspace, Erased::Attempts(logs.collect())).await?;
@@ -183,28 +183,25 @@ impl Service {
         self.store.journal().map(|_| self.now_ms() + millis(ERASURE_DEADLINE))
     }
 
-    /// Hides something in the archive, if there is one, and has it removed from the files.
-    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<(), Problem> {
-        let Some(journal) = self.store.journal() else { return Ok(()) };
-        if journal.mark_erased(workspace, &subject).await?.is_none() {
-            let detail = "too many erasures of this workspace wait for the archive; repeat the request later";
-            return Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)));
+    /// Hides something in the archive, and has it removed from the files. Returns whether an archive may have had it.
+    pub(crate) async fn mark_erased(&self, workspace: &WorkspaceId, subject: Erased) -> Result<bool, Problem> {
+        match self.store.mark_erased(workspace, &subject).await? {
+            Marked::Recorded => {
+                // It covers its whole millisecond, and must not cover what the caller publishes next.
+                tokio::time::sleep(Duration::from_millis(1)).await;
+                Ok(true)
+            }
+            Marked::Unneeded => Ok(false),
+            Marked::Refused => {
+                let detail = "too many erasures of this workspace wait for the archive; repeat the request later";
+                Err(Problem::new(Code::RateLimited, detail).retry_after(Duration::from_secs(2)))
+            }
         }
-        // It covers its whole millisecond, and must not cover what the caller publishes next.
-        tokio::time::sleep(Duration::from_millis(1)).await;
-        Ok(())
     }
 
-    async fn erase_archived_events(
-        &self,
-        workspace: &WorkspaceId,
-        endpoints: &[Endpoint],
-        contacts: &[ContactHash],
-    ) -> Result<(), Problem> {
-        // Readers hash once for each key, so a workspace keeps the same one as long as it can.
-        let key = endpoints
-            .first()
-            .map_or_else(|| uuid::Uuid::new_v4().as_u64_pair().1, |it| ContactHash(0).keyed(it.config.contact_key).0);
+    async fn erase_archived_events(&self, workspace: &WorkspaceId, contacts: &[ContactHash]) -> Result<(), Problem> {
+        // Readers hash each event once for each key, so a workspace always has the same. It is no secret: the erasure has it.
+        let key = fnv1a(workspace.as_str().as_bytes());
         for contact in contacts {
             self.mark_erased(workspace, Erased::Events { key, contact: contact.keyed(key) }).await?;
         }

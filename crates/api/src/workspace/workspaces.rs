@@ -334,12 +334,7 @@ impl Service {
         let endpoints = self.endpoint_ids(workspace).await?.len();
         let count = match self.store.delete_workspace(workspace).await? {
             Some(count) => count,
-            None if self.has_logged_events(workspace).await? => {
-                // In this order, a repeated request finishes the work.
-                self.store.revoke_tokens(workspace).await?;
-                self.mark_erased(workspace, Erased::Workspace).await?;
-                0
-            }
+            None if self.delete_history(workspace).await? => 0,
             None => return Err(no_workspace()),
         };
         self.refresh_token_generation(workspace).await;
@@ -360,6 +355,15 @@ impl Service {
             waiting_events: count,
             archive_deadline: self.archive_deadline_ms().map(rfc3339),
         })
+    }
+
+    /// Deletes a workspace that has no record and no endpoint. Returns whether the archive may have had events of it.
+    async fn delete_history(&self, workspace: &WorkspaceId) -> Result<bool, Problem> {
+        // Only a process that can read the archive knows that there is nothing to delete.
+        if self.has_archive() && !self.has_logged_events(workspace).await? {
+            return Ok(false);
+        }
+        self.mark_erased(workspace, Erased::Workspace).await
     }
 
     /// How much of its error quota a workspace has used.

@@ -181,6 +181,9 @@ pub enum TelemetryEvent<'a> {
     Filtered { event_type: &'a EventType, endpoints: usize },
     /// No endpoint wants an event.
     Unmatched { workspace: &'a WorkspaceId, event_id: &'a EventId, traceparent: Option<&'a str> },
+    /// Such an event is not archived either, because its workspace is deleted.
+    #[doc(hidden)]
+    OfDeletedWorkspace { event: &'a Event },
     /// A message was acknowledged and discarded, because its type is unknown and such types are ignored.
     Ignored {
         /// Names the type.

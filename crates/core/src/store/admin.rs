@@ -25,6 +25,9 @@ pub trait AdminStore: Send + Sync {
     ///
     /// The routing version increases and is never reused. Event ids that were seen are still remembered. The
     /// workspace's tokens are revoked as by [`AdminStore::revoke_tokens`].
+    ///
+    /// The workspace counts as deleted until it gets a record or an endpoint again. The archive gets none of the events that
+    /// are appended in that time: their owner's retention is gone, and the id's next owner could read them.
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>>;
 
     /// Raises the generation of a workspace's tokens and returns it. The workspace need not exist.

@@ -215,6 +215,9 @@ pub struct Appended {
     pub outcomes: Vec<AppendOutcome>,
     /// The positions of the duplicates whose id was first seen with other content.
     pub conflicts: Vec<usize>,
+    /// The positions of the unmatched events whose workspace is [deleted](super::AdminStore::delete_workspace).
+    #[doc(hidden)]
+    pub of_deleted_workspaces: Vec<usize>,
     /// Lanes that became ready.
     pub ready: Vec<LaneId>,
     /// Lanes that the append leased.

@@ -5,6 +5,7 @@ use std::ops::{Add, AddAssign};
 use async_trait::async_trait;
 
 use super::Result;
+use super::journal::{Erased, Marked};
 use crate::ids::{ContactHash, EndpointId, WorkspaceId};
 
 /// Erases the data of a contact.
@@ -34,6 +35,20 @@ pub trait ErasureStore: Send + Sync {
         contact_key: u64,
         from: ErasurePosition,
     ) -> Result<ErasureStep>;
+
+    /// Records an erasure for the archive. Its time is now, or else just after the workspace's previous one. It is refused
+    /// while [too many](super::journal::ERASURES_BYTES_MAX) wait. The default is for a store without journals.
+    ///
+    /// - **An archive that is off** can be turned on again with its files. The erasure is therefore recorded if the workspace's
+    ///   partition has ever had a journal, whatever the options of the live processes are.
+    /// - **It may also stay off**, and must not block erasures for ever. If too many have
+    ///   [waited too long](super::journal::ERASURES_REFUSED_MS_MAX), one erasure of the whole history replaces them.
+    /// - **[`Erased::Workspace`]** is for a workspace that has only a history. It revokes the tokens, and unless the workspace
+    ///   exists, it counts as [deleted](super::AdminStore::delete_workspace). That operation records its own erasure.
+    #[doc(hidden)]
+    async fn mark_erased(&self, _workspace: &WorkspaceId, _subject: &Erased) -> Result<Marked> {
+        Ok(Marked::Unneeded)
+    }
 }
 
 /// The position at which a step continues. Only the store knows what it means.

@@ -4,7 +4,7 @@
 //! in the same step. The archive reads its beginning, stores that in a file, and then trims it. A journal that grows too
 //! large is cut, which leaves a [`Gap`].
 //!
-//! Erasures wait beside the journal, because no cut may lose one.
+//! [Erasures](super::ErasureStore::mark_erased) wait beside the journal, because no cut may lose one.
 
 mod cuts;
 mod link;
@@ -36,6 +36,9 @@ pub const POSITIONS_PER_MS: u64 = 1 << 16;
 
 /// While the erasures of a workspace that wait have this size, further ones are refused.
 pub const ERASURES_BYTES_MAX: usize = 1 << 20;
+
+/// While the archive is off, they are refused only until the oldest one has waited this long.
+pub const ERASURES_REFUSED_MS_MAX: u64 = 60 * 60 * 1000;
 
 /// A replay adds no events while more than this many wait.
 pub const REPLAY_BACKLOG_MAX: u64 = 1_000;
@@ -97,10 +100,6 @@ pub trait JournalStore: Send + Sync {
 
     /// Sets [`JournalStatus::cleaned_ms`].
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()>;
-
-    /// Records an erasure and returns its time, which is now or else just after the workspace's previous one. `None` if
-    /// [too many](ERASURES_BYTES_MAX) wait. Deleting a workspace records its own.
-    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>>;
 
     /// Returns the erasures of a workspace that wait, and the time of its last one ever, or 0.
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
@@ -210,6 +209,17 @@ pub enum Erased {
     Attempts(BTreeMap<EndpointId, ContactHash>),
     /// What this retention did not keep, when the workspace replaced it.
     Retention(Retention),
+}
+
+/// The result of [`mark_erased`](super::ErasureStore::mark_erased).
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Marked {
+    /// The erasure waits for the archive.
+    Recorded,
+    /// No archive can have anything that it would cover. Nothing has changed.
+    Unneeded,
+    /// Too many erasures wait. Nothing has changed.
+    Refused,
 }
 
 /// The state of a journal. Times are in Unix milliseconds of the store's clock.

@@ -110,8 +110,14 @@ impl AppendContext<'_> {
                 }
                 AppendOutcome::Partial => parts.stored_until.clone_from(&appends[position].part.until),
                 outcome => {
-                    let is_conflict = appended.conflicts.contains(&position);
-                    drop(event.result.set(AppendResult { outcome, lanes: parts.lane_count(), is_repeat, is_conflict }));
+                    let result = AppendResult {
+                        outcome,
+                        lanes: parts.lane_count(),
+                        is_repeat,
+                        is_conflict: appended.conflicts.contains(&position),
+                        is_workspace_deleted: appended.of_deleted_workspaces.contains(&position),
+                    };
+                    drop(event.result.set(result));
                     if outcome != AppendOutcome::Duplicate {
                         self.condition_tally.count(&event.event.workspace, &parts.verdicts);
                     }

@@ -26,6 +26,7 @@ impl AdminStore for MemoryStore {
             workspace.raise_routing_version(operation.now_ms);
         }
         workspace.record = Some(record.clone());
+        workspace.is_deleted = false;
         let is_paused = !operation.policy.plans.includes_webhooks(workspace.plan());
         for endpoint in workspace.endpoints.values_mut() {
             let is_resumed = endpoint.is_paused && !is_paused;
@@ -51,6 +52,7 @@ impl AdminStore for MemoryStore {
         workspace.creation_order.clear();
         workspace.external_ids.clear();
         workspace.record = None;
+        workspace.is_deleted = true;
         workspace.partial_events.clear();
         workspace.error_quota.failures = ErrorWindow::default();
         workspace.raise_routing_version(now_ms);
@@ -123,6 +125,7 @@ impl AdminStore for MemoryStore {
             endpoint.configure(config, default_rate, &mut operation);
             workspace_state.endpoints.insert(id.clone(), endpoint);
             workspace_state.creation_order.push(id.clone());
+            workspace_state.is_deleted = false;
         }
         workspace_state.external_ids.extend(config.external_id.clone().map(|external_id| (external_id, id.clone())));
         workspace_state.raise_routing_version(now_ms);

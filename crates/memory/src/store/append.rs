@@ -84,6 +84,9 @@ impl Appender for MemoryStore {
                 true => AppendOutcome::Outdated,
                 false => append_event(workspace, event, permits, options, &mut appended, &mut operation),
             };
+            if outcome == AppendOutcome::Unmatched && workspace.is_deleted {
+                appended.of_deleted_workspaces.push(appended.outcomes.len());
+            }
             appended.outcomes.push(outcome);
             if outcome != AppendOutcome::Outdated {
                 endpoints.extend(event.lanes.iter().map(|lane| (&event.workspace, &lane.endpoint)));
@@ -160,7 +163,7 @@ fn append_event(
             None => operation.ready.push(lane.clone()),
         }
     }
-    if options.is_recorded(event) {
+    if options.is_recorded(event) && !workspace.is_deleted {
         let is_first_part = event.part.after.is_none();
         let mut routed = event.queued_event(operation.now_ms);
         if !is_first_part || workspace.record.as_ref().is_some_and(|record| record.retention.deletes_payloads) {

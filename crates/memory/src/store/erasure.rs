@@ -6,10 +6,14 @@ use async_trait::async_trait;
 use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
+use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, Marked};
 use recadero_core::store::queued_event::QueuedEvent;
 
 use super::MemoryStore;
 use super::state::{EndpointState, Lane};
+
+/// About the size of an erasure in Redis.
+const ERASURE_BYTES: usize = 128;
 
 #[async_trait]
 impl ErasureStore for MemoryStore {
@@ -38,6 +42,26 @@ impl ErasureStore for MemoryStore {
             *backlog_bytes -= bytes;
         }
         Ok(ErasureStep { erased, next: None })
+    }
+
+    async fn mark_erased(&self, id: &WorkspaceId, subject: &Erased) -> Result<Marked> {
+        // The data ends with the process, so an archive that is off has never been on.
+        if !self.archives {
+            return Ok(Marked::Unneeded);
+        }
+        let mut state = self.lock();
+        let now_ms = state.now_ms;
+        let journal = state.journal_of(id);
+        if journal.erasures_of(id).len() * ERASURE_BYTES >= ERASURES_BYTES_MAX {
+            return Ok(Marked::Refused);
+        }
+        journal.mark_erased(id, subject.clone(), now_ms);
+        if *subject == Erased::Workspace {
+            let workspace = state.workspaces.entry(id.clone()).or_default();
+            workspace.raise_token_generation(now_ms);
+            workspace.is_deleted = !workspace.exists();
+        }
+        Ok(Marked::Recorded)
     }
 }
 

@@ -6,15 +6,12 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, ERASURES_BYTES_MAX, Erased, Erasure, Gap, JournalEnd, JournalPart, JournalSlice,
-    JournalStart, JournalStatus, JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart, JournalStatus,
+    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 
 use super::MemoryStore;
-
-/// About the size of an erasure in Redis.
-const ERASURE_BYTES: usize = 128;
 
 /// The number of records in a slice.
 const SLICE_RECORDS_MAX: usize = 2_048;
@@ -181,16 +178,6 @@ impl JournalStore for MemoryStore {
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
         self.lock().journal(partition).cleaned_ms = at_ms;
         Ok(())
-    }
-
-    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Option<u64>> {
-        let mut state = self.lock();
-        let now_ms = state.now_ms;
-        let journal = state.journal_of(workspace);
-        if journal.erasures_of(workspace).len() * ERASURE_BYTES >= ERASURES_BYTES_MAX {
-            return Ok(None);
-        }
-        Ok(Some(journal.mark_erased(workspace, subject.clone(), now_ms)))
     }
 
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {

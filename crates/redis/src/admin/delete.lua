@@ -45,9 +45,10 @@ end
 replace_routing(workspace.key, args.routing)
 if args.deletes_workspace then
   call('HDEL', workspace.key, 'record', 'plan', 'rate', 'retention')
+  call('HSET', workspace.key, 'deleted_version', args.routing.version)
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
-  if policy.archives == 1 then mark_erased(workspace, ERASED_WORKSPACE) end
+  if may_be_archived(workspace.partition) then mark_erased(workspace, ERASED_WORKSPACE) end
   delete_unused_journal(workspace.partition)
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then

@@ -5,11 +5,14 @@ use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::Result;
 use recadero_core::store::erasure::{ErasedData, ErasurePosition, ErasureStep, ErasureStore};
+use recadero_core::store::journal::{Erased, Marked};
 
 use super::scripts::{EraseContact, ErasureReply};
 use crate::RedisStore;
 use crate::event::contact_text;
 use crate::generations::{Generations, OnLanes, retry_on_change};
+use crate::journal::scripts::{MarkCode, MarkErased};
+use crate::json::to_json;
 use crate::reply::corrupt;
 
 #[async_trait]
@@ -45,6 +48,22 @@ impl ErasureStore for RedisStore {
             .await
         };
         self.change(StoreOperation::EraseContact, self.partition(workspace), erase).await
+    }
+
+    async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Marked> {
+        let call = self.workspace_call(workspace, &MarkErased { subject: to_json(subject).into() });
+        Ok(match self.run_change(StoreOperation::EraseContact, self.partition(workspace), &call).await? {
+            MarkCode::Recorded => Marked::Recorded,
+            MarkCode::Widened => {
+                tracing::warn!(
+                    %workspace,
+                    "too many erasures waited for an archive that is off; the workspace's whole history in it is erased"
+                );
+                Marked::Recorded
+            }
+            MarkCode::Unneeded => Marked::Unneeded,
+            MarkCode::Refused => Marked::Refused,
+        })
     }
 }
 

@@ -9,7 +9,7 @@
 --@keys endpoint key
 --@keys lane queue
 --@constants APPEND_STORED APPEND_PARTIAL APPEND_DUPLICATE APPEND_CONFLICT APPEND_UNMATCHED APPEND_OUTDATED
---@constants COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
+--@constants APPEND_WORKSPACE_DELETED COUNT_FORMAT FIRST_ROUTING_VERSION RETENTION_DELETES_PAYLOADS SEEN_SETS
 --@records place appended_event pre_lease endpoint lane attempt
 --@include states names chunks seen partial_events routing journal numbering visits
 
@@ -19,11 +19,13 @@
 local checked, owners, targets = {}, {}, {}
 
 local function read_owner(partition, workspace_at)
-  local fields = call('HMGET', KEYS[workspace_at], 'routing_version', 'plan', 'partial_events', 'retention')
-  local routing_version, plan, partial_events, retention = unpack(fields, 1, 4)
+  local fields = call('HMGET', KEYS[workspace_at], 'routing_version', 'plan', 'partial_events', 'retention', 'deleted_version')
+  local routing_version, plan, partial_events, retention, deleted_version = unpack(fields, 1, 5)
+  routing_version = routing_version or FIRST_ROUTING_VERSION
   return {
     key = KEYS[workspace_at], configs = KEYS[workspace_at + WORKSPACE_CONFIGS], partition = partition,
-    routing_version = routing_version or FIRST_ROUTING_VERSION, plan = plan, has_partial_events = partial_events,
+    routing_version = routing_version, plan = plan, has_partial_events = partial_events,
+    is_deleted = deleted_version == routing_version,
     deletes_payloads = retention and string.match(retention, RETENTION_DELETES_PAYLOADS) == '1',
   }
 end
@@ -226,7 +228,7 @@ local function append_event(position)
       push(its_targets[i], position, bytes, rest, '')
     end
   end
-  if policy.archives == 1 and has_texts == 1 then
+  if policy.archives == 1 and has_texts == 1 and not workspace.is_deleted then
     unwritten[#unwritten + 1] = event_element(workspace, its_targets, stored_until == '', metadata, body)
   end
   if part_until ~= stored_until then
@@ -236,7 +238,8 @@ local function append_event(position)
   end
   if part_until ~= '' then return APPEND_PARTIAL end
   seen[digest] = content
-  return lane_count == 0 and stored_until == '' and APPEND_UNMATCHED or APPEND_STORED
+  if lane_count > 0 or stored_until ~= '' then return APPEND_STORED end
+  return workspace.is_deleted and APPEND_WORKSPACE_DELETED or APPEND_UNMATCHED
 end
 
 -- Finds the ids of the events from `first` to `last` that a partition has seen.

@@ -112,8 +112,13 @@ impl RedisAppender {
     /// Adds what became of each event, and remembers those that have to become durable.
     async fn add_outcomes(&self, events: &[Append], reply: &mut AppendReply, appended: &mut Appended) -> Result<()> {
         let first = appended.outcomes.len();
-        let conflicts = reply.outcomes.iter().enumerate().filter(|(_, letter)| **letter == constants::APPEND_CONFLICT);
-        appended.conflicts.extend(conflicts.map(|(position, _)| first + position));
+        for (position, letter) in (first..).zip(&reply.outcomes) {
+            match *letter {
+                constants::APPEND_CONFLICT => appended.conflicts.push(position),
+                constants::APPEND_WORKSPACE_DELETED => appended.of_deleted_workspaces.push(position),
+                _ => {}
+            }
+        }
         let outcomes = reply.outcomes.iter().copied().map(outcome).collect::<Result<Vec<_>>>()?;
         if self.store.durability_check.is_some() || self.store.replication.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
@@ -172,7 +177,7 @@ fn outcome(letter: u8) -> Result<AppendOutcome> {
         constants::APPEND_STORED => Ok(AppendOutcome::Stored),
         constants::APPEND_PARTIAL => Ok(AppendOutcome::Partial),
         constants::APPEND_DUPLICATE | constants::APPEND_CONFLICT => Ok(AppendOutcome::Duplicate),
-        constants::APPEND_UNMATCHED => Ok(AppendOutcome::Unmatched),
+        constants::APPEND_UNMATCHED | constants::APPEND_WORKSPACE_DELETED => Ok(AppendOutcome::Unmatched),
         constants::APPEND_OUTDATED => Ok(AppendOutcome::Outdated),
         _ => Err(corrupt("the result of an append")),
     }

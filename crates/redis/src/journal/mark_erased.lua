@@ -1,10 +1,38 @@
 -- Records an erasure for the archive.
 --
 --@flags allow-oom
---@keys partition key erasures
+--@keys partition key erasures journal workspaces
 --@keys workspace key
---@include erasures
---@constants ERASURES_BYTES_MAX
+--@include erasures token_generation
+--@constants ERASURES_BYTES_MAX ERASURES_REFUSED_MS_MAX ERASED_WORKSPACE FIRST_ROUTING_VERSION
 local workspace = workspaces[1]
-if call('HSTRLEN', workspace.partition.erasures, workspace_id(workspace)) >= ERASURES_BYTES_MAX then return nil end
-return mark_erased(workspace, args.subject)
+local partition, id = workspace.partition, workspace_id(workspace)
+if not may_be_archived(partition) then return MARK_UNNEEDED end
+
+local is_off = policy.archives == 0
+local is_deletion = args.subject == ERASED_WORKSPACE
+local routing_version = call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION
+if is_deletion and is_off and call('HGET', workspace.key, 'deleted_version') == routing_version then return MARK_UNNEEDED end
+
+-- Whether the archive seems to stay off, or the workspace's history in it is erased anyway.
+local function may_erase_history()
+  local oldest_ms, oldest_subject = string.match(call('HGET', partition.erasures, id), '^(%d+) ([^\n]*)')
+  return now - oldest_ms >= ERASURES_REFUSED_MS_MAX or oldest_subject == ERASED_WORKSPACE
+end
+
+local result = MARK_RECORDED
+if call('HSTRLEN', partition.erasures, id) < ERASURES_BYTES_MAX then
+  mark_erased(workspace, args.subject)
+elseif is_off and may_erase_history() then
+  call('HDEL', partition.erasures, id)
+  mark_erased(workspace, ERASED_WORKSPACE)
+  result = MARK_WIDENED
+else
+  return MARK_REFUSED
+end
+delete_unused_journal(partition)
+if is_deletion then
+  raise_token_generation(workspace.key, partition.key)
+  if not call('ZSCORE', partition.workspaces, id) then call('HSET', workspace.key, 'deleted_version', routing_version) end
+end
+return result

@@ -7,7 +7,7 @@ use crate::generations::OnLanes;
 use crate::replays::scripts::ReplayUpdate;
 use crate::scripts::arguments::{Digits, Key, arguments};
 use crate::scripts::declare_scripts;
-use crate::scripts::replies::{Caught, replies};
+use crate::scripts::replies::{Caught, replies, reply_enum};
 
 declare_scripts! {
     /// Returns false if the store remembers something else than the caller has read.
@@ -68,11 +68,10 @@ declare_scripts! {
         limit: usize,
     } -> Vec<SampleReply>;
 
-    /// Returns the time of the erasure, unless too many wait.
     MarkErased = "mark_erased" {
         /// The JSON of `Erased`.
         subject: Bytes,
-    } -> Option<u64>;
+    } -> MarkCode;
 
     ResendArchived = "resend_archived" {
         /// The time of the workspace's last erasure, as the caller knows it.
@@ -177,4 +176,9 @@ replies! {
         /// The partition's count of appends.
         appends: Option<u64>,
     }
+}
+
+reply_enum! {
+    /// As `Marked`. `Widened` means that an erasure of the whole history has replaced this one and those that waited.
+    enum MarkCode as "mark" { Recorded = 1, Widened = 2, Unneeded = 3, Refused = 4 }
 }

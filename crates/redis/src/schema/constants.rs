@@ -13,7 +13,7 @@ use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
 use recadero_core::store::identity::UNKNOWN_IDENTITY;
-use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, POSITIONS_PER_MS};
+use recadero_core::store::journal::{ERASURES_BYTES_MAX, ERASURES_REFUSED_MS_MAX, Erased, POSITIONS_PER_MS};
 use recadero_core::store::outbox::{DROP_NOTICE_PERIOD_MS, NOTICE_LEASE, NOTICE_PAUSE_MAX, OUTBOX_ENTRIES_SUPPRESS};
 use recadero_core::store::records::{DURATION_BUCKETS_MS, STATS_HOURS};
 use recadero_core::store::restore::RESTORE_STEP_BYTES;
@@ -104,6 +104,7 @@ pub const APPEND_PARTIAL: u8 = b'p';
 pub const APPEND_DUPLICATE: u8 = b'd';
 pub const APPEND_CONFLICT: u8 = b'c';
 pub const APPEND_UNMATCHED: u8 = b'u';
+pub const APPEND_WORKSPACE_DELETED: u8 = b'w';
 pub const APPEND_OUTDATED: u8 = b'o';
 
 /// The replies of a script to a call for all lanes of an endpoint that it cannot work on.
@@ -153,6 +154,7 @@ fn rules() -> Vec<(&'static str, String)> {
         ("DROP_NOTICE_PERIOD_MS", DROP_NOTICE_PERIOD_MS.to_string()),
         ("DROP_WARNING_INTERVAL_MS", DROP_WARNING_INTERVAL_MS.to_string()),
         ("ERASURES_BYTES_MAX", ERASURES_BYTES_MAX.to_string()),
+        ("ERASURES_REFUSED_MS_MAX", ERASURES_REFUSED_MS_MAX.to_string()),
         ("POSITIONS_PER_MS", POSITIONS_PER_MS.to_string()),
         ("FULL_PACE", FULL_PACE.to_string()),
         ("HOUR_MS", HOUR_MS.to_string()),
@@ -251,6 +253,7 @@ fn names() -> Vec<(&'static str, String)> {
         ("APPEND_DUPLICATE", letter(APPEND_DUPLICATE)),
         ("APPEND_CONFLICT", letter(APPEND_CONFLICT)),
         ("APPEND_UNMATCHED", letter(APPEND_UNMATCHED)),
+        ("APPEND_WORKSPACE_DELETED", letter(APPEND_WORKSPACE_DELETED)),
         ("APPEND_OUTDATED", letter(APPEND_OUTDATED)),
     ]
 }

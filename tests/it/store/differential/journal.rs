@@ -51,7 +51,10 @@ pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointI
             workspace,
             Erased::Events { key: random.random(), contact: ContactHash(random.random()) },
         ),
-        15 => JournalOp::MarkErased(workspace, Erased::Attempts([(endpoint, ContactHash(random.random()))].into())),
+        15 => match random.random::<u64>() {
+            hash if hash % 2 == 0 => JournalOp::MarkErased(workspace, Erased::Workspace),
+            hash => JournalOp::MarkErased(workspace, Erased::Attempts([(endpoint, ContactHash(hash))].into())),
+        },
         16 | 17 => JournalOp::CutWorkspace(workspace),
         18 => JournalOp::Link(random.random(), random.random()),
         _ => {
@@ -128,7 +131,7 @@ impl Parts {
             JournalOp::MarkErased(workspace, subject) => {
                 format!(
                     "{:?} {:?}",
-                    journal.mark_erased(workspace, subject).await,
+                    store.mark_erased(workspace, subject).await,
                     journal.waiting_erasures(workspace).await
                 )
             }

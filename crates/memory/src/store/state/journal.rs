@@ -81,12 +81,10 @@ impl Journal {
         self.last_gap = Some(gap);
     }
 
-    /// Records an erasure, and returns its time.
-    pub fn mark_erased(&mut self, workspace: &WorkspaceId, subject: Erased, now_ms: u64) -> u64 {
+    pub fn mark_erased(&mut self, workspace: &WorkspaceId, subject: Erased, now_ms: u64) {
         let erased_ms = self.erased_ms.entry(workspace.clone()).or_default();
         *erased_ms = now_ms.max(*erased_ms + 1);
         self.erasures.push((workspace.clone(), Erasure { at_ms: *erased_ms, subject }));
-        *erased_ms
     }
 
     pub fn erasures_of(&self, workspace: &WorkspaceId) -> Vec<Erasure> {

@@ -20,6 +20,8 @@ const ROUTING_VERSION_FIRST: u64 = 1;
 pub struct WorkspaceState {
     /// What was set with `put_workspace`.
     pub record: Option<Workspace>,
+    /// Whether it was deleted, and has had no record and no endpoint since.
+    pub is_deleted: bool,
     pub routing_version: u64,
     pub token_generation: u64,
     pub endpoints: BTreeMap<EndpointId, EndpointState>,
@@ -38,6 +40,7 @@ impl Default for WorkspaceState {
     fn default() -> Self {
         Self {
             record: None,
+            is_deleted: false,
             routing_version: ROUTING_VERSION_FIRST,
             token_generation: 0,
             endpoints: BTreeMap::new(),

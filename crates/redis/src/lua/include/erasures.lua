@@ -2,16 +2,21 @@
 -- of `Erased`. The field `erased_ms` of the workspace's hash is the time of the last one.
 --@include frame
 
--- Returns the time of the erasure.
+-- Whether an archive can have records of a partition, even one that is off. These fields are never removed. An empty store
+-- that has taken an archive over has only the gap.
+local function may_be_archived(partition)
+  if policy.archives == 1 then return true end
+  return call('HEXISTS', partition.key, 'journal_bytes') == 1 or call('HEXISTS', partition.key, 'journal_last_gap') == 1
+end
+
 local function mark_erased(workspace, subject)
   local at_ms = decimal(math.max(now, (tonumber(call('HGET', workspace.key, 'erased_ms')) or 0) + 1))
   local erasures, id = workspace.partition.erasures, workspace_id(workspace)
   call('HSET', erasures, id, (call('HGET', erasures, id) or '') .. at_ms .. ' ' .. subject .. '\n')
   call('HSET', workspace.key, 'erased_ms', at_ms)
-  return at_ms
 end
 
--- No erasure is recorded while the archive is off, so what is left of a journal would carry erased data into the next one.
+-- Nobody empties a journal while the archive is off, so erased data would stay in it until it expires.
 local function delete_unused_journal(partition)
   if policy.archives == 0 then redis.call('UNLINK', partition.journal) end
 end

@@ -2,6 +2,9 @@
 --
 -- The field `routing` has JSON. In a large workspace, the routes of the newest endpoints are in the field `added_routes`
 -- instead, so that creating an endpoint does not rewrite all others. `routing_text.rs` has its format.
+--
+-- The field `deleted_version` is the routing's version at the last deletion. The workspace counts as deleted while that is the
+-- current one. A flag would not do: earlier releases raise the version when they create the workspace again, but clear no flag.
 --@constants FIRST_ROUTING_VERSION
 
 -- Returns both fields as one text, which is empty if the routing was never set.

@@ -1,0 +1,48 @@
+//! Erasures while the archive is off. Only a store that outlives its processes can be in that state.
+
+use recadero::store::redis::RedisStore;
+use recadero_core::clock::Clock;
+use recadero_core::ids::ContactHash;
+use recadero_core::observe::telemetry::Telemetry;
+use recadero_core::settings::policy::Policy;
+use recadero_core::store::journal::{ERASURES_BYTES_MAX, Erased, JournalStore, Marked};
+use recadero_core::store::{MembershipStore, Store};
+
+use super::backends::{open_redis, redis_options};
+use super::store_fixture::{HOUR, MINUTE, StoreFixture, ep, ws};
+
+/// Records an erasure that alone reaches the limit.
+async fn mark_large(store: &dyn Store) -> Marked {
+    let subject = Erased::Attempts([(ep(&"e".repeat(ERASURES_BYTES_MAX)), ContactHash(1))].into());
+    store.mark_erased(&ws("w"), &subject).await.expect("mark_erased")
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn an_archive_that_stays_off_neither_blocks_erasures_for_ever_nor_misses_one() {
+    let policy = Policy { archive: Some(Default::default()), ..Policy::default() };
+    let fixture = StoreFixture::open_with(&open_redis, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    fixture.publish(&["1"]).await;
+    fixture.advance(MINUTE);
+    let options = redis_options(fixture.server(), Policy::default());
+    let off =
+        RedisStore::open_at(options, Telemetry::default(), Clock::new(fixture.clock.clone())).await.expect("open");
+    off.heartbeat(None).await.expect("heartbeat");
+    assert!(off.journal().is_none());
+
+    assert_eq!(mark_large(&off).await, Marked::Recorded);
+    fixture.advance(HOUR - MINUTE);
+    assert_eq!(mark_large(&off).await, Marked::Refused, "a short outage costs no history");
+    fixture.advance(MINUTE);
+    assert_eq!(mark_large(&*fixture.store).await, Marked::Refused, "nor does a long one while the archive is on");
+    for _ in 0..3 {
+        fixture.advance(MINUTE);
+        assert_eq!(mark_large(&off).await, Marked::Recorded);
+    }
+    let (waiting, _) = off.waiting_erasures(&ws("w")).await.expect("waiting_erasures");
+    assert_eq!(waiting.len(), 1);
+    assert_eq!((waiting[0].at_ms, &waiting[0].subject), (fixture.now_ms(), &Erased::Workspace));
+    assert_eq!(fixture.store.token_generation(&ws("w")).await.expect("token_generation"), 0);
+    assert_eq!(fixture.deliver_all().await, ["1"], "only the archive is concerned");
+}
