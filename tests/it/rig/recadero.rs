@@ -35,7 +35,7 @@ const DEFAULTS: [(&str, &str); 4] = [
     ("RECADERO_LOG_FORMAT", "text"),
 ];
 
-static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
+pub static HTTP: LazyLock<reqwest::Client> = LazyLock::new(|| {
     let _ = rustls::crypto::ring::default_provider().install_default();
     // Connections are not reused: each test has its own runtime, and a connection ends with the runtime that opened it.
     reqwest::Client::builder().pool_max_idle_per_host(0).timeout(Duration::from_secs(30)).build().unwrap()

@@ -174,7 +174,7 @@ impl Service {
         let page = settings.page.map(|page| check_page(&page, &workspace, scopes)).transpose()?;
         audit::describe(|details| details.token = Some(name.clone()).filter(|name| !name.is_empty()));
         let until_s = self.clock.unix().as_secs() + ttl_s;
-        let generation = self.store.token_generation(&workspace).await?;
+        let generation = self.generation_for_new_token(&workspace).await?;
         let grant = Grant { workspace, scopes, name, until_s, generation };
         let token = self.tokens.sign(&grant).ok_or_else(no_token_key)?;
         let console_url = match scopes.include(Scopes::ENDPOINTS_READ) {

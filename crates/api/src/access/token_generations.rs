@@ -7,6 +7,11 @@
 //! answer in between. So a revocation takes effect within a second on every replica, and immediately on the one that
 //! revokes. While the store is unavailable or has lost its data, the last answer stays valid, so that events can still be
 //! published.
+//!
+//! A failover can lose a revocation. A process that has seen it still refuses the revoked tokens, and creates new ones in
+//! the generation that it knows. The next revocation makes all processes agree again, because a generation is a time.
+//!
+//! Rejected: repeating the revocation automatically. That would also end the tokens that were created after it.
 
 use std::num::NonZeroUsize;
 use std::sync::{Mutex, PoisonError};
@@ -14,6 +19,7 @@ use std::time::Duration;
 
 use lru::LruCache;
 use recadero_core::ids::WorkspaceId;
+use recadero_core::store::StoreError;
 
 use crate::access::grant::Grant;
 use crate::{Problem, Service};
@@ -65,12 +71,22 @@ impl TokenGenerations {
 
     /// Whether this process knows that a grant was revoked.
     pub fn is_revoked(&self, grant: &Grant) -> bool {
-        let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
-        known.get(&grant.workspace).is_some_and(|known| grant.generation < known.generation)
+        grant.generation < self.highest(&grant.workspace)
+    }
+
+    /// The highest generation of a workspace that this process has seen, or 0.
+    fn highest(&self, workspace: &WorkspaceId) -> u64 {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).get(workspace).map_or(0, |known| known.generation)
     }
 }
 
 impl Service {
+    /// The generation of a token that is created now.
+    pub(crate) async fn generation_for_new_token(&self, workspace: &WorkspaceId) -> Result<u64, Problem> {
+        let stored = self.store.token_generation(workspace).await?;
+        Ok(stored.max(self.tokens.generations.highest(workspace)))
+    }
+
     /// Whether the workspace of a grant has revoked its tokens since the grant was made.
     pub async fn is_revoked(&self, grant: &Grant) -> Result<bool, Problem> {
         let generations = &self.tokens.generations;
@@ -109,7 +125,12 @@ impl Service {
     /// Revokes all tokens of a workspace, with the sessions and one-time codes that were created with them.
     pub async fn revoke_tokens(&self, workspace: &WorkspaceId) -> Result<(), Problem> {
         let now = self.clock.monotonic();
+        let highest = self.tokens.generations.highest(workspace);
         let generation = self.store.revoke_tokens(workspace).await?;
+        if generation <= highest {
+            let cause = "the store's clock is behind a revocation that it has lost, so newer tokens are still valid";
+            return Err(StoreError::Unavailable(cause.to_owned()).into());
+        }
         self.learn_generation(workspace, generation, now);
         Ok(())
     }
