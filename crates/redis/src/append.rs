@@ -6,7 +6,6 @@ mod limits;
 pub(crate) mod scripts;
 
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -29,7 +28,7 @@ use self::limits::FullEndpoints;
 use self::scripts::CountUnknownIds;
 use crate::RedisStore;
 use crate::connection::{Connection, aof_repair, server_checks, store_error};
-use crate::durability::SYNC_BEGUN_AFTER;
+use crate::durability::required::{Confirmation, RequiredDurability};
 use crate::keys::Keys;
 use crate::maintenance::memory::{self, LimitCheck};
 use crate::reply::{array, corrupt, optional_string};
@@ -81,6 +80,8 @@ struct RedisAppender {
     unacknowledged: Mutex<BTreeMap<Partition, Stamp>>,
     /// When the server's settings were checked, in monotonic time.
     checked_at: Mutex<Duration>,
+    /// How writes are confirmed, and when that was chosen.
+    confirmation: Mutex<Option<(Confirmation, Duration)>>,
     limit_check: Mutex<LimitCheck>,
     full_endpoints: Mutex<FullEndpoints>,
 }
@@ -98,6 +99,7 @@ impl RedisAppender {
             unconfirmed,
             unacknowledged: Mutex::default(),
             checked_at,
+            confirmation: Mutex::default(),
             limit_check,
             full_endpoints,
         })
@@ -122,6 +124,24 @@ impl RedisAppender {
             self.close_on_error(check_server(&mut connection, &self.store.keys).await).await?;
         }
         Ok(())
+    }
+
+    /// How writes are confirmed. That depends on the server's settings, so it is chosen again from time to time.
+    async fn confirmation(&self, required: &RequiredDurability, mut connection: Connection) -> Result<Confirmation> {
+        let now = self.store.clock.monotonic();
+        let mut chosen = self.confirmation.lock().await;
+        if let Some((confirmation, chosen_at)) = *chosen
+            && now.saturating_sub(chosen_at) < CHECK_EVERY
+        {
+            return Ok(confirmation);
+        }
+        let confirmation = required.choose(&mut connection).await.map_err(|error| match error {
+            // Events wait in RabbitMQ until somebody corrects the settings.
+            StoreError::Refused(cause) => StoreError::NotDurable(cause),
+            error => error,
+        })?;
+        *chosen = Some((confirmation, now));
+        Ok(confirmation)
     }
 
     async fn connection(&self) -> Result<Connection> {
@@ -210,7 +230,7 @@ impl Appender for RedisAppender {
         let stamps = std::mem::take(&mut *self.unacknowledged.lock().await);
         let unconfirmed = std::mem::take(&mut *self.unconfirmed.lock().await);
         let replication = self.store.replication.as_ref().filter(|replication| replication.is_needed());
-        if self.store.durability_check.is_none() && replication.is_none() {
+        if self.store.required_durability.is_none() && replication.is_none() {
             self.store.identities.note_acknowledged(stamps);
             return Ok(());
         }
@@ -222,11 +242,8 @@ impl Appender for RedisAppender {
                 self.check_known(&connection, &unconfirmed).await?;
             }
             let connection = self.connection().await?;
-            if let Some(check) = self.store.durability_check {
-                if self.store.confirms_early.load(Ordering::Relaxed) && !keys.is_empty() {
-                    tokio::time::sleep(SYNC_BEGUN_AFTER).await;
-                }
-                check.confirm(&connection, &keys).await?;
+            if let Some(required) = &self.store.required_durability {
+                self.confirmation(required, connection.clone()).await?.wait(&connection, &keys).await?;
             } else if let Some(replication) = replication {
                 replication.confirm(self.store.connections.connector(), &connection, &keys).await?;
             }

@@ -1,5 +1,7 @@
 //! Makes sure that appended events are as durable as `RECADERO_DURABILITY` requires (contract, section 1).
 
+pub(super) mod required;
+
 use std::time::Duration;
 
 use futures_util::future::try_join_all;
@@ -20,7 +22,7 @@ const _: () = assert!(CONFIRMATION_TIMEOUT.as_millis() < RESPONSE_TIMEOUT.as_mil
 const TWO_SYNCS_MIN: Duration = Duration::from_millis(900);
 
 /// With `appendfsync everysec`, the sync of a write has begun after this time, unless an earlier sync still lasts.
-pub(super) const SYNC_BEGUN_AFTER: Duration = Duration::from_millis(1_200);
+const SYNC_BEGUN_AFTER: Duration = Duration::from_millis(1_200);
 
 /// A write that leaves nothing behind, and that a full Redis accepts.
 const TRIAL_WRITE: &str = "#!lua flags=allow-oom\nredis.call('SET', KEYS[1], '')\nreturn redis.call('DEL', KEYS[1])";
@@ -116,41 +118,48 @@ impl DurabilityCheck {
     /// `Refused` if it cannot work with this server, and `NotDurable` if a replica is missing.
     pub async fn try_out(self, connection: &Connection, keys: &Keys, partitions: u16) -> Result<()> {
         let Self::Wait(destination) = self else { return Ok(()) };
-        let try_out = async |(primary, keys): (Primary, Vec<&str>)| {
-            let mut write = Pipeline::new();
-            write.cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(keys[0]);
-            match destination.wait(connection.clone(), &primary, write).await {
-                Ok(true) => Ok(()),
-                Ok(false) | Err(StoreError::NotDurable(_)) => Err(destination.unconfirmed(&primary)),
-                Err(StoreError::Refused(cause)) => Err(destination.refused(&primary, &cause)),
-                Err(error) => Err(error),
-            }
-        };
-        let keys: Vec<_> = (0..partitions).map(|index| keys.of_partition(Partition(index), "trial")).collect();
+        let try_out =
+            async |(primary, keys): (Primary, Vec<&str>)| destination.try_out(connection, &primary, keys[0]).await;
+        let keys = trial_keys(keys, partitions);
         try_join_all(connection.by_primary(&keys).into_iter().map(try_out)).await.map(drop)
     }
+}
 
-    /// Tries whether `WAITAOF` confirms writes that are not on disk. With `appendfsync everysec`, Valkey 9.1 and some
-    /// versions of Redis do that whenever no sync is in progress or due. Their reply is true for the writes that are
-    /// older than [`SYNC_BEGUN_AFTER`].
-    pub async fn confirms_early(self, connection: &mut Connection, keys: &Keys, partitions: u16) -> Result<bool> {
-        if !matches!(self, Self::Wait(Destination::Disk))
-            || !server_checks::setting(connection, "appendfsync").await?.is_some_and(|it| it.contains("everysec"))
-        {
-            return Ok(false);
-        }
+/// Tries whether `WAITAOF` of any primary confirms writes that are not on disk. With `appendfsync everysec`, Valkey 9.1
+/// and some versions of Redis do that whenever no sync is in progress or due. Their reply is true for the writes that are
+/// older than [`SYNC_BEGUN_AFTER`].
+async fn try_early_confirmation(connection: &Connection, trial_keys: &[String]) -> Result<bool> {
+    let confirms_early = async |(primary, keys): (Primary, Vec<&str>)| -> Result<bool> {
         let began = Instant::now();
         for _ in 0..2 {
-            self.try_out(connection, keys, partitions).await?;
+            Destination::Disk.try_out(connection, &primary, keys[0]).await?;
             if began.elapsed() >= TWO_SYNCS_MIN {
                 return Ok(false);
             }
         }
         Ok(true)
-    }
+    };
+    Ok(try_join_all(connection.by_primary(trial_keys).into_iter().map(confirms_early)).await?.contains(&true))
+}
+
+/// A key for [`TRIAL_WRITE`] in each partition.
+fn trial_keys(keys: &Keys, partitions: u16) -> Vec<String> {
+    (0..partitions).map(|index| keys.of_partition(Partition(index), "trial")).collect()
 }
 
 impl Destination {
+    /// Tries whether a primary confirms a write to one of its keys.
+    async fn try_out(self, connection: &Connection, primary: &Primary, key: &str) -> Result<()> {
+        let mut write = Pipeline::new();
+        write.cmd("EVAL").arg(TRIAL_WRITE).arg(1).arg(key);
+        match self.wait(connection.clone(), primary, write).await {
+            Ok(true) => Ok(()),
+            Ok(false) | Err(StoreError::NotDurable(_)) => Err(self.unconfirmed(primary)),
+            Err(StoreError::Refused(cause)) => Err(self.refused(primary, &cause)),
+            Err(error) => Err(error),
+        }
+    }
+
     /// Sends writes to a primary, and returns whether they have reached the destination in time. The error is `Refused`
     /// if the server cannot wait for that.
     async fn wait(self, mut connection: Connection, primary: &Primary, mut commands: Pipeline) -> Result<bool> {

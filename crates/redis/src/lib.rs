@@ -55,7 +55,6 @@ mod text_record;
 mod unknown_fields;
 mod watch;
 
-use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex};
 
 use bytes::Bytes;
@@ -74,7 +73,7 @@ use self::admin::writers::Writers;
 pub use self::connection::{Access, Address};
 use self::connection::{ConnectionPool, ScriptCall};
 pub use self::durability::Durability;
-use self::durability::DurabilityCheck;
+use self::durability::required::RequiredDurability;
 pub use self::encryption::reencrypt::Rotation;
 pub use self::encryption::{Encryption, EncryptionKey};
 use self::failures::Failures;
@@ -113,9 +112,7 @@ pub struct RedisStore {
     /// False only in tests: see [`Self::without_usual_cases`].
     tries_usual_cases: bool,
     /// How appends are confirmed with the durabilities `disk` and `replica`.
-    durability_check: Option<DurabilityCheck>,
-    /// Whether [`Self::try_durability`] found that the server confirms writes before they are on disk.
-    confirms_early: Arc<AtomicBool>,
+    required_durability: Option<Arc<RequiredDurability>>,
     /// Confirms the changes of users with the durabilities `auto` and `replica`, and appends with `auto`.
     replication: Option<Arc<Replication>>,
     _watch: Arc<DropGuard>,

@@ -2,7 +2,6 @@
 
 use std::fmt;
 use std::sync::Arc;
-use std::sync::atomic::Ordering;
 
 use recadero_core::clock::Clock;
 use recadero_core::observe::operation::StoreOperation;
@@ -14,6 +13,7 @@ use recadero_core::store::{Result, StoreError};
 
 use crate::admin::writers::Writers;
 use crate::connection::{Access, ConnectionPool, Connector, permissions, server_checks};
+use crate::durability::required::RequiredDurability;
 use crate::durability::{Durability, DurabilityCheck};
 use crate::encryption::{Encryption, check_stored_keys, register_key};
 use crate::identity::Identities;
@@ -114,14 +114,14 @@ impl RedisStore {
             }
             // Another process may have registered a different key with the same id at the same time.
             check_stored_keys(&mut connection, &keys, &encryption).await?;
-            let durability_check = DurabilityCheck::choose(&mut connection, options.durability).await?;
+            // This refuses an unsuitable server. Each appender makes its own choice.
+            DurabilityCheck::choose(&mut connection, options.durability).await?;
             let (channel, channels) = (keys.ready_channel(UNUSED_DELIVERER), keys.all());
             permissions::warn_if_missing(&connector, &mut connection, &channel, &channels).await?;
             let all_partitions = keys.all_partitions(options.partitions);
-            Ok((format, durability_check, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
+            Ok((format, server_checks::accepts_all_keys(&mut connection, &all_partitions).await?))
         };
-        let (format, durability_check, spans_partitions) =
-            checks.await.map_err(|error: StoreError| error.with_address(&address))?;
+        let (format, spans_partitions) = checks.await.map_err(|error: StoreError| error.with_address(&address))?;
         if connection.is_one_server() && !spans_partitions {
             tracing::info!(server = address, "Redis is sharded behind a proxy; each call covers one partition");
         }
@@ -129,6 +129,7 @@ impl RedisStore {
         let waits_for_replicas = matches!(options.durability, Durability::Auto | Durability::Replica);
         let replication = waits_for_replicas.then(|| Arc::new(Replication::new(telemetry.clone())));
         let watch = watch::start(connections.clone(), replication.clone(), options.durability == Durability::Auto);
+        let required_durability = RequiredDurability::new(options.durability, &keys, options.partitions).map(Arc::new);
         Ok(Self {
             keys,
             connections,
@@ -143,8 +144,7 @@ impl RedisStore {
             policy: Arc::new(options.policy),
             partitions: options.partitions,
             encryption,
-            durability_check,
-            confirms_early: Arc::default(),
+            required_durability,
             tries_usual_cases: true,
             writers: Writers::default(),
             clock: Clock::system(),
@@ -161,14 +161,10 @@ impl RedisStore {
     /// - `NotDurable`, if it will work once a replica is connected
     /// - `Unavailable`, if it is worth trying again
     pub async fn try_durability(&self) -> Result<()> {
-        let Some(check) = self.durability_check else { return Ok(()) };
+        let Some(required) = &self.required_durability else { return Ok(()) };
         let mut connection = self.connections.connector().connect().await?;
-        check.try_out(&connection, &self.keys, self.partitions).await?;
-        if check.confirms_early(&mut connection, &self.keys, self.partitions).await? {
-            tracing::info!("this server's WAITAOF replies before the sync; each batch of events also waits for that");
-            self.confirms_early.store(true, Ordering::Relaxed);
-        }
-        Ok(())
+        let confirmation = required.choose(&mut connection).await?;
+        confirmation.check.try_out(&connection, &self.keys, self.partitions).await
     }
 
     /// Deletes all keys with the prefix, even if other processes use them. For benchmarks; does not support a Cluster.

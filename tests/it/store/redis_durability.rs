@@ -1,6 +1,7 @@
 //! `RECADERO_DURABILITY`: which replies the Redis store waits for, and which servers it refuses.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use recadero::observe::telemetry::Telemetry;
 use recadero::store::append::ReservedPermits;
@@ -11,7 +12,7 @@ use recadero_core::settings::policy::Policy;
 use super::backends::PARTITIONS;
 use super::redis_open::{expect_refused, open};
 use super::store_fixture::{StoreFixture, one_workspace_per_partition, partition_of, unmatched_event, ws};
-use crate::rig::redis::Redis;
+use crate::rig::redis::{self as rig, Aof, Redis};
 use crate::rig::redis_cluster::RedisCluster;
 use crate::rig::{STARTUP_TIMEOUT, until};
 
@@ -33,8 +34,10 @@ async fn durability_disk_requires_a_server_that_syncs_every_write() {
 #[tokio::test]
 async fn durability_disk_waits_for_waitaof() {
     let server = Redis::start_with(&["--appendonly", "yes", "--appendfsync", "everysec"]).await;
-    let fixture =
-        StoreFixture::with_store(Arc::new(open(&server, require_disk).await.expect("opens")), Policy::default()).await;
+    let store = open(&server, require_disk).await.expect("opens");
+    store.try_durability().await.expect("the server confirms writes");
+    server.cli(&["CONFIG", "RESETSTAT"]).await;
+    let fixture = StoreFixture::with_store(Arc::new(store), Policy::default()).await;
     let event = [fixture.event("w", "a", None).await];
     let appender = fixture.store.open_appender().await.expect("appender");
     appender.append(&event, ReservedPermits::NONE).await.expect("append");
@@ -46,6 +49,41 @@ async fn durability_disk_waits_for_waitaof() {
     server.query(&["CONFIG", "SET", "appendonly", "no"]).await.expect("CONFIG SET");
     appender.append(&event, ReservedPermits::NONE).await.expect("append");
     assert!(matches!(appender.persist().await, Err(StoreError::NotDurable(_))), "the server no longer writes to disk");
+}
+
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[tokio::test]
+async fn disk_by_waitaof_follows_a_change_of_appendfsync() {
+    let server = Redis::start(rig::Options { aof: Aof::Always, faulty_disk: true, ..rig::Options::default() }).await;
+    let store = open(&server, require_disk).await.expect("opens");
+    store.try_durability().await.expect("the server confirms writes");
+    let appender = store.open_appender().await.expect("appender");
+    appender.persist().await.expect("nothing is missing on disk");
+
+    server.cli(&["CONFIG", "SET", "appendfsync", "everysec"]).await;
+    // The contract allows this much time to notice it.
+    tokio::time::sleep(Duration::from_secs(5)).await;
+    for id in ["a", "b", "c"] {
+        appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
+        let written = server.aof_bytes();
+        appender.persist().await.expect("the event is on disk");
+        assert!(server.synced_aof_bytes() >= written, "{id} was confirmed before the sync");
+    }
+}
+
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[tokio::test]
+async fn a_confirmation_by_waitaof_ends_when_primary_and_replica_have_no_append_only_file() {
+    let primary = Redis::start_with(&["--appendonly", "yes"]).await;
+    let replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
+    let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
+    let is_in_sync = async || has_replication_state(&replica, "master_link_status:up").await;
+    until("the replica is in sync", STARTUP_TIMEOUT, is_in_sync).await;
+
+    primary.cli(&["CONFIG", "SET", "appendonly", "no"]).await;
+    let appender = store.open_appender().await.expect("appender");
+    appender.append(&[unmatched_event(&ws("w"), "a")], ReservedPermits::NONE).await.expect("append");
+    appender.persist().await.expect("the event is on the replica");
 }
 
 #[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]

@@ -115,7 +115,7 @@ impl RedisAppender {
         let conflicts = reply.outcomes.iter().enumerate().filter(|(_, letter)| **letter == constants::APPEND_CONFLICT);
         appended.conflicts.extend(conflicts.map(|(position, _)| first + position));
         let outcomes = reply.outcomes.iter().copied().map(outcome).collect::<Result<Vec<_>>>()?;
-        if self.store.durability_check.is_some() || self.store.replication.is_some() {
+        if self.store.required_durability.is_some() || self.store.replication.is_some() {
             let mut unconfirmed = self.unconfirmed.lock().await;
             // The final part is accepted only after the others, so it is enough to confirm that one.
             for (event, _) in events.iter().zip(&outcomes).filter(|(_, outcome)| outcome.is_final()) {
