@@ -8,9 +8,9 @@
 //! on machines without a usable `resolv.conf`.
 
 use std::net::{IpAddr, SocketAddr};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 use std::{fs, io};
 
 use async_trait::async_trait;
@@ -28,16 +28,44 @@ pub struct SystemLookup {
     name_servers: Vec<SocketAddr>,
     resolv_conf: PathBuf,
     hosts: PathBuf,
-    loaded: Mutex<Option<Loaded>>,
+    loaded: Mutex<Loaded>,
 }
 
 /// The loaded configuration.
+#[derive(Default)]
 struct Loaded {
-    checked_at: Instant,
-    /// When the two files were last modified.
-    modified_at: [Option<SystemTime>; 2],
+    checked_at: Option<Instant>,
+    resolv_conf: FileContent,
+    hosts: FileContent,
     /// `None`: the system's resolver is used.
     dns: Option<Arc<Dns>>,
+}
+
+/// What was last read from a file. A missing file is empty.
+#[derive(Default)]
+struct FileContent {
+    bytes: Vec<u8>,
+    is_unreadable: bool,
+}
+
+impl FileContent {
+    /// Reads the file, and returns whether it has changed. After a failure, as without free descriptors, the content stays.
+    fn refresh(&mut self, path: &Path) -> bool {
+        let bytes = match fs::read(path) {
+            Ok(bytes) => bytes,
+            Err(error) if error.kind() == io::ErrorKind::NotFound => Vec::new(),
+            Err(error) => {
+                if !self.is_unreadable {
+                    tracing::warn!(%error, file = %path.display(), "cannot read a file for name lookups; will try again");
+                }
+                self.is_unreadable = true;
+                return false;
+            }
+        };
+        let has_changed = bytes != self.bytes;
+        *self = Self { bytes, is_unreadable: false };
+        has_changed
+    }
 }
 
 impl SystemLookup {
@@ -48,32 +76,29 @@ impl SystemLookup {
     }
 
     fn with_files(name_servers: Vec<SocketAddr>, resolv_conf: PathBuf, hosts: PathBuf) -> Self {
-        Self { name_servers, resolv_conf, hosts, loaded: Mutex::new(None) }
+        Self { name_servers, resolv_conf, hosts, loaded: Mutex::default() }
     }
 
     /// The current DNS client. The files are small and local, so they are read without a blocking task.
     fn dns(&self) -> Option<Arc<Dns>> {
         let mut loaded = self.loaded.lock().unwrap_or_else(PoisonError::into_inner);
         let now = Instant::now();
-        if let Some(loaded) = loaded.as_ref().filter(|loaded| now < loaded.checked_at + CHECK_INTERVAL) {
+        if loaded.checked_at.is_some_and(|checked_at| now < checked_at + CHECK_INTERVAL) {
             return loaded.dns.clone();
         }
-        let modified_at =
-            [&self.resolv_conf, &self.hosts].map(|path| fs::metadata(path).and_then(|file| file.modified()).ok());
-        let dns = match loaded.take() {
-            Some(loaded) if loaded.modified_at == modified_at => loaded.dns,
-            _ => self.load(),
-        };
-        *loaded = Some(Loaded { checked_at: now, modified_at, dns: dns.clone() });
-        dns
+        let has_new_servers = self.name_servers.is_empty() && loaded.resolv_conf.refresh(&self.resolv_conf);
+        let has_new_hosts = loaded.hosts.refresh(&self.hosts);
+        if loaded.checked_at.is_none() || has_new_servers || has_new_hosts {
+            loaded.dns = self.load(&loaded.resolv_conf.bytes, &loaded.hosts.bytes);
+        }
+        loaded.checked_at = Some(now);
+        loaded.dns.clone()
     }
 
-    fn load(&self) -> Option<Arc<Dns>> {
-        // The hosts file is optional.
-        let hosts = fs::read(&self.hosts).unwrap_or_default();
+    fn load(&self, resolv_conf: &[u8], hosts: &[u8]) -> Option<Arc<Dns>> {
         let dns = match &self.name_servers[..] {
-            [] => fs::read(&self.resolv_conf).and_then(|resolv_conf| Dns::new(&resolv_conf, &hosts)),
-            name_servers => Dns::from_servers(name_servers, &hosts),
+            [] => Dns::new(resolv_conf, hosts),
+            name_servers => Dns::from_servers(name_servers, hosts),
         };
         dns.map(Arc::new)
             .inspect_err(|error| {
@@ -128,7 +153,7 @@ impl Lookup for SystemLookup {
 
 #[cfg(test)]
 mod tests {
-    use std::path::Path;
+    use std::time::SystemTime;
 
     use super::*;
 
@@ -183,6 +208,34 @@ mod tests {
         files.write("hosts", "10.0.0.2 receiver\n", 1);
         tokio::time::advance(CHECK_INTERVAL).await;
         assert_eq!(lookup.lookup("receiver").await.unwrap(), ips(&["10.0.0.2"]));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_file_that_cannot_be_read_is_tried_again_and_keeps_its_last_content() {
+        const HOSTS: &str = "10.0.0.1 receiver\n";
+        for (name, text) in [("resolv.conf", SILENT), ("hosts", HOSTS)] {
+            let files = Files::new(SILENT, HOSTS);
+            let path = files.path(name);
+            // Not even root can read a directory as a file. The modification time stays, as it does with `chmod`.
+            let make_unreadable = || {
+                fs::remove_file(&path).unwrap();
+                fs::create_dir(&path).unwrap();
+                fs::File::open(&path).unwrap().set_modified(SystemTime::UNIX_EPOCH).unwrap();
+            };
+            make_unreadable();
+            let lookup = files.lookup();
+            assert!(lookup.known("receiver").is_none());
+
+            fs::remove_dir(&path).unwrap();
+            files.write(name, text, 0);
+            tokio::time::advance(CHECK_INTERVAL).await;
+            assert_eq!(lookup.known("receiver").expect(name).unwrap(), ips(&["10.0.0.1"]));
+
+            let client = lookup.dns().unwrap();
+            make_unreadable();
+            tokio::time::advance(CHECK_INTERVAL).await;
+            assert!(Arc::ptr_eq(&client, &lookup.dns().unwrap()), "the client and its cache stay");
+        }
     }
 
     #[tokio::test]
