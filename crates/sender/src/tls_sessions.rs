@@ -56,7 +56,7 @@ impl TlsSessions {
                 // The sessions of an earlier handshake are still there, and it may have shown another certificate.
                 host.verified_until = host.verified_until.min(until);
             } else {
-                *host = Host { group: host.group, verified_until: until, ..Host::default() };
+                *host = Host { verified_until: until, ..Host::default() };
             }
         });
     }
@@ -81,7 +81,7 @@ impl ClientSessionStore for TlsSessions {
     }
 
     fn kx_hint(&self, name: &ServerName<'_>) -> Option<NamedGroup> {
-        self.find(name, |host| host.group)
+        self.resume(name, |host| host.group)
     }
 
     fn set_tls12_session(&self, name: ServerName<'static>, session: Tls12ClientSessionValue) {
@@ -125,8 +125,22 @@ mod tests {
     fn beyond_4096_hosts_the_one_that_was_used_least_recently_is_forgotten() {
         let sessions = TlsSessions::new(Clock::system());
         let name = |number: usize| ServerName::try_from(format!("h{number}.example")).unwrap();
-        (0..4096).chain([0, 4096]).for_each(|number| sessions.set_kx_hint(name(number), NamedGroup::X25519));
+        for number in (0..4096).chain([0, 4096]) {
+            sessions.record_handshake(&name(number), None);
+            sessions.set_kx_hint(name(number), NamedGroup::X25519);
+        }
         let forgotten: Vec<_> = (0..=4096).filter(|number| sessions.kx_hint(&name(*number)).is_none()).collect();
         assert_eq!(forgotten, [1]);
+    }
+
+    #[test]
+    fn the_hint_for_the_key_exchange_ends_with_the_sessions() {
+        let sessions = TlsSessions::new(Clock::system());
+        let name = ServerName::try_from("h.example").unwrap();
+        sessions.record_handshake(&name, Some(Duration::ZERO));
+        sessions.set_kx_hint(name.clone(), NamedGroup::secp384r1);
+        assert_eq!(sessions.kx_hint(&name), None);
+        sessions.record_handshake(&name, None);
+        assert_eq!(sessions.kx_hint(&name), None);
     }
 }
