@@ -71,6 +71,11 @@ impl Ca {
         self.write(host, CertificateParams::new([host.to_owned()]).unwrap())
     }
 
+    /// Issues one certificate for a host name and an IP address.
+    pub fn issue_with_address(&self, host: &str, address: &str) -> Files {
+        self.write(address, CertificateParams::new([host.to_owned(), address.to_owned()]).unwrap())
+    }
+
     /// Issues a certificate that has expired.
     pub fn issue_expired(&self, host: &str) -> Files {
         let mut params = CertificateParams::new([host.to_owned()]).unwrap();

@@ -296,6 +296,31 @@ async fn nodes_that_announce_ip_addresses_are_verified_against_the_host_name_of_
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
+async fn a_cluster_is_reached_after_its_new_certificates_have_lost_the_ip_addresses() {
+    let ca = Ca::new();
+    let arguments = redis_arguments("TLS-PORT", &ca, &ca.issue_with_address("localhost", "127.0.0.1"));
+    let mut arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+    arguments.extend(["--tls-cluster", "yes"]);
+    let (cluster, rabbit) = tokio::join!(RedisCluster::start_without_replicas(&arguments), Rabbit::shared());
+    let mut variables = client_variables("REDIS", &ca, &ca.issue("client")).to_vec();
+    variables.push(("RECADERO_AMQP_URL".to_owned(), rabbit.url().to_owned()));
+    variables.push(("RECADERO_REDIS_URL".to_owned(), format!("rediss://localhost:{}", cluster.tls_port())));
+    let process = Process::serve(&borrowed(&variables)).await;
+
+    let renewed = ca.issue("localhost");
+    for node in &cluster.primaries {
+        node.cli(&["CONFIG", "SET", "tls-cert-file", renewed.certificate(), "tls-key-file", renewed.key()]).await;
+        node.cli(&["CLIENT", "KILL", "TYPE", "normal"]).await;
+    }
+    let plan = serde_json::json!({"plan": "advanced"});
+    for number in 0..12 {
+        let path = format!("/v1/workspaces/w{number}");
+        until("the workspace is stored", TIMEOUT, async || process.api("PUT", &path, Some(&plan)).await.0 == 200).await;
+    }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
 async fn a_primary_that_sentinels_report_by_ip_address_needs_a_certificate_for_it_or_for_the_url() {
     let ca = Ca::new();
     let (client, rabbit) = (ca.issue("client"), Rabbit::shared().await);

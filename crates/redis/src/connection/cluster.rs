@@ -44,8 +44,6 @@ struct Discovered {
     primaries: BTreeSet<Node>,
     /// Cancelled when `primaries` changes.
     replaced: CancellationToken,
-    /// Whether the certificates of the nodes lack the IP addresses that the nodes announce.
-    needs_url_name: Option<bool>,
 }
 
 impl Cluster {
@@ -160,20 +158,20 @@ impl Cluster {
         discovered.nodes = slots.nodes().into_iter().cloned().collect();
         if discovered.primaries != primaries {
             std::mem::take(&mut discovered.replaced).cancel();
-            (discovered.primaries, discovered.needs_url_name) = (primaries, None);
+            discovered.primaries = primaries;
         }
         discovered.replaced.clone()
     }
 
     /// Whether the nodes have to be verified against the URL's host name. The first primary that replies decides.
+    /// Each connection asks, because certificates are replaced while the nodes run.
     async fn needs_url_name(&self, slots: &SlotMap, access: &Logins) -> bool {
-        if let Some(known) = self.discovered().needs_url_name {
-            return known;
-        }
-        let primaries: Vec<Server> = slots.primaries().map(|(node, _)| self.server(node)).collect();
+        let mut nodes: Vec<&Node> = slots.primaries().map(|(node, _)| node).collect();
+        // A silent primary would cost a timeout, so it comes last.
+        nodes.sort_by_cached_key(|node| self.silent.contains(node));
+        let primaries: Vec<Server> = nodes.into_iter().map(|node| self.server(node)).collect();
         for server in primaries.into_iter().filter(Server::accepts_url_name) {
             if let Ok(has_other_name) = server.has_other_name(access).await {
-                self.discovered().needs_url_name = Some(has_other_name);
                 return has_other_name;
             }
         }
