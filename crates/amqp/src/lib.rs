@@ -50,9 +50,10 @@ pub mod topology;
 mod transport;
 mod url;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
 
 use async_trait::async_trait;
 use lapin::types::ShortString;
@@ -60,6 +61,7 @@ use recadero_core::broker::{Broker, QueueDepth, RejectedQueue, Subscription, Top
 use recadero_core::events::sources::Sources;
 use recadero_core::publisher::{BrokerError, OutgoingMessage, Publisher};
 use recadero_core::rejects::REJECTED;
+use tokio::time::Instant;
 
 use self::expired::ExpiredMessages;
 use self::inbox::{BODY_BYTES_MAX, MEMORY_BYTES_MAX};
@@ -81,6 +83,9 @@ pub use self::url::AmqpUrl;
 /// the default prefetch of ordinary events.
 const QUEUE_MEMORY_BYTES: usize = 4 << 20;
 
+/// How long the size of a queue is not asked for after a refusal. RabbitMQ logs an error for each one.
+const SIZE_HIDDEN_FOR: Duration = Duration::from_secs(10 * 60);
+
 /// RabbitMQ as a [`Broker`].
 pub struct AmqpBroker {
     link: Link,
@@ -88,8 +93,8 @@ pub struct AmqpBroker {
     monitor: Link,
     keeper: Arc<TopologyKeeper>,
     expired: ExpiredMessages,
-    /// The queues whose size RabbitMQ has refused to tell. It logs an error each time, so it is not asked again.
-    hidden_sizes: Mutex<BTreeSet<String>>,
+    /// The queues whose size RabbitMQ has refused to tell, and when it last did.
+    hidden_sizes: Mutex<BTreeMap<String, Instant>>,
     topology: Topology,
     publisher: Arc<AmqpPublisher>,
     /// Set when an exchange or queue turns out to be missing. The topology is then declared or checked again before the
@@ -140,11 +145,13 @@ impl AmqpBroker {
 
     async fn queue_size(&self, queue: &str) -> Result<Option<QueueSize>, BrokerError> {
         let hidden = || self.hidden_sizes.lock().unwrap_or_else(PoisonError::into_inner);
-        if hidden().contains(queue) {
+        if hidden().get(queue).is_some_and(|refused_at| refused_at.elapsed() < SIZE_HIDDEN_FOR) {
             return Ok(None);
         }
         let size = self.monitor.queue_size(queue).await?;
-        if size.is_none() && hidden().insert(queue.to_owned()) {
+        if size.is_some() {
+            hidden().remove(queue);
+        } else if hidden().insert(queue.to_owned(), Instant::now()).is_none() {
             let advice = "give the user the permission to read it, or on RabbitMQ 4.2.6 and 4.3.0 to configure it";
             tracing::warn!(queue, advice, "RabbitMQ does not tell the size of a queue; its metrics are missing");
         }

@@ -3,11 +3,17 @@
 //!
 //! A proxy imitates such a RabbitMQ: it makes passive declarations active, and the server refuses them.
 
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use recadero::consume::Broker as _;
+use recadero::consume::amqp::topology::Topology;
 use serde_json::json;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::rejected_queue::{delivered_ids, until_listed};
+use super::router_fixture::broker;
 use crate::rig::amqp_bytes::frame;
 use crate::rig::cluster::Cluster;
 use crate::rig::publish::Publisher;
@@ -100,4 +106,29 @@ async fn a_user_who_may_not_declare_passively_can_do_everything_else() {
         let log = service.process.log();
         assert!(!log.contains("RabbitMQ unavailable") && !log.contains("topology incomplete"), "{log}");
     }
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_size_of_a_queue_is_asked_for_again_ten_minutes_after_a_refusal() {
+    static IS_REFUSED: AtomicBool = AtomicBool::new(true);
+    let cluster = Cluster::start(1, &[]).await;
+    let admin = cluster.nodes[0].url();
+    cluster.ctl(0, &["add_user", "ours", "secret"]).await;
+    cluster.ctl(0, &[&["set_permissions", "ours"][..], &PERMISSIONS].concat()).await;
+    assert_eq!(run(&["topology"], &[("RECADERO_AMQP_URL", admin)]).await.0, 0);
+    let server = url::Url::parse(admin).unwrap().port().unwrap();
+    let proxy = start_proxy(server, |_| IS_REFUSED.load(Ordering::SeqCst)).await;
+    let topology = Topology { exchange: "recadero.events".to_owned(), queues: 1 };
+    let broker = broker(&format!("amqp://ours:secret@127.0.0.1:{proxy}/%2f"), topology);
+    assert!(broker.queue_depth(0).await.unwrap().is_none());
+    IS_REFUSED.store(false, Ordering::SeqCst);
+    assert!(broker.queue_depth(0).await.unwrap().is_none(), "RabbitMQ is not asked each time");
+
+    // An open connection would miss its heartbeats.
+    broker.close().await;
+    tokio::time::pause();
+    tokio::time::advance(Duration::from_secs(10 * 60)).await;
+    tokio::time::resume();
+    assert!(broker.queue_depth(0).await.unwrap().is_some());
 }
