@@ -77,8 +77,9 @@ impl Replication {
         let confirm = async |(primary, mut keys): (Primary, Vec<&str>)| loop {
             let next_step_at = Instant::now() + WAIT_STEP;
             let awaited = self.with_replicas(&primary, |replicas| replicas.awaited());
+            let asked = self.with_replicas(&primary, |replicas| replicas.next_wait(self.started_at.elapsed()));
             let keys = std::mem::take(&mut keys);
-            let progress = self.step(connector, connection, &primary, &keys, Some(awaited)).await?;
+            let progress = self.step(connector, connection, &primary, &keys, Some(asked)).await?;
             if connection.is_outdated() {
                 return Err(StoreError::NotDurable("another server has become the primary".to_owned()));
             }

@@ -21,7 +21,8 @@ use crate::rig::redis::Redis;
 use crate::rig::until;
 use crate::service::{Endpoint, Service, TIMEOUT, metric};
 
-/// A proxy that reports its server as `standalone`, and can forget the connections that have subscribed.
+/// A proxy that reports its server as `standalone`, hides its replication offset, and can forget the connections that
+/// have subscribed.
 struct RedisProxy {
     port: Port,
     subscriptions: Arc<AtomicUsize>,
@@ -58,6 +59,9 @@ impl RedisProxy {
             while let count @ 1.. = from_server.read(&mut buffer).await? {
                 let mut reply = buffer[..count].to_vec();
                 let find = |text: &[u8]| buffer[..count].windows(text.len()).position(|window| window == text);
+                if let Some(at) = find(b"master_repl_offset:") {
+                    reply[at] = b'#';
+                }
                 if let Some(at) = find(MODE) {
                     reply.splice(at..at + MODE.len(), *b"$4\r\nmode\r\n$10\r\nstandalone");
                 }
@@ -126,6 +130,24 @@ async fn a_sharded_redis_behind_a_proxy_gets_a_call_for_each_partition() {
     assert_eq!(count_log_lines(&service.process, &["CROSSSLOT"]), 0, "{}", service.process.log());
     let findings = inspect(options(proxy.url(), Durability::Auto), &Clock::system()).await;
     assert!(findings.iter().any(|finding| finding.text.contains("sharded")), "{findings:?}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn without_offsets_a_replica_that_has_caught_up_is_awaited_again() {
+    let primary = Redis::start_with(&[]).await;
+    let mut replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
+    until("the replica is online", TIMEOUT, async || primary.info("replication").await.contains("state=online")).await;
+    let proxy = RedisProxy::to(primary.port()).await;
+    let service = service_behind(&proxy, primary, &[]).await;
+    let is_missing_after_a_write = async || {
+        service.set_advanced_plan("acme").await;
+        crate::faults::installation::metric(&service.process, "durability_degraded", "replica_missing").await == 1.0
+    };
+    replica.pause();
+    until("the replica is given up", TIMEOUT, async || is_missing_after_a_write().await).await;
+    replica.resume();
+    until("the replica is awaited again", TIMEOUT, async || !is_missing_after_a_write().await).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

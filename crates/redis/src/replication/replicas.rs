@@ -11,6 +11,8 @@ use std::time::Duration;
 pub const GRACE: Duration = Duration::from_secs(5);
 /// A replica that was given up is awaited again when it is at most this far behind. Replicas report once a second.
 const CAUGHT_UP_WITHIN: Duration = Duration::from_secs(3);
+/// Without offsets, how often one `WAIT` includes the replicas that were given up.
+const ASK_ALL_EVERY: Duration = Duration::from_secs(10);
 /// After this time, a replica that is gone counts as removed on purpose.
 const MISSED_FOR: Duration = Duration::from_secs(60 * 60);
 /// The beginning of the names of replicas that only the witnesses know. No address begins with it.
@@ -41,6 +43,9 @@ pub struct Replicas {
     wanted: (usize, Duration),
     /// Whether the last `WAIT` has missed a connected replica. Without offsets, nothing else shows a replica's delay.
     has_missed_one: bool,
+    has_offsets: bool,
+    /// When [`Self::next_wait`] last included the replicas that were given up.
+    asked_all_at: Duration,
 }
 
 #[derive(Debug)]
@@ -57,6 +62,7 @@ impl Replicas {
         if self.history != status.history {
             *self = Self { history: status.history.clone(), ..Self::default() };
         }
+        self.has_offsets = status.offset > 0;
         self.has_missed_one = confirmed.map_or(self.has_missed_one, |count| count < status.replicas.len());
         for (name, replica) in &mut self.known {
             if replica.is_connected && !status.replicas.contains_key(name) {
@@ -67,10 +73,11 @@ impl Replicas {
         for (name, offset) in &status.replicas {
             let is_awaited = match self.known.get(name) {
                 Some(Replica { is_connected: true, target: (target, since), is_awaited }) => {
-                    if offset < target || status.offset == 0 && self.has_missed_one {
+                    if offset < target || !self.has_offsets && self.has_missed_one {
                         continue;
                     }
-                    *is_awaited || now.saturating_sub(*since) <= CAUGHT_UP_WITHIN
+                    // Without offsets, it has confirmed the last `WAIT`, so it is not behind.
+                    *is_awaited || !self.has_offsets || now.saturating_sub(*since) <= CAUGHT_UP_WITHIN
                 }
                 _ => true,
             };
@@ -85,6 +92,16 @@ impl Replicas {
     /// The number of replicas that have to confirm a write.
     pub fn awaited(&self) -> usize {
         self.known.values().filter(|replica| replica.is_awaited).count()
+    }
+
+    /// The number of replicas that the next `WAIT` asks for. It returns as soon as that many have confirmed, so without
+    /// offsets, a replica that was given up can only show that it has caught up if it is asked for from time to time.
+    pub fn next_wait(&mut self, now: Duration) -> usize {
+        if self.has_offsets || now < self.asked_all_at + ASK_ALL_EVERY {
+            return self.awaited();
+        }
+        self.asked_all_at = now;
+        self.known.len()
     }
 
     /// Whether a write is safe that `confirmed` replicas had confirmed just before the last observation.
@@ -228,5 +245,18 @@ mod tests {
             replicas.observe(&status(0, &[("a", 0)]), confirmed, seconds(second));
             assert_eq!(replicas.has_overdue(seconds(second)), is_overdue, "after {second} s");
         }
+    }
+
+    #[test]
+    fn without_offsets_one_wait_in_ten_seconds_asks_for_a_replica_that_was_given_up() {
+        let mut replicas = Replicas::default();
+        let status = status(0, &[("a", 0)]);
+        replicas.observe(&status, Some(0), seconds(0));
+        replicas.give_up_overdue(seconds(5));
+        assert_eq!([10, 10, 19, 20].map(|second| replicas.next_wait(seconds(second))), [1, 0, 0, 1]);
+        replicas.observe(&status, Some(0), seconds(20));
+        assert!(replicas.are_enough(0));
+        replicas.observe(&status, Some(1), seconds(30));
+        assert!(!replicas.are_enough(0));
     }
 }
