@@ -216,3 +216,19 @@ async fn events_for_a_store_without_any_workspace_cause_a_warning_until_it_has_o
     set_plan(&process, "other").await;
     until("the gauge is 0", TIMEOUT, async || !is_reported().await).await;
 }
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn a_process_without_an_archive_warns_each_time_that_others_turn_one_on() {
+    let (redis, _rabbit, installation) = start().await;
+    let process = installation.with("RECADERO_ROLES", "api").serve().await;
+    let registration = async || meta(&redis).await.into_iter().find(|(field, _)| field.starts_with("process:"));
+    for count in 1..=2 {
+        redis.cli(&["HSET", "recadero:meta", "archive_since_ms", "1"]).await;
+        let has_warned = async || process.log().matches("other processes have an archive").count() == count;
+        until("the process warns", TIMEOUT, has_warned).await;
+        redis.cli(&["HDEL", "recadero:meta", "archive_since_ms"]).await;
+        let before = registration().await;
+        until("the next heartbeat", TIMEOUT, async || registration().await != before).await;
+    }
+}

@@ -258,10 +258,9 @@ impl RedisStore {
         census.send_replace(Some(counted));
         self.telemetry.emit(&TelemetryEvent::Census { census: counted });
         let before = known.send_replace(stored);
-        if self.policy.archive.is_none()
-            && stored.archive_since_ms.is_some()
-            && !is_warned.swap(true, Ordering::Relaxed)
-        {
+        let lacks_archive = self.policy.archive.is_none() && stored.archive_since_ms.is_some();
+        let was_warned = is_warned.swap(lacks_archive, Ordering::Relaxed);
+        if lacks_archive && !was_warned {
             tracing::warn!(
                 "other processes have an archive, which this one cannot read; give all the same RECADERO_ARCHIVE_URL"
             );
