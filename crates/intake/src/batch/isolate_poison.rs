@@ -23,6 +23,10 @@
 //!   was stored but not yet acknowledged. If another process takes over the queue now and the store accepts the refused
 //!   event, it follows the later one.
 //!
+//! An event leaves the quarantine when this router settles it, or when the next quarantine begins. If another process has
+//! settled it and it is published again, this router therefore rejects it once more. A time limit would break the order:
+//! the event can wait in the queue for any length of time.
+//!
 //! Rejected: a synthetic control event. It has no lane, so it would be stored even if every event with a lane is
 //! refused. The whole queue would be rejected. See `docs/design.md#quarantine`.
 
