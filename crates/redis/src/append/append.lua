@@ -32,7 +32,7 @@ end
 local function read_all()
   local at, owners_by_key, partition, endpoint = 1, {}, nil, nil
   while at <= #args.workspaces do
-    local partition_at, workspace_at, behind = fields_of_place(args.workspaces, at)
+    local partition_at, workspace_at, behind = fields_of_place(args.workspaces, 'partition_at workspace_at', at)
     if not partition or partition.key ~= KEYS[partition_at] then
       partition = new_partition(partition_at)
       checked[#checked + 1] = partition
@@ -44,7 +44,8 @@ local function read_all()
   end
   at = 1
   while at <= #args.places do
-    local workspace_at, endpoint_at, lane_at, lane_id, behind = fields_of_place(args.places, at)
+    local workspace_at, endpoint_at, lane_at, lane_id, behind =
+      fields_of_place(args.places, 'workspace_at endpoint_at lane_at lane_id', at)
     local records, queue = call('HMGET', KEYS[endpoint_at], 'record', lane_id), KEYS[lane_at + LANE_QUEUE]
     if not endpoint or endpoint.key ~= KEYS[endpoint_at] then
       endpoint = new_endpoint(records[1], endpoint_at, owners_by_key[workspace_at])
@@ -87,7 +88,8 @@ end
 -- Returns the record of a lane with its new events. An idle lane is leased or becomes ready, and is added to `due`.
 local function record_after_push(target, due)
   local endpoint, record = target.endpoint, target.record
-  local state, pool, waiting_events, waiting_bytes, kept_events = fields_of_lane(record)
+  local state, pool, waiting_events, waiting_bytes, kept_events =
+    fields_of_lane(record, 'state pool waiting_events waiting_bytes kept_events')
   local is_usual = pool == HEALTHY and endpoint.generations <= 1 and waiting_events == 0 and target.length == 2 * kept_events
   waiting_events, waiting_bytes = waiting_events + #target.elements / 2, waiting_bytes + target.bytes
   if state == HELD or pool == SUSPECT or endpoint.workspace.deletes_payloads then request_visit(endpoint) end
@@ -201,7 +203,7 @@ end
 -- Appends the next event, which has this position in the call. Returns the outcome.
 local function append_event(position)
   local owner, routing_version, bytes, content, lane_count, has_texts, part_after, part_until, behind =
-    fields_of_appended_event(args.events, event_at)
+    fields_of_appended_event(args.events, 'owner routing_version bytes content lane_count has_texts part_after part_until', event_at)
   event_at = behind
   local workspace, digest, its_targets = owners[owner], args.digests[position], next_targets(lane_count)
   local metadata, body = args.texts[texts_read + 1], args.texts[texts_read + 2]
@@ -287,7 +289,7 @@ end
 while event_at <= #args.events do
   local count
   count, event_at = struct.unpack(COUNT_FORMAT, args.events, event_at)
-  local owner = fields_of_appended_event(args.events, event_at)
+  local owner = fields_of_appended_event(args.events, 'owner', event_at)
   append_to_partition(owners[owner].partition, #outcomes + 1, #outcomes + count)
 end
 

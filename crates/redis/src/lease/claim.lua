@@ -15,9 +15,10 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
   local key, queue = KEYS[endpoint_at], KEYS[lane_at + LANE_QUEUE]
   local records = call('HMGET', key, 'record', lane_id)
   local record = whole_lane(records[2])
-  local state, pool, attempt, due_ms, waiting_events, kept_events = fields_of_lane(record)
+  local state, pool, attempt, due_ms, waiting_events, kept_events =
+    fields_of_lane(record, 'state pool attempt due_ms waiting_events kept_events')
   local is_enabled, enable_epoch, config_version, counted_failures, is_restricted =
-    fields_of_endpoint(whole_endpoint(records[1]))
+    fields_of_endpoint(whole_endpoint(records[1]), 'is_enabled enable_epoch config_version counted_failures is_restricted')
   local is_ready = state == READY and pool == HEALTHY and attempt == NO_ATTEMPT and due_ms > 0 and due_ms <= now
   if not is_ready or is_enabled == 0 or is_restricted == 1 then return nil end
   if entitled[workspace_at] == nil then entitled[workspace_at] = includes_webhooks(call('HGET', KEYS[workspace_at], 'plan')) end
@@ -27,7 +28,7 @@ local function claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lan
   local head = call('LRANGE', queue, decimal(2 * kept_events), decimal(2 * kept_events + 2))
   local length = waiting_events == 1 and 2 * kept_events + #head or call('LLEN', queue)
   if #head < 2 or length ~= 2 * (kept_events + waiting_events) then return nil end
-  local token, known_version = fields_of_claim_request(request)
+  local token, known_version = fields_of_claim_request(request, 'token known_version')
   local shared_body = head[2] == '' and shared_body_of({bodies = KEYS[partition_at + PARTITION_BODIES]}, head[1])
   local config = known_version ~= config_version and call('HGET', KEYS[workspace_at + WORKSPACE_CONFIGS], endpoint_id({key = key}))
 
@@ -46,7 +47,8 @@ end
 -- The positions of the other lanes in the call, and where their places begin.
 local others, place_of, place_at = {}, {}, 1
 for i, request in ipairs(args.requests) do
-  local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind = fields_of_place(args.places, place_at)
+  local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind =
+    fields_of_place(args.places, 'partition_at workspace_at endpoint_at lane_at lane_id', place_at)
   claims[i] = args.tries_usual_case and claim_ready(partition_at, workspace_at, endpoint_at, lane_at, lane_id, request)
   if not claims[i] then others[#others + 1], place_of[i] = i, place_at end
   place_at = behind

@@ -38,8 +38,9 @@ end
 -- Leases a lane for its next event. Returns its attempt, the end of the lease, the record with the endpoint's current epoch
 -- and failures, and the record `lease`.
 local function lease_next(queue, record, endpoint_record, delivered, due_ms, kept_events, waiting_events)
-  local enable_epoch, last_seq, config_version, counted_failures = fields_of_endpoint(endpoint_record)
-  local token, seq = fields_of_attempt(delivered)
+  local enable_epoch, last_seq, config_version, counted_failures =
+    fields_of_endpoint(endpoint_record, 'enable_epoch last_seq config_version counted_failures')
+  local token, seq = fields_of_attempt(delivered, 'token seq')
   -- If the lane has all later events of its endpoint, their numbers have no gaps.
   local next_seq = seq + waiting_events == last_seq and seq + 1
     or tonumber(string.match(call('LINDEX', queue, decimal(2 * kept_events)), METADATA_SEQ))
@@ -55,17 +56,20 @@ end
 -- Commits the next delivery. Returns its result, and whether the log has too many rows. The result is empty if the case is not
 -- the usual one. Then nothing was written.
 local function commit_delivery(position)
-  local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind_place = fields_of_place(args.places, place_at)
+  local partition_at, workspace_at, endpoint_at, lane_at, lane_id, behind_place =
+    fields_of_place(args.places, 'partition_at workspace_at endpoint_at lane_at lane_id', place_at)
   local delivered, ended_ago_ms, duration_bucket, body_bytes, wants_next, events_to_read, behind_delivery =
-    fields_of_delivery(args.deliveries, delivery_at)
+    fields_of_delivery(args.deliveries, 'delivered ended_ago_ms duration_bucket body_bytes wants_next events_to_read', delivery_at)
   place_at, delivery_at = behind_place, behind_delivery
   enter(partition_at, workspace_at)
   local key, queue = KEYS[endpoint_at], KEYS[lane_at + LANE_QUEUE]
   local records = policy.archives == 1 and call('HMGET', key, 'record', lane_id, 'log_removed')
     or call('HMGET', key, 'record', lane_id)
   local endpoint_record, record = whole_endpoint(records[1]), whole_lane(records[2])
-  local is_enabled, generations, shares_bodies, is_restricted = fields_of_endpoint(endpoint_record)
-  local state, pool, attempt, due_ms, waiting_events, waiting_bytes, kept_events, hour, followers = fields_of_lane(record)
+  local is_enabled, generations, shares_bodies, is_restricted =
+    fields_of_endpoint(endpoint_record, 'is_enabled generations shares_bodies is_restricted')
+  local state, pool, attempt, due_ms, waiting_events, waiting_bytes, kept_events, hour, followers =
+    fields_of_lane(record, 'state pool attempt due_ms waiting_events waiting_bytes kept_events hour followers')
   waiting_events, kept_events = waiting_events - 1, kept_events + 1
   -- An attempt begins with its fencing token.
   local is_usual = attempt == delivered and pool == HEALTHY and followers == 0
@@ -93,7 +97,7 @@ local function commit_delivery(position)
     attempt, due_ms, record, lease = lease_next(queue, record, endpoint_record, delivered, due_ms, kept_events, waiting_events)
   end
   local result = make_commit_result(step, 0, 0, 0, 0)
-  local seq = fields_of_attempt(delivered)
+  local seq = fields_of_attempt(delivered, 'seq')
   hour = with_attempts(key, hour, duration_bucket, 1)
   local has_old_rows = add_row(endpoint, now - ended_ago_ms, 0, args.rows[position])
   call('HSET', key, lane_id, with_lane(record, {

@@ -1,9 +1,10 @@
 //! Calls in scripts that are replaced by their code. They name fields, and cost no more than counted positions would.
 //!
 //! ```lua
-//! -- The names of the locals select the fields. One that begins with `behind` gets the position behind the record.
-//! local state, due_ms = fields_of_lane(record)
-//! local lane_id, behind = fields_of_place(args.places, position)
+//! -- Returns the named fields, in this order. The call must be the only value of a `local` statement.
+//! local state, due_ms = fields_of_lane(record, 'state due_ms')
+//! -- Like `struct.unpack`, it can start at a position, and its last result is the position behind the record.
+//! local id, behind = fields_of_place(args.places, 'lane_id', position)
 //! -- A copy with other values in some fields. The rest stays as it is, also what a later release has added.
 //! record = with_lane(record, {state = READY, due_ms = now})
 //! return trim_reply{has_more = true, deleted = 3}
@@ -66,8 +67,9 @@ fn whole_matches<'a>(code: &'a str, text: &'a str) -> impl Iterator<Item = usize
 fn with_used_policy(text: String) -> String {
     let used = Vec::from_iter(fields_read_of(&text, "policy"));
     let table: Vec<_> = used.iter().map(|field| format!("{field} = {field}")).collect();
+    let call = format!("fields_of_policy(context.policy, '{}')", used.join(" "));
     let (used, table) = (used.join(", "), table.join(", "));
-    let code = format!("local policy do local {used} = fields_of_policy(context.policy) policy = {{{table}}} end");
+    let code = format!("local policy do local {used} = {call} policy = {{{table}}} end");
     text.replace("local policy = used_fields_of_policy(context.policy)", &code)
 }
 
@@ -118,22 +120,29 @@ fn values_of<'a>(fields: &[&str], assignments: &'a [String]) -> Vec<Option<&'a s
     values
 }
 
-/// One `struct.unpack` that passes over the fields which have no local.
+/// One `struct.unpack` that skips the fields which the call does not name.
 fn read_fields(fields: &[FieldFormat], locals: &[&str], arguments: &[String]) -> String {
-    let behind = locals.iter().copied().find(|local| local.starts_with("behind"));
-    let unknown = locals.iter().find(|local| Some(**local) != behind && fields.iter().all(|field| field.0 != **local));
-    assert_eq!(unknown, None, "the record has no such field");
-    let last = fields.iter().rposition(|field| locals.contains(&field.0)).expect("a field is read");
+    let list = arguments.get(1).and_then(|list| list.strip_prefix('\'')?.strip_suffix('\''));
+    let wanted: Vec<_> = list.expect("the second argument names the fields").split(' ').collect();
+    let found = fields.iter().filter(|field| wanted.contains(&field.0)).count();
+    assert_eq!(found, wanted.len(), "one of the fields {wanted:?} is unknown or repeated");
+    let behind = match locals.get(wanted.len()..) {
+        Some([]) => None,
+        Some([behind]) => Some(*behind),
+        _ => panic!("the locals {locals:?} do not fit the fields {wanted:?}"),
+    };
+    let local_of = |field: &FieldFormat| wanted.iter().position(|name| *name == field.0).map(|at| locals[at]);
+    let last = fields.iter().rposition(|field| wanted.contains(&field.0)).expect("a field is read");
     let needed = if behind.is_some() { fields } else { &fields[..=last] };
-    let is_skipped = |field: &FieldFormat| !locals.contains(&field.0) && has_fixed_size(field);
-    let mut position = arguments.get(1).cloned().unwrap_or_else(|| "1".to_owned());
+    let is_skipped = |field: &FieldFormat| !wanted.contains(&field.0) && has_fixed_size(field);
+    let mut position = arguments.get(2).cloned().unwrap_or_else(|| "1".to_owned());
     let mut format = String::new();
     let mut names = Vec::new();
     for run in needed.chunk_by(|one, other| is_skipped(one) && is_skipped(other)) {
         let bytes: usize = run.iter().map(|field| field.2).sum();
         if !is_skipped(&run[0]) {
             format += &format_of(&run[0]);
-            names.push(if locals.contains(&run[0].0) { run[0].0 } else { "_" });
+            names.push(local_of(&run[0]).unwrap_or("_"));
         } else if format.is_empty() {
             position += &format!(" + {bytes}");
         } else if bytes <= PADDING_MAX {
@@ -195,13 +204,33 @@ mod tests {
     #[test]
     fn only_the_named_fields_are_read() {
         assert_eq!(
-            expanded("local due_ms, pool =\n  fields_of_lane(f(a, b)) g()"),
+            expanded("local due_ms, pool =\n  fields_of_lane(f(a, b), 'due_ms pool') g()"),
             "local pool, _, due_ms = struct.unpack('>Bc24I8', f(a, b), 1 + 1) g()"
         );
         assert_eq!(
-            expanded("local partition_at, behind = fields_of_place(places, at)"),
+            expanded("local partition_at, behind = fields_of_place(places, 'partition_at', at)"),
             "local partition_at, _, _, behind = struct.unpack('>I4c12s', places, at)"
         );
+    }
+
+    #[test]
+    fn the_names_of_the_locals_have_no_meaning() {
+        assert_eq!(
+            expanded("local state, behind = fields_of_lane(it, 'pool state')"),
+            "local behind, state = struct.unpack('>BB', it, 1)"
+        );
+    }
+
+    #[test]
+    fn each_field_needs_one_name_and_one_local() {
+        for code in [
+            "local pool = fields_of_lane(it)",
+            "local a = fields_of_lane(it, 'state pool')",
+            "local a, b = fields_of_lane(it, 'pool pool')",
+            "local a, b, c = fields_of_lane(it, 'pool')",
+        ] {
+            assert!(std::panic::catch_unwind(|| expanded(code)).is_err(), "{code}");
+        }
     }
 
     #[test]
@@ -224,7 +253,7 @@ mod tests {
     #[test]
     fn a_misspelt_name_is_found() {
         for code in
-            ["trim_reply{more = 1}", "trimm_reply{}", "local due = fields_of_lane(a)", "with_lane(a, {due = 1})"]
+            ["trim_reply{more = 1}", "trimm_reply{}", "local due_ms = fields_of_lane(a, 'due')", "with_lane(a, {due = 1})"]
         {
             assert!(std::panic::catch_unwind(|| expanded(code)).is_err(), "{code}");
         }

@@ -6,7 +6,8 @@
 -- Returns an error if a partition lacks something of the record `expectation`. Otherwise sets `appends` in its table to the
 -- count with this call, or to 0 if the caller knows no identity. The same command reads the other fields that an append needs.
 local function check_appends(partition, expectation)
-  local identity, age_min_s, appends_min, own_appends_min, own_field = fields_of_expectation(expectation)
+  local identity, age_min_s, appends_min, own_appends_min, own_field =
+    fields_of_expectation(expectation, 'identity age_min_s appends_min own_appends_min own_field')
   local stored = call('HMGET', partition.key, 'identity', 'age_s', 'lost', 'appends', own_field, 'jumped_to', 'is_jumping',
     'seen_set', 'seen_set_ends_ms', 'last_body', WAITING_EVENTS_FIELD)
   local stored_identity, age_s, mark, appends, appended, jumped_to, is_jumping = unpack(stored, 1, 7)

@@ -15,7 +15,8 @@ end
 
 -- Returns the lane whose place begins at this position.
 local function load_lane(place_at)
-  local partition_at, workspace_at, endpoint_at, lane_at, lane_id = fields_of_place(args.places, place_at)
+  local partition_at, workspace_at, endpoint_at, lane_at, lane_id =
+    fields_of_place(args.places, 'partition_at workspace_at endpoint_at lane_at lane_id', place_at)
   if loaded[lane_at] then return loaded[lane_at] end
   local records = read_records(KEYS[endpoint_at], {lane_id})
   local partition = loaded[partition_at] or add_loaded(partitions, partition_at, new_partition(partition_at))

@@ -17,7 +17,7 @@ end
 
 -- Adds a lane's attempts of an hour that is over to those of the endpoint's other lanes.
 local function save_hour(endpoint_key, counts)
-  local hour = fields_of_hour(counts)
+  local hour = fields_of_hour(counts, 'hour')
   if hour == 0 then return end
   local field = 'hour.' .. hour % STATS_HOURS
   local saved = call('HGET', endpoint_key, field)
@@ -34,7 +34,7 @@ end
 
 -- Returns a lane's record `hour` with further attempts in the current hour.
 local function with_attempts(endpoint_key, counts, duration_bucket, attempts)
-  local hour = fields_of_hour(counts)
+  local hour = fields_of_hour(counts, 'hour')
   if hour ~= current_hour then
     save_hour(endpoint_key, counts)
     counts = make_hour(current_hour, string.rep('\0', HOUR_FIELD_BYTES * COUNTERS))
