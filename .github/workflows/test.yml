@@ -42,4 +42,4 @@ jobs:
     timeout-minutes: 30
     steps:
       - uses: actions/checkout@v4
-      - run: tests/minimum-rust
+      - run: tests/tools/minimum-rust

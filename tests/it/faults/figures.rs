@@ -1,4 +1,4 @@
-//! Prints the figures of a test as one line of JSON. `tests/reliability` writes them into
+//! Prints the figures of a test as one line of JSON. `tests/tools/reliability` writes them into
 //! `docs/operations/reliability.md`.
 
 use serde_json::{Value, json};

@@ -1,6 +1,6 @@
 //! Two releases that use the same Redis, as during an upgrade or a rollback.
 //!
-//! One binary simulates both: for one process, the same scripts get different hashes. `tests/upgrade OLD NEW` runs this
+//! One binary simulates both: for one process, the same scripts get different hashes. `tests/tools/upgrade OLD NEW` runs this
 //! test with two actual releases.
 
 use std::path::PathBuf;
@@ -91,7 +91,7 @@ async fn two_releases_side_by_side_killed_at_random_lose_nothing_and_keep_order(
     );
 }
 
-#[ignore = "needs the binary of the previous release: run tests/upgrade"]
+#[ignore = "needs the binary of the previous release: run tests/tools/upgrade"]
 #[tokio::test]
 async fn a_rolling_upgrade_its_rollback_and_the_migration_lose_nothing_and_keep_order() {
     let old = binary("RECADERO_TEST_OLD").expect("RECADERO_TEST_OLD names the previous release");
