@@ -28,6 +28,7 @@ mod unreachable;
 use std::process::ExitCode;
 
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
+use futures_util::FutureExt as _;
 use recadero_api::document::swagger_ui;
 use recadero_sender::install_crypto;
 
@@ -144,7 +145,8 @@ pub fn exit_code(result: anyhow::Result<()>) -> ExitCode {
 /// Runs a command's future to completion on this thread.
 fn block_on<T>(command: impl Future<Output = anyhow::Result<T>>) -> anyhow::Result<T> {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let result = runtime.block_on(command);
+    // With the box, Tokio's scheduler is not compiled again for each command.
+    let result = runtime.block_on(command.boxed_local());
     // Dropping the runtime would wait for a blocked read of stdin.
     runtime.shutdown_background();
     result

@@ -6,7 +6,7 @@
 
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::types::{AMQPValue, FieldTable};
-use lapin::{BasicProperties, Channel, Confirmation, Connection, ConnectionProperties};
+use lapin::{BasicProperties, Channel, Confirmation};
 use serde_json::{Value, json};
 
 type Result<T> = std::result::Result<T, Box<dyn std::error::Error>>;
@@ -42,7 +42,10 @@ async fn publish(channel: &Channel, workspace: &str, event_type: &str, event_id:
 #[tokio::main]
 async fn main() -> Result<()> {
     let workspace = std::env::var("WORKSPACE").unwrap_or_else(|_| "acme".to_owned());
-    let connection = Connection::connect(&std::env::var("AMQP_URL")?, ConnectionProperties::default()).await?;
+    let url = std::env::var("AMQP_URL")?;
+    // In your own program, write `lapin::Connection::connect(&url, Default::default())`. This repository compiles lapin
+    // without its default features, so that call would not encrypt here.
+    let connection = recadero::consume::amqp::connect(&url.parse()?, "example").await?;
     let channel = connection.create_channel().await?;
     channel.confirm_select(ConfirmSelectOptions::default()).await?;
     for number in 1..=3 {
