@@ -38,7 +38,7 @@ pub fn require_servers() {
         panic!("this test needs servers: pass `--features testing`, and mark it as CONTRIBUTING.md says");
     }
     let is_quick = std::env::var_os("RECADERO_TEST_QUICK").is_some();
-    assert!(!is_quick, "this test needs servers: mark it as CONTRIBUTING.md says, or list it in tests/slow.txt");
+    assert!(!is_quick, "this test needs servers: make it `slow` in tests/tiers.txt");
 }
 
 /// Creates a command that runs `program` under a guard. Add arguments and variables, and pass it to [`Guarded::start`].

@@ -1,21 +1,25 @@
-//! The Python environment of the tests, with the packages of the SMTP server, the examples and the API validators.
+//! The Python environments of the tests. `tests/python.sh` creates them in the target directory.
 
 use std::path::PathBuf;
 use std::process::{Command, Stdio};
 
 use tokio::sync::OnceCell;
 
-/// The interpreter of the virtual environment. `tests/python.sh` creates it in the target directory.
+/// The interpreter with the packages of the examples and the API validators.
 pub async fn python() -> PathBuf {
-    super::guard::require_servers();
     static PYTHON: OnceCell<PathBuf> = OnceCell::const_new();
-    PYTHON.get_or_init(|| async { tokio::task::spawn_blocking(install).await.unwrap() }).await.clone()
+    PYTHON.get_or_init(|| python_with("tests/python.txt", "python")).await.clone()
 }
 
-fn install() -> PathBuf {
+/// The interpreter of the environment `name`, which has the packages of a file.
+pub async fn python_with(requirements: &str, name: &str) -> PathBuf {
+    super::guard::require_servers();
     let mut command = Command::new("sh");
-    command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/python.sh")).stderr(Stdio::inherit());
-    let result = command.output().unwrap();
+    command
+        .arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/python.sh"))
+        .args([requirements, name])
+        .stderr(Stdio::inherit());
+    let result = tokio::task::spawn_blocking(move || command.output()).await.unwrap().unwrap();
     assert!(result.status.success(), "tests/python.sh failed: {}", result.status);
     PathBuf::from(String::from_utf8(result.stdout).unwrap().trim())
 }

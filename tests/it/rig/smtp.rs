@@ -9,7 +9,7 @@ use tempfile::TempDir;
 use super::STARTUP_TIMEOUT;
 use super::guard::{self, Guarded};
 use super::ports::Port;
-use super::python::python;
+use super::python::python_with;
 
 /// The settings of a server.
 #[derive(Clone, Copy, Debug, Default)]
@@ -59,7 +59,7 @@ impl Smtp {
         let certified = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()]).unwrap();
         fs::write(directory.path().join("cert.pem"), certified.cert.pem()).unwrap();
         fs::write(directory.path().join("key.pem"), certified.signing_key.serialize_pem()).unwrap();
-        let mut command = guard::command(directory.path(), python().await);
+        let mut command = guard::command(directory.path(), python_with("tests/it/rig/smtp.txt", "smtp-python").await);
         command.arg(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/it/rig/smtp.py"));
         command.arg(directory.path()).arg(port.number().to_string());
         command.args(options.tls.iter().flat_map(|tls| ["--tls", tls]));
