@@ -1,10 +1,9 @@
-//! The archive in the scenarios of [`ARCHIVE_SEEDS`]. Its storage loses requests and replies, and is away with the store.
+//! The archive in the scenarios of the profile `Archive`. Its storage loses requests and replies, and is away with the store.
 
 #[path = "../it/rig/storage.rs"]
 mod storage;
 
 use std::collections::BTreeSet;
-use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -27,8 +26,6 @@ use crate::store::Connection;
 use crate::trace::{START_UNIX_MS, TraceEvent};
 use crate::workload::workspace_id;
 
-pub const ARCHIVE_SEEDS: Range<u64> = 600_000_000..600_016_000;
-
 /// One in this many requests to the storage is lost, and as many replies.
 const LOSS_ODDS: u64 = 12;
 
@@ -36,7 +33,7 @@ const LOSS_ODDS: u64 = 12;
 const FOLLOW_EVERY: Duration = Duration::from_secs(4);
 
 /// The rules of a seed's archive. A quarter of the seeds have room for few records, and another quarter keep all events.
-pub fn policy(seed: u64) -> Option<ArchivePolicy> {
+pub fn policy(seed: u64) -> ArchivePolicy {
     let mut policy = ArchivePolicy::default();
     policy.interval = Duration::from_secs(1 + seed % 7);
     if seed % 4 == 3 {
@@ -45,7 +42,7 @@ pub fn policy(seed: u64) -> Option<ArchivePolicy> {
     if seed % 4 == 2 {
         policy.events = ArchivedEvents::All;
     }
-    ARCHIVE_SEEDS.contains(&seed).then_some(policy)
+    policy
 }
 
 impl Simulation {

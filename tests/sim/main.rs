@@ -13,17 +13,7 @@
 //! - [`process`]: crashes, pauses, graceful stops, delays and wrong clocks
 //! - [`workload`]: published events, including invalid and duplicate ones, and changes through the API
 //!
-//! Endpoints have batches in the scenarios of [`BATCH_SEEDS`]. Their receivers can also refuse one event, or large bodies.
-//!
-//! Endpoints have timeouts of their own in the scenarios of [`TIMEOUT_SEEDS`], and these change during attempts.
-//!
-//! The scenarios of [`ARCHIVE_SEEDS`] have an [`archive`].
-//!
-//! In the scenarios of [`EGRESS_SEEDS`], the [`network`] of the processes fails, or receivers' hosts die.
-//!
-//! The scenarios of [`NEIGHBOUR_SEEDS`] have a small workspace beside difficult neighbours. These have receivers with size
-//! limits, outages or one refused event, more events than the store has room for, or damaged data. The store's clock can step.
-//! Only these scenarios are checked for [`Isolation`](check::Invariant::Isolation) and [`Blame`](check::Invariant::Blame).
+//! A scenario's [`Profile`] adds features such as batches or an archive.
 //!
 //! # What is checked
 //!
@@ -42,6 +32,8 @@
 //! RECADERO_SIM_SEEDS=5000..9000 cargo test --features testing --test sim other_seeds -- --ignored --nocapture
 //! RECADERO_SIM_SHOW=17 cargo test --features testing --test sim print_seed -- --ignored --nocapture
 //! ```
+//!
+//! With `RECADERO_SIM_PROFILE=Archive`, both use that profile. Record such a seed as `Archive:17`.
 
 // Tests may panic.
 #![allow(clippy::unwrap_used)]
@@ -69,9 +61,8 @@ mod workload;
 
 use std::ops::Range;
 
-use archive::ARCHIVE_SEEDS;
 use check::{QuotaSettings, Settings, Violation};
-use scenario::{BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Scenario, TIMEOUT_SEEDS};
+use scenario::{Profile, Scenario};
 use trace::Entry;
 
 /// Runs a scenario. Returns its trace and the violations in it.
@@ -121,18 +112,17 @@ fn check_seeds(seeds: impl Iterator<Item = u64>) {
 
 #[test]
 fn a_few_seeds_of_each_kind_violate_no_invariant() {
-    let kinds = [0..1_000, BATCH_SEEDS, TIMEOUT_SEEDS, ARCHIVE_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS];
-    check_seeds(kinds.into_iter().flat_map(|seeds| seeds.skip(1).take(3)));
+    check_seeds(Profile::ALL.into_iter().flat_map(|profile| profile.seeds().skip(1).take(3)));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "many seeds: run tests/run --all")]
 #[test]
 fn the_same_seed_gives_the_same_trace() {
     for seed in (0..20)
-        .chain(BATCH_SEEDS.take(5))
-        .chain(NEIGHBOUR_SEEDS.take(3))
-        .chain(ARCHIVE_SEEDS.take(4))
-        .chain(EGRESS_SEEDS.take(4))
+        .chain(Profile::Batches.seeds().take(5))
+        .chain(Profile::Neighbours.seeds().take(3))
+        .chain(Profile::Archive.seeds().take(4))
+        .chain(Profile::Egress.seeds().take(4))
     {
         let scenario = Scenario::from_seed(seed);
         let (first, second) = (simulation::run(&scenario), simulation::run(&scenario));
@@ -160,35 +150,35 @@ mod a_thousand_seeds_violate_no_invariant {
 }
 
 mod seeds_with_batches_violate_no_invariant {
-    use super::{BATCH_SEEDS, check_seeds};
+    use super::{Profile, check_seeds};
 
-    shards!(BATCH_SEEDS.take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!(Profile::Batches.seeds().take(240); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_timeouts_violate_no_invariant {
-    use super::{TIMEOUT_SEEDS, check_seeds};
+    use super::{Profile, check_seeds};
 
-    shards!(TIMEOUT_SEEDS.take(120); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!(Profile::Timeouts.seeds().take(120); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_an_archive_violate_no_invariant {
-    use super::{ARCHIVE_SEEDS, check_seeds};
+    use super::{Profile, check_seeds};
 
     // Each shard has consecutive seeds, because their last bits choose the rules of the archive.
-    shards!((0..160).map(|n| ARCHIVE_SEEDS.start + n / 8 + n % 8 * 20); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!((0..160).map(|n| Profile::Archive.seeds().start + n / 8 + n % 8 * 20); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_egress_outages_violate_no_invariant {
-    use super::{EGRESS_SEEDS, check_seeds};
+    use super::{Profile, check_seeds};
 
     // Each shard has consecutive seeds, because their last bits choose what fails.
-    shards!((0..128).map(|n| EGRESS_SEEDS.start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!((0..128).map(|n| Profile::Egress.seeds().start + n / 8 + n % 8 * 16); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 mod seeds_with_neighbours_violate_no_invariant {
-    use super::{NEIGHBOUR_SEEDS, check_seeds};
+    use super::{Profile, check_seeds};
 
-    shards!(NEIGHBOUR_SEEDS.take(192); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
+    shards!(Profile::Neighbours.seeds().take(192); shard_1 0, shard_2 1, shard_3 2, shard_4 3, shard_5 4, shard_6 5, shard_7 6, shard_8 7);
 }
 
 #[test]
@@ -199,21 +189,27 @@ fn other_seeds_violate_no_invariant() {
     let seeds: Range<u64> = start.parse().unwrap()..end.parse().unwrap();
     let mut failures = Vec::new();
     for seed in seeds {
-        if let Some(violation) = run(&Scenario::from_seed(seed)).1.into_iter().next() {
+        if let Some(violation) = run(&selected(seed)).1.into_iter().next() {
             println!("{seed}: {:?} {}", violation.invariant, violation.text);
             failures.push((seed, violation));
         }
     }
     if let Some((seed, violation)) = failures.first() {
-        panic!("{}", report(&Scenario::from_seed(*seed), violation));
+        panic!("{}", report(&selected(*seed), violation));
     }
 }
 
 #[test]
 #[ignore = "prints the scenario and the trace of the seed in RECADERO_SIM_SHOW"]
 fn print_seed() {
-    let scenario = Scenario::from_seed(setting("RECADERO_SIM_SHOW").parse().unwrap());
+    let scenario = selected(setting("RECADERO_SIM_SHOW").parse().unwrap());
     println!("{}{}", scenario.format(), trace::format(&run(&scenario).0));
+}
+
+/// The scenario of a seed with the profile in `RECADERO_SIM_PROFILE`, if that is set.
+fn selected(seed: u64) -> Scenario {
+    let Ok(name) = std::env::var("RECADERO_SIM_PROFILE") else { return Scenario::from_seed(seed) };
+    Scenario::new(name.parse().expect("RECADERO_SIM_PROFILE names a profile"), seed)
 }
 
 fn setting(name: &str) -> String {

@@ -3,11 +3,10 @@
 
 use recadero::testing::{self, Bug};
 
-use crate::archive::ARCHIVE_SEEDS;
 use crate::check::{Invariant, Violation};
 use crate::receivers::Behaviour;
 use crate::regressions::empty_scenario;
-use crate::scenario::{Action, BATCH_SEEDS, EGRESS_SEEDS, NEIGHBOUR_SEEDS, Role, Scenario, TIMEOUT_SEEDS, has_batches};
+use crate::scenario::{Action, Profile, Role, Scenario};
 use crate::{bugs, run};
 
 const SEEDS: u64 = 2_000;
@@ -17,22 +16,11 @@ const SEEDS: u64 = 2_000;
 /// invariants for it count.
 fn assert_found(bug: Bug, first_seed: u64) {
     bugs::assert_applied(bug);
-    let has_neighbours = NEIGHBOUR_SEEDS.contains(&first_seed);
+    let profile = Profile::of_recorded_seed(first_seed);
+    let has_neighbours = profile == Profile::Neighbours;
     let counts = |it: &Violation| !has_neighbours || matches!(it.invariant, Invariant::Isolation | Invariant::Blame);
     let violation = |scenario: &Scenario| run(scenario).1.into_iter().find(counts);
-    let start = if has_neighbours {
-        NEIGHBOUR_SEEDS.start
-    } else if TIMEOUT_SEEDS.contains(&first_seed) {
-        TIMEOUT_SEEDS.start
-    } else if ARCHIVE_SEEDS.contains(&first_seed) {
-        ARCHIVE_SEEDS.start
-    } else if EGRESS_SEEDS.contains(&first_seed) {
-        EGRESS_SEEDS.start
-    } else if has_batches(first_seed) {
-        BATCH_SEEDS.start
-    } else {
-        0
-    };
+    let start = profile.seeds().start;
     let others = std::iter::once(first_seed).chain(start..start + SEEDS).map(Scenario::from_seed);
     let known = written_scenario(bug).unwrap_or_else(|| Scenario::without_stories(first_seed));
     let mut scenarios = std::iter::once(known).chain(others);

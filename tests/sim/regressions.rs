@@ -3,14 +3,15 @@
 //! `regressions.txt` lists seeds. A change of [`Scenario::from_seed`] gives a seed another scenario, so the scenarios
 //! that must not get lost are written out here, in reduced form.
 
+use crate::assert_no_violation;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
-use crate::scenario::{Action, Role, Scenario};
-use crate::{assert_no_violation, check_seeds};
+use crate::scenario::{Action, Profile, Role, Scenario};
 
 /// One endpoint, one process and no actions.
 pub fn empty_scenario() -> Scenario {
     Scenario {
+        profile: Profile::Plain,
         seed: 0,
         partitions: 2,
         is_cluster: false,
@@ -36,8 +37,13 @@ pub fn empty_scenario() -> Scenario {
 
 #[test]
 fn seeds_that_once_failed_violate_no_invariant() {
-    let seeds = include_str!("regressions.txt").lines().filter(|line| !line.starts_with('#'));
-    check_seeds(seeds.map(|line| line.split_whitespace().next().unwrap().parse().unwrap()));
+    for line in include_str!("regressions.txt").lines().filter(|line| !line.starts_with('#')) {
+        let recorded = line.split_whitespace().next().unwrap();
+        assert_no_violation(&match recorded.split_once(':') {
+            Some((profile, seed)) => Scenario::new(profile.parse().unwrap(), seed.parse().unwrap()),
+            None => Scenario::from_seed(recorded.parse().unwrap()),
+        });
+    }
 }
 
 /// A deliverer without partitions polls without sending a request. It treated these polls as replies from the store,

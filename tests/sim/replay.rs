@@ -17,7 +17,7 @@ use recadero_core::settings::policy::Policy;
 
 use crate::op_log::{LoggedOp, apply};
 use crate::rig::redis::Redis;
-use crate::scenario::{BATCH_SEEDS, Scenario, TIMEOUT_SEEDS};
+use crate::scenario::{Profile, Scenario};
 use crate::simulation;
 use crate::trace::START_UNIX_MS;
 
@@ -95,8 +95,8 @@ mod redis_replies_like_the_memory_store {
     use super::*;
 
     shards!(0..200; shard_1 0, shard_2 1, shard_3 2, shard_4 3);
-    shards!(BATCH_SEEDS.take(100); batches_1 0, batches_2 1, batches_3 2, batches_4 3);
-    shards!(TIMEOUT_SEEDS.take(24); timeouts_1 0, timeouts_2 1, timeouts_3 2, timeouts_4 3);
+    shards!(Profile::Batches.seeds().take(100); batches_1 0, batches_2 1, batches_3 2, batches_4 3);
+    shards!(Profile::Timeouts.seeds().take(24); timeouts_1 0, timeouts_2 1, timeouts_3 2, timeouts_4 3);
 }
 
 /// Shows that the comparison finds bugs. They are switched on for the memory store alone.

@@ -1,10 +1,11 @@
-//! What happens in a simulation, generated from its seed before it starts: the workload and the faults.
+//! What happens in a simulation, generated from its profile and seed before it starts: the workload and the faults.
 //!
 //! A scenario is plain data, so [`shrink`](crate::shrink) can reduce a failing one by removing parts.
 
 mod batches;
 mod egress;
 mod neighbours;
+mod profile;
 mod timeouts;
 
 use std::time::Duration;
@@ -14,10 +15,8 @@ use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
 use recadero_core::attempts::egress::Fault;
 
-pub use self::batches::{BATCH_SEEDS, has_batches};
-pub use self::egress::EGRESS_SEEDS;
-pub use self::neighbours::NEIGHBOUR_SEEDS;
-pub use self::timeouts::{TIMEOUT_MAX_S, TIMEOUT_SEEDS};
+pub use self::profile::Profile;
+pub use self::timeouts::TIMEOUT_MAX_S;
 use crate::network::Ways;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
@@ -35,6 +34,7 @@ const SUBSCRIPTIONS: [&str; 3] = ["*", "message.sent", "comment.created"];
 
 #[derive(Clone, Debug)]
 pub struct Scenario {
+    pub profile: Profile,
     pub seed: u64,
     /// Partitions of the store. There are few, because each of them is polled.
     pub partitions: u16,
@@ -273,27 +273,27 @@ pub enum Action {
     Damage(Damage),
 }
 
-/// Whether a duplicate is followed by an event with the same id and other content. No step of the clock may end the window.
-pub fn has_id_conflicts(seed: u64) -> bool {
-    seed % 16 == 9 && seed < TIMEOUT_SEEDS.start
-}
-
 impl Scenario {
+    pub fn new(profile: Profile, seed: u64) -> Self {
+        Self::generate(profile, seed, true)
+    }
+
+    /// The scenario of a seed that is recorded without a profile.
     pub fn from_seed(seed: u64) -> Self {
-        Self::generate(seed, true)
+        Self::new(Profile::of_recorded_seed(seed), seed)
     }
 
     /// The same without the stories of exhausted events and handovers. They stop an endpoint for a long time, and so hide
     /// rare races for which a seed is known.
     pub fn without_stories(seed: u64) -> Self {
-        Self::generate(seed, false)
+        Self::generate(Profile::of_recorded_seed(seed), seed, false)
     }
 
-    fn generate(seed: u64, has_stories: bool) -> Self {
-        if EGRESS_SEEDS.contains(&seed) {
+    fn generate(profile: Profile, seed: u64, has_stories: bool) -> Self {
+        if profile == Profile::Egress {
             return egress::generate(seed);
         }
-        if NEIGHBOUR_SEEDS.contains(&seed) {
+        if profile == Profile::Neighbours {
             return neighbours::generate(seed);
         }
         let mut random = Generator(StdRng::seed_from_u64(seed));
@@ -345,6 +345,7 @@ impl Scenario {
         actions.sort_by_key(|(at_ms, _)| *at_ms);
         // The fields are drawn in this order. Another order would give other scenarios.
         let mut scenario = Self {
+            profile,
             seed,
             partitions: random.pick(&[1, 1, 2, 3]),
             is_cluster: later.chance(2),
@@ -372,16 +373,16 @@ impl Scenario {
             scenario.backlog_bytes = bytes.range(64, 400) as u64;
         }
         // The archive is compared with the logs, so these must be whole.
-        if !crate::archive::ARCHIVE_SEEDS.contains(&seed) {
+        if profile != Profile::Archive {
             Generator(StdRng::seed_from_u64(seed | 1 << 57)).add_memory_limit(&mut scenario);
         }
         if has_stories {
             Generator(StdRng::seed_from_u64(seed | 1 << 55)).add_exhaustion(&mut scenario);
         }
-        if TIMEOUT_SEEDS.contains(&seed) {
+        if profile == Profile::Timeouts {
             Generator(StdRng::seed_from_u64(seed | 1 << 52)).add_timeouts(&mut scenario);
         }
-        if has_batches(seed) {
+        if profile.has_batches(seed) {
             Generator(StdRng::seed_from_u64(seed | 1 << 53)).add_batches(&mut scenario);
         }
         Generator(StdRng::seed_from_u64(seed | 1 << 60)).add_erasures(&mut scenario);

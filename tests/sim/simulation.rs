@@ -23,7 +23,7 @@ use crate::network::Ways;
 use crate::op_log::{ALL, LoggedOp, OpLog};
 use crate::process::{Environment, Process, SHUTDOWN_GRACE, StoreClock};
 use crate::receivers::Receivers;
-use crate::scenario::{Action, Role, Scenario, TIMEOUT_MAX_S, has_id_conflicts};
+use crate::scenario::{Action, Profile, Role, Scenario, TIMEOUT_MAX_S};
 use crate::store::SimStore;
 use crate::trace::{Entry, Trace, TraceEvent};
 use crate::workload::{EndpointChange, Workload, endpoint_id};
@@ -78,7 +78,7 @@ pub fn policy(scenario: &Scenario) -> Policy {
         on_exhausted: if scenario.holds { OnExhausted::Hold } else { OnExhausted::Drop },
         memory_max: scenario.memory_max,
         id_conflicts: IdConflicts::Reject,
-        archive: crate::archive::policy(scenario.seed),
+        archive: (scenario.profile == Profile::Archive).then(|| crate::archive::policy(scenario.seed)),
         ..Policy::default()
     }
 }
@@ -90,6 +90,7 @@ pub struct Simulation {
     pub broker: SimBroker,
     pub receivers: Receivers,
     pub workload: Mutex<Workload>,
+    profile: Profile,
     seed: u64,
     pub partitions: u16,
     roles: Vec<Role>,
@@ -119,6 +120,7 @@ impl Simulation {
             // Postponed attempts are a fault of the service, and would excuse a small workspace's waits all the time.
             receivers: Receivers::new(trace.clone(), policy.timeout, scenario.small_workspace.is_none()),
             workload: Mutex::default(),
+            profile: scenario.profile,
             seed: scenario.seed,
             environment,
             store_clock,
@@ -215,7 +217,9 @@ impl Simulation {
                 (0..*events).for_each(|number| self.publish(*workspace, Some((number % contacts) as u64), *bytes));
             }
             Action::PublishPoison { workspace, poison } => self.publish_poison(*workspace, *poison),
-            Action::PublishDuplicate { back } => self.publish_duplicate(*back, has_id_conflicts(self.seed)),
+            Action::PublishDuplicate { back } => {
+                self.publish_duplicate(*back, self.profile.has_id_conflicts(self.seed))
+            }
             Action::SetBehaviour { endpoint, behaviour } => self.set_behaviour(*endpoint, *behaviour),
             Action::CreateEndpoint { workspace, lanes, unverified } => {
                 self.create_endpoint(*workspace, *lanes, *unverified).await;

@@ -1,18 +1,8 @@
 //! Adds batches to a scenario: their limits, bursts of events that fill them, and what can happen while they are in flight.
 
-use std::ops::Range;
-
-use super::{Action, Generator, SUBSCRIPTIONS, Scenario, TIMEOUT_SEEDS};
+use super::{Action, Generator, SUBSCRIPTIONS, Scenario};
 use crate::receivers::Behaviour;
 use crate::trace::BatchLimits;
-
-/// The first seeds with batches. The range repeats: the next one is 36,000 to 40,000.
-pub const BATCH_SEEDS: Range<u64> = 16_000..20_000;
-
-/// Half of the seeds with timeouts have batches too.
-pub fn has_batches(seed: u64) -> bool {
-    BATCH_SEEDS.contains(&(seed % BATCH_SEEDS.end)) || (TIMEOUT_SEEDS.contains(&seed) && seed % 2 == 1)
-}
 
 impl Generator {
     pub(super) fn add_batches(&mut self, scenario: &mut Scenario) {

@@ -1,22 +1,17 @@
 //! Several workspaces with a host each, and an outage of our own, receivers that die, or both.
 
-use std::ops::Range;
-
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use recadero_core::attempts::egress::{Cause, Fault, Stage};
 
-use super::{Action, Generator, Role, Scenario};
+use super::{Action, Generator, Profile, Role, Scenario};
 use crate::network::Ways;
 use crate::regressions::empty_scenario;
-
-/// The seeds of these scenarios. The remainder by 4 chooses what fails: all processes, receivers, one process, or the first
-/// two together.
-pub const EGRESS_SEEDS: Range<u64> = 700_000_000..700_016_000;
 
 /// How long a dead receiver stays so after the end of our own outage. Four attempts fit into it.
 const DEAD_MS: u64 = 260_000;
 
+/// The seed's remainder by 4 chooses what fails: all processes, receivers, one process, or the first two together.
 pub fn generate(seed: u64) -> Scenario {
     let mut random = Generator(StdRng::seed_from_u64(seed));
     let is_alone = seed % 4 == 2;
@@ -49,6 +44,7 @@ pub fn generate(seed: u64) -> Scenario {
     }
     actions.sort_by_key(|(at_ms, _)| *at_ms);
     Scenario {
+        profile: Profile::Egress,
         seed,
         slots: vec![Role::All; slots],
         quota_limit: 3,

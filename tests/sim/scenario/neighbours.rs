@@ -2,21 +2,16 @@
 //!
 //! The neighbours' trouble begins early and lasts to the end, so the small workspace cannot simply outwait it.
 
-use std::ops::Range;
-
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use recadero_core::ids::Partition;
 
-use super::{Action, Generator, Scenario};
+use super::{Action, Generator, Profile, Scenario};
 use crate::process::LostReply;
 use crate::receivers::{Behaviour, Refusal};
 use crate::store::Damage;
 use crate::trace::{BatchLimits, Rate};
 use crate::workload::workspace_id;
-
-/// The seeds of these histories.
-pub const NEIGHBOUR_SEEDS: Range<u64> = 1_000_000_000..2_000_000_000;
 
 /// Trouble begins within this time, and the small workspace's stories within the second.
 const TROUBLE_STARTS_MS: usize = 40_000;
@@ -42,6 +37,7 @@ pub fn generate(seed: u64) -> Scenario {
     let workspaces = random.range(2, 4);
     let small = random.below(workspaces);
     let mut scenario = Scenario {
+        profile: Profile::Neighbours,
         seed,
         partitions: random.pick(&[1, 2, 4]),
         is_cluster: random.chance(2),

@@ -1,14 +1,9 @@
 //! Gives endpoints timeouts of their own, and changes them while slow attempts are in progress.
 
-use std::ops::Range;
-
 use super::{Action, Generator, Scenario};
 use crate::receivers::Behaviour;
 
-/// The seeds in which endpoints have timeouts of their own.
-pub const TIMEOUT_SEEDS: Range<u64> = 500_000_000..500_016_000;
-
-/// `RECADERO_TIMEOUT_MAX` in their scenarios. It is longer than a usual lease.
+/// `RECADERO_TIMEOUT_MAX` in these scenarios. It is longer than a usual lease.
 pub const TIMEOUT_MAX_S: u32 = 18;
 
 impl Generator {
