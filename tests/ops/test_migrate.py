@@ -31,6 +31,8 @@ BOOKKEEPING = (":migration", ":durability")
 OWN_VERSION = r"headers user-agent: 'Recadero/[\d.]+' became 'Recadero/[\d.]+'$"
 # The dump's timeouts happened under another setting, with which the release does not explain them.
 OWN_TIMEOUT = r"explanation what: '.* within 5 seconds\.' became '.* within 300 ms\.'$"
+# If no record waits, the archive reaches until the time of the request, which is after that of the dump.
+UNTIL_THE_REQUEST = r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]"
 # The exit statuses for a refused migration, and for options or a release that do not fit the store.
 REFUSED, UNSUITABLE = 1, 2
 UNUSED_PORT = free_port()
@@ -63,6 +65,7 @@ THIRD = Dump("d4e8a08/dump")
 THIRD_ENCRYPTED = Dump("d4e8a08/dump-encrypted")
 FOURTH = Dump("4219ae2/dump")
 FOURTH_WITH_ARCHIVE = Dump("4219ae2/archive")
+FIFTH_WITH_ARCHIVE = Dump("f388de5/archive")
 
 
 def migrate(store, settings, *options):
@@ -305,10 +308,9 @@ class FourthReleaseMigrated(Promises, unittest.TestCase):
 
 class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
     dump = FOURTH_WITH_ARCHIVE
-    # If no record waits, the archive reaches until the time of the request, which is after that of the dump.
     known_differences = [
         *Promises.known_differences,
-        r" reach archive until: '\S+T12:0[5-9]\S+' became '\S+T12:0[5-9]",
+        UNTIL_THE_REQUEST,
         # Reads include the records that wait in the journal, so the log is complete from the archive's beginning.
         r" reach complete_since: '2024-03-05T12:03\S+' became '2024-03-04T10:05",
     ]
@@ -317,6 +319,11 @@ class FourthReleaseWithItsArchive(Promises, unittest.TestCase):
         self.assertGreater(len(self.old["exported"]), 100)
         self.assertEqual(len(self.new["exported"]), len(self.old["exported"]))
         self.assert_kept("exported")
+
+
+class FifthReleaseWithItsArchive(FourthReleaseWithItsArchive):
+    dump, migrations = FIFTH_WITH_ARCHIVE, []
+    known_differences = [OWN_VERSION, UNTIL_THE_REQUEST]
 
 
 class OnADump(unittest.TestCase):

@@ -4,6 +4,9 @@
 //! traits. `record_library.py` writes it. The compiler is the test, and none of that code runs. After an error in it,
 //! restore the item, or re-export it at its path. `documented.py` checks that nothing is added by accident.
 //!
+//! From 0.3.0 on, the file also builds each struct and matches each enum in full, if a program can do so with documented
+//! names. Such a type cannot gain a field or a variant, not even a hidden one. Keep new data in a hidden type beside it.
+//!
 //! Rejected: comparing the JSON of rustdoc in every run. It is unstable, and takes minutes to build.
 
 /// A value of any type.
@@ -55,6 +58,23 @@ macro_rules! units {
     };
 }
 
+/// The struct or variant has exactly these fields.
+macro_rules! literal {
+    ($($path:ident)::+ { $($name:tt)* }) => {
+        $($path)::+ { $($name: any()),* }
+    };
+}
+
+/// The enum has exactly these variants.
+macro_rules! exhaustive {
+    ($enum:ty, $path:path: $($name:ident)*) => {{
+        use $path as Enum;
+        match any::<$enum>() {
+            $(Enum::$name { .. } => {})*
+        }
+    }};
+}
+
 /// The type implements at least these traits.
 macro_rules! implements {
     ($type:ty: $($traits:tt)*) => {{
@@ -72,3 +92,8 @@ mod d4e8a08;
 #[allow(warnings, clippy::all, reason = "generated, and never called")]
 #[path = "4219ae2/library.rs"]
 mod release_4219ae2;
+
+#[rustfmt::skip]
+#[allow(warnings, clippy::all, reason = "generated, and never called")]
+#[path = "f388de5/library.rs"]
+mod f388de5;

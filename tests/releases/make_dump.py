@@ -348,6 +348,8 @@ class Story:
         paths += [
             f"/v1/workspaces/{workspace}{part}" for workspace in workspaces for part in ("", "/quota", "/endpoints")
         ]
+        if self.site.store.format() >= 6:
+            paths += [f"/v1/workspaces/{workspace}/events?limit=500" for workspace in workspaces]
         paths += [endpoint["path"] for endpoint in self.deleted.values()]
         for endpoint in self.endpoints.values():
             parts = ["", "/stats", "/attempts", "/dropped"] + ([] if self.is_first else ["/sequence"])

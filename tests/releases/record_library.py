@@ -243,7 +243,7 @@ class Writer:
         elif kind == "trait":
             yield from self.trait(name, inner)
         else:
-            shape = self.structure(name, item) if kind == "struct" else self.variants(name, inner)
+            shape = self.structure(name, item) if kind == "struct" else self.variants(name, item)
             if text := " ".join(shape):
                 yield self.scoped(text, generics)
             yield from self.implementations([self.item(one)["inner"]["impl"] for one in inner["impls"]])
@@ -258,9 +258,17 @@ class Writer:
             yield f"fields!({self.self_type} {{ {fields} }});"
         is_open = None not in ids and not kind.get("plain", {}).get("has_stripped_fields")
         if is_open and "non_exhaustive" not in item["attrs"]:
-            yield f"let _: {self.self_type} = {name} {{ ..any() }};"
+            yield f"let _: {self.self_type} = {self.literal(name, ids)};"
 
-    def variants(self, name: str, enum: Json) -> Iterator[str]:
+    def literal(self, name: str, ids: list[int]) -> str:
+        """Builds a struct or a variant from all its fields. This stops compiling if it gains one."""
+        return f"literal!({name} {{ {' '.join(identifier(self.item(field)['name']) for field in ids)} }})"
+
+    def variants(self, name: str, item: Json) -> Iterator[str]:
+        enum = item["inner"]["enum"]
+        if not enum["has_stripped_variants"] and "non_exhaustive" not in item["attrs"]:
+            names = " ".join(self.item(variant)["name"] for variant in enum["variants"])
+            yield f"exhaustive!({self.self_type}, {name}: {names});"
         units = []
         for variant in map(self.item, enum["variants"]):
             kind = variant["inner"]["variant"]["kind"]
@@ -271,6 +279,9 @@ class Writer:
                 yield f"call!({name}::{variant['name']}, ({types}) -> {self.self_type});"
             else:
                 yield f"variant!({name}::{variant['name']} {{ {self.fields(kind['struct']['fields'])} }});"
+                if not kind["struct"]["has_stripped_fields"] and "non_exhaustive" not in variant["attrs"]:
+                    literal = self.literal(f"{name}::{variant['name']}", kind["struct"]["fields"])
+                    yield f"let _: {self.self_type} = {literal};"
         if units:
             yield f"units!({self.self_type}: {' '.join(units)});"
 
