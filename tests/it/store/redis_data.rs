@@ -368,8 +368,14 @@ async fn a_held_lane_that_its_previous_worker_continues_is_not_released() {
     let without = with_policy(&fixture, |policy| policy.plans.entitled.clear()).await;
     assert!(matches!(without.claim(&lane("ep_a")).await, Claim::Held));
     assert!(matches!(fixture.deliver(&lease).await.next_step, NextStep::Ready));
-    assert_eq!(fixture.lease(&lane("ep_a")).await.event.id, ev("2"));
+    assert_eq!(fixture.run_maintenance().await.ready, [], "the commit has ended the hold");
+
+    // The worker continues with a new claim, because the events that it has read ahead may have been erased.
+    let Claim::Leased(next) = fixture.claim_as(&lane("ep_a"), lease.token).await else { panic!("the lane is ready") };
+    assert_eq!(next.event.id, ev("2"));
     assert_eq!(fixture.run_maintenance().await.ready, [], "the worker is sending the next event");
+    assert!(matches!(fixture.claim(&lane("ep_a")).await, Claim::Unavailable), "no other worker gets the lane");
+    assert!(matches!(fixture.deliver(&next).await.next_step, NextStep::Idle));
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

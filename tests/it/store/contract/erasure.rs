@@ -145,6 +145,14 @@ async fn erased_events_are_not_sent_although_the_lane_was_held_during_its_attemp
         fixture.enable("ep_a").await;
         let result = fixture.deliver(if is_repeated { &first } else { &second }).await;
         assert!(matches!(result.next_step, NextStep::Ready), "{result:?}");
+        let mut next = fixture.lease(&lane("ep_a")).await;
+        if is_repeated {
+            assert_eq!(next.event.id, ev("2"));
+            next = expect_next(fixture.deliver(&next).await);
+        }
+        assert_eq!(next.event.id, ev("3"));
+        assert!(next.event.is_erased() && next.event.contact.is_none(), "{:?}", next.event);
+        assert!(!has_payload(&fixture, "3").await);
     }
 }
 
