@@ -57,6 +57,11 @@ class WithoutServers(unittest.TestCase):
         expected = r'order.paid  attempt 1  X-Webhook-Signature ok, webhook-signature ok\n.*"id":1234'
         self.paste("\n".join(commands), expected)
 
+    def test_the_first_event_uses_the_program_that_the_demo_has_built(self) -> None:
+        [profile] = re.findall(r"^cargo run --profile (\w+) -- dev", read("README.md"), re.M)
+        self.assertIn(f"\n[profile.{profile}]\n", read("Cargo.toml"))
+        self.assertIn(f'PATH="$PWD/target/{profile}:$PATH"', first_commands()[0])
+
     def test_the_guide_to_development_works(self):
         commands = "".join(blocks(read("docs/guides/development.md")))
         self.paste(commands, "1 events published", r"acme +ep_\w+ +enabled", "listening to the events of acme")
