@@ -252,9 +252,12 @@ mod tests {
 
     #[test]
     fn a_misspelt_name_is_found() {
-        for code in
-            ["trim_reply{more = 1}", "trimm_reply{}", "local due_ms = fields_of_lane(a, 'due')", "with_lane(a, {due = 1})"]
-        {
+        for code in [
+            "trim_reply{more = 1}",
+            "trimm_reply{}",
+            "local due_ms = fields_of_lane(a, 'due')",
+            "with_lane(a, {due = 1})",
+        ] {
             assert!(std::panic::catch_unwind(|| expanded(code)).is_err(), "{code}");
         }
     }
