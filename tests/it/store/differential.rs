@@ -3,8 +3,8 @@
 //! There are few workspaces, endpoints and events, and the limits are low, so the operations interfere with each other.
 //! Time advances past retries, leases and windows.
 //!
-//! `RECADERO_DIFF_OPS` and `RECADERO_DIFF_SEED` select another run. A difference is printed with both values, so it can
-//! be reproduced. `RECADERO_DIFF_TRACE` prints the operations that contain a text, such as the id of an endpoint.
+//! `RECADERO_DIFF_PROFILE`, `RECADERO_DIFF_SEED` and `RECADERO_DIFF_OPS` select another run. A difference is printed with
+//! their values. `RECADERO_DIFF_TRACE` prints the operations that contain a text, such as the id of an endpoint.
 //!
 //! What the trait does not define is not compared: the order of equal elements and of ready lanes, and the number of
 //! steps in a round of maintenance.
@@ -14,6 +14,7 @@ mod batches;
 mod generate;
 mod journal;
 mod lua_bugs;
+mod profile;
 mod usual_cases;
 
 use std::collections::BTreeSet;
@@ -22,7 +23,8 @@ use std::time::Duration;
 use recadero_core::settings::policy::{ArchivePolicy, GoneRule, Limits, Policy, Quota, QuotaScope};
 
 use self::apply::Subject;
-use self::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED, Generator, VISITS_SEEDS};
+use self::generate::Generator;
+use self::profile::Profile;
 use super::backends::{Open, open_memory, open_redis};
 
 /// The number of operations in a run, unless `RECADERO_DIFF_OPS` is set.
@@ -44,11 +46,11 @@ const COMPARE_EVERY: u64 = 50;
 const MINUTE: Duration = Duration::from_secs(60);
 
 /// A policy whose limits the operations reach.
-fn policy(seed: u64) -> Policy {
+fn policy(profile: Profile, seed: u64) -> Policy {
     let scope = if seed.is_multiple_of(2) { QuotaScope::Endpoint } else { QuotaScope::Workspace };
     Policy {
-        timeout_max: (seed >= FIRST_TIMEOUT_SEED).then_some(MINUTE),
-        archive: (seed >= journal::FIRST_SEED).then(ArchivePolicy::default),
+        timeout_max: profile.has_timeouts().then_some(MINUTE),
+        archive: profile.has_archive().then(ArchivePolicy::default),
         retry_delays: vec![MINUTE / 2, MINUTE],
         quota: Quota { limit: 4, window: 10 * MINUTE, scope },
         recovery: vec![MINUTE, 5 * MINUTE],
@@ -64,7 +66,7 @@ fn policy(seed: u64) -> Policy {
             log_age: 45 * MINUTE,
             log_payloads: 3,
             // After a step back, the stores may forget an id at different times.
-            dedupe_window: if seed >= FIRST_CLOCK_SEED { 9_000_000 * MINUTE } else { 8 * MINUTE },
+            dedupe_window: if profile.steps_clock() { 9_000_000 * MINUTE } else { 8 * MINUTE },
         },
         ..Policy::default()
     }
@@ -73,18 +75,19 @@ fn policy(seed: u64) -> Policy {
 /// Compares two stores. Returns the expected results that occurred, or the first difference.
 async fn compare(
     ops: u64,
+    profile: Profile,
     seed: u64,
     (open_left, policy_left): (&Open, Policy),
     (open_right, policy_right): (&Open, Policy),
 ) -> Result<BTreeSet<&'static str>, String> {
     let left = Subject::new(open_left(policy_left.clone()).await).await;
     let right = Subject::new(open_right(policy_right).await).await;
-    let mut generator = Generator::new(seed, policy_left);
+    let mut generator = Generator::new(profile, seed, policy_left);
     let mut seen = BTreeSet::new();
     let traced = std::env::var("RECADERO_DIFF_TRACE").ok();
     // After a step back, the stores differ in which hours of statistics they have forgotten.
     let is_undefined =
-        |text: &str| seed >= FIRST_CLOCK_SEED && (text.contains("HourStats") || text.contains("ConditionHour"));
+        |text: &str| profile.steps_clock() && (text.contains("HourStats") || text.contains("ConditionHour"));
     let differ = |left: &str, right: &str| left != right && !is_undefined(left) && !is_undefined(right);
     for step in 0..ops {
         let op = generator.next(left.now_ms());
@@ -97,7 +100,8 @@ async fn compare(
         }
         let difference = |left: &str, right: &str| {
             format!(
-                "RECADERO_DIFF_SEED={seed} RECADERO_DIFF_OPS={}: the stores differ at step {step}\n\
+                "RECADERO_DIFF_PROFILE={profile:?} RECADERO_DIFF_SEED={seed} RECADERO_DIFF_OPS={}: \
+                 the stores differ at step {step}\n\
                  operation: {op:#?}\n left: {left}\nright: {right}",
                 step + 1
             )
@@ -236,76 +240,79 @@ fn setting(name: &str, default: u64) -> u64 {
     if text.is_empty() { default } else { text.parse().unwrap_or_else(|_| panic!("{name} is not a number: {text}")) }
 }
 
+fn selected_profile(seed: u64) -> Profile {
+    match std::env::var("RECADERO_DIFF_PROFILE") {
+        Ok(name) => serde_json::from_value(name.into()).expect("RECADERO_DIFF_PROFILE names a profile"),
+        Err(_) => Profile::of_recorded_seed(seed),
+    }
+}
+
 #[tokio::test]
 async fn two_memory_stores_agree_and_the_operations_cover_every_result() {
     let (ops, seed) = (setting("RECADERO_DIFF_OPS", OPS), setting("RECADERO_DIFF_SEED", SEED));
-    let both = (&open_memory as &Open, policy(seed));
-    let seen = compare(ops, seed, both.clone(), both).await.unwrap_or_else(|difference| panic!("{difference}"));
+    let profile = selected_profile(seed);
+    let both = (&open_memory as &Open, policy(profile, seed));
+    let seen =
+        compare(ops, profile, seed, both.clone(), both).await.unwrap_or_else(|difference| panic!("{difference}"));
     let missing: Vec<_> = EXPECTED_RESULTS.iter().filter(|word| !seen.contains(**word)).collect();
     println!("results that never occurred: {missing:?}");
-    assert!((ops, seed) != (OPS, SEED) || missing.is_empty(), "the operations do not cover every result");
+    assert!(
+        (ops, profile, seed) != (OPS, Profile::Plain, SEED) || missing.is_empty(),
+        "the operations do not cover every result"
+    );
+}
+
+/// Compares the memory store with Redis. Each of the `expected` texts must occur in a result.
+async fn assert_stores_agree(ops: u64, profile: Profile, seed: u64, expected: &[&str]) {
+    let memory = (&open_memory as &Open, policy(profile, seed));
+    let redis = (&open_redis as &Open, policy(profile, seed));
+    let seen = compare(ops, profile, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert!(expected.iter().all(|word| seen.contains(word)), "{seen:?}");
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_batches() {
-    let seed = batches::FIRST_SEED;
-    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(BATCH_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+    assert_stores_agree(OPS / 2, Profile::Batches, 100, BATCH_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_steps_of_the_clock() {
-    let seed = FIRST_CLOCK_SEED;
-    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(CLOCK_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+    assert_stores_agree(OPS / 2, Profile::ClockSteps, 200, CLOCK_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_timeouts_of_endpoints() {
-    let seed = FIRST_TIMEOUT_SEED;
-    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(TIMEOUT_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+    assert_stores_agree(OPS / 2, Profile::Timeouts, 300, TIMEOUT_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_journals() {
-    let seed = journal::FIRST_SEED;
-    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-    let seen = compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(JOURNAL_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
-}
-
-#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
-#[tokio::test]
-async fn the_stores_agree_on_what_is_due() {
-    for seed in VISITS_SEEDS.take(3) {
-        let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-        compare(OPS / 2, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    }
+    assert_stores_agree(OPS / 2, Profile::Archive, 400, JOURNAL_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_stores_agree_on_handovers() {
-    let (memory, redis) =
-        ((&open_memory as &Open, policy(HANDOVER_SEED)), (&open_redis as &Open, policy(HANDOVER_SEED)));
-    let seen = compare(OPS / 2, HANDOVER_SEED, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
-    assert!(HANDOVER_RESULTS.iter().all(|word| seen.contains(word)), "{seen:?}");
+    assert_stores_agree(OPS / 2, Profile::Plain, HANDOVER_SEED, HANDOVER_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_what_is_due() {
+    for seed in Profile::Visits.seeds().take(3) {
+        assert_stores_agree(OPS / 2, Profile::Visits, seed, &[]).await;
+    }
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
 #[tokio::test]
 async fn the_memory_store_and_the_redis_store_agree() {
     let (ops, seed) = (setting("RECADERO_DIFF_OPS", OPS), setting("RECADERO_DIFF_SEED", SEED));
-    let (memory, redis) = ((&open_memory as &Open, policy(seed)), (&open_redis as &Open, policy(seed)));
-    compare(ops, seed, memory, redis).await.unwrap_or_else(|difference| panic!("{difference}"));
+    assert_stores_agree(ops, selected_profile(seed), seed, &[]).await;
 }
 
 #[tokio::test]
@@ -335,9 +342,9 @@ async fn a_store_with_one_wrong_value_is_detected() {
     for (name, change) in mutations {
         let mut detected = false;
         for seed in MUTATION_SEEDS {
-            let (correct, mut wrong) = (policy(seed), policy(seed));
+            let (correct, mut wrong) = (policy(Profile::Plain, seed), policy(Profile::Plain, seed));
             change(&mut wrong);
-            if compare(OPS, seed, (&open_memory, correct), (&open_memory, wrong)).await.is_err() {
+            if compare(OPS, Profile::Plain, seed, (&open_memory, correct), (&open_memory, wrong)).await.is_err() {
                 detected = true;
                 break;
             }

@@ -15,9 +15,6 @@ use recadero_core::ids::LaneId;
 
 use super::apply::{Observed, Op};
 
-/// The seeds from this one on have batches.
-pub const FIRST_SEED: u64 = 100;
-
 type Attempt = (LaneId, Token, u64, u32, u32);
 
 /// The followers of the attempts in progress.

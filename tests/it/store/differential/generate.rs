@@ -32,6 +32,7 @@ use recadero_core::settings::subscription::SkipReason;
 
 use super::apply::{Observed, Op};
 use super::batches::{self, Batches};
+use super::profile::Profile;
 use crate::fixtures::client_certificate;
 use crate::store::backends::{ALL_PARTITIONS, PARTITIONS};
 
@@ -43,15 +44,6 @@ const REPEATED_WITHIN_MS: u64 = 15_000;
 
 /// When the owner of a new client certificate is warned of its expiry.
 const CERTIFICATE_WARNED_AFTER_MS: u64 = 60_000;
-
-/// In the seeds from this one on, the clock steps.
-pub const FIRST_CLOCK_SEED: u64 = 200;
-
-/// In the seeds from this one on, leases are renewed for other timeouts.
-pub const FIRST_TIMEOUT_SEED: u64 = 300;
-
-/// In these seeds, maintenance first goes only where something is due.
-pub const VISITS_SEEDS: std::ops::Range<u64> = 70..100;
 
 /// The steps of the clock, in seconds.
 const CLOCK_STEPS: [i64; 8] = [-345_600, -7_200, -3_600, -600, -90, -2, 90, 345_600];
@@ -73,7 +65,7 @@ pub struct Generator {
     /// Events that were leased. They are delivered or dropped later, and can then be resent.
     leased_events: Vec<(WorkspaceId, EndpointId, EventId)>,
     planned: Vec<Op>,
-    steps_clock: bool,
+    profile: Profile,
     /// An endpoint whose number of lanes changes repeatedly, and how many changes remain.
     changing_lanes: Option<(WorkspaceId, EndpointId, usize)>,
     last_number: u64,
@@ -81,15 +73,12 @@ pub struct Generator {
     retries_early: bool,
     /// Whether endpoints are taken over from another sender. Only some seeds do, because it empties their lanes.
     hands_over: bool,
-    renews: bool,
-    /// Whether maintenance first goes only where something is due.
-    visits_due: bool,
-    /// Only some seeds have batches, because they make single events rare.
+    /// Only some profiles have batches, because they make single events rare.
     batches: Option<Batches>,
 }
 
 impl Generator {
-    pub fn new(seed: u64, policy: Policy) -> Self {
+    pub fn new(profile: Profile, seed: u64, policy: Policy) -> Self {
         // Two workspaces are in one partition, one is in another.
         let names = || (0..).map(|n| WorkspaceId::trusted(format!("w{n}")));
         let of = |partition: u16| names().filter(move |it| Partition::of(it, PARTITIONS) == Partition(partition));
@@ -107,15 +96,12 @@ impl Generator {
             notices: Vec::new(),
             leased_events: Vec::new(),
             planned: Vec::new(),
-            steps_clock: seed >= FIRST_CLOCK_SEED,
+            profile,
             changing_lanes: None,
             last_number: 0,
             retries_early: seed % 5 == 4,
-            visits_due: VISITS_SEEDS.contains(&seed),
-            renews: seed >= FIRST_TIMEOUT_SEED,
             hands_over: seed % 10 == 2,
-            batches: (seed >= batches::FIRST_SEED && !super::journal::UNBATCHED_SEEDS.contains(&seed))
-                .then(Batches::default),
+            batches: profile.has_batches().then(Batches::default),
         }
     }
 
@@ -235,7 +221,7 @@ impl Generator {
                 ids.into_iter().collect(),
             ));
         }
-        if self.renews
+        if self.profile.has_timeouts()
             && self.chance(6)
             && let Some(lease) = self.leases.choose(&mut self.random).cloned()
         {
@@ -254,7 +240,7 @@ impl Generator {
         let partition = Partition::of(&workspace, PARTITIONS);
         let pool = if self.chance(2) { Pool::Healthy } else { Pool::Suspect };
         match self.random.random_range(0..1000) {
-            0..10 if self.steps_clock => {
+            0..10 if self.profile.steps_clock() => {
                 // A lane is deleted with its last commit once the clock is a lease further.
                 self.commits.clear();
                 if !self.chance(4) {
@@ -262,14 +248,17 @@ impl Generator {
                 }
                 Op::StepClock(1_000 * CLOCK_STEPS.choose(&mut self.random).expect("there are steps"))
             }
+            0..130 if self.avoids_trouble() => Op::Pass(Duration::from_millis(self.random.random_range(0..500))),
             0..130 => Op::Pass(self.duration()),
+            // Backlogs stay short if events are appended only when there is nothing to commit.
+            130..240 if self.avoids_trouble() => self.query_due(Pool::Healthy),
             130..240 => self.append(),
             240..360 => self.query_due(pool),
             360..540 if self.due.is_empty() => self.query_due(pool),
             360..540 => self.claim(),
             540..790 => self.commit(now_ms),
             790..800 => self.give_back(partition),
-            800..815 if self.visits_due => {
+            800..815 if self.profile == Profile::Visits => {
                 // That leaves the length of logs to this.
                 self.planned.push(Op::Maintain(partition));
                 let workspaces = self.workspaces.iter().filter(|it| Partition::of(it, PARTITIONS) == partition);
@@ -302,6 +291,10 @@ impl Generator {
         let (from, limit) = (self.random.random_range(0..40), self.random.random_range(0..6));
         let from = self.chance(2).then_some(from);
         match self.random.random_range(0..162) {
+            _ if self.profile.is_healthy() && !self.configs.contains_key(&endpoint) => {
+                self.put_endpoint(workspace, endpoint, now_ms)
+            }
+            _ if self.avoids_trouble() => Op::Enable(workspace, endpoint, false),
             0..27 => self.put_endpoint(workspace, endpoint, now_ms),
             27 => {
                 // An endpoint that was disabled so long ago does not recover automatically, whatever changes.
@@ -545,6 +538,7 @@ impl Generator {
 
     fn commit_of(&mut self, lease: &Lease) -> Commit {
         let (outcome, status) = match self.random.random_range(0..100) {
+            _ if self.avoids_trouble() => (Outcome::Delivered, Some(200)),
             0..15 => (Outcome::Failed(FailureReason::Timeout), None),
             15..22 => (Outcome::Failed(FailureReason::Auth), None),
             22..39 => (Outcome::Failed(FailureReason::Status), Some(500)),
@@ -668,9 +662,9 @@ impl Generator {
                 .then(|| client_certificate(&format!("{now_ms:x}"), now_ms + CERTIFICATE_WARNED_AFTER_MS)),
             signing_key: None,
             // Not random: all other operations of a seed stay the same.
-            unverified: self.last_number.is_multiple_of(5),
+            unverified: self.last_number.is_multiple_of(5) && !self.profile.is_healthy(),
             has_restored_id: false,
-            starts_disabled: self.last_number.is_multiple_of(7),
+            starts_disabled: self.last_number.is_multiple_of(7) && !self.profile.is_healthy(),
             batch: None,
             external_id: self.last_number.is_multiple_of(2).then(|| format!("hook {}", self.last_number % 3)),
             success: None,
@@ -698,7 +692,12 @@ impl Generator {
             per_seconds: self.random.random_range(1..60),
             burst: self.random.random_range(1..4),
         };
-        self.chance(n).then_some(rate)
+        (self.chance(n) && !self.avoids_trouble()).then_some(rate)
+    }
+
+    /// Whether a healthy profile replaces a choice by a harmless one. For other profiles, this draws no random number.
+    fn avoids_trouble(&mut self) -> bool {
+        self.profile.is_healthy() && !self.chance(20)
     }
 
     fn workspaces_page(&mut self) -> Op {

@@ -14,12 +14,6 @@ use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, Partition,
 use crate::store::backends::PARTITIONS;
 use crate::store::contract::replays::new_replay;
 
-/// The seeds from this one on have an archive.
-pub const FIRST_SEED: u64 = 400;
-
-/// These have no batches, so that many of their commits are usual ones.
-pub const UNBATCHED_SEEDS: std::ops::Range<u64> = 407..412;
-
 #[derive(Clone, Debug)]
 pub enum JournalOp {
     Read(Partition),

@@ -11,8 +11,8 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::ScopedJoinHandle;
 
-use super::generate::{FIRST_CLOCK_SEED, FIRST_TIMEOUT_SEED};
-use super::{MUTATION_SEEDS, batches, journal};
+use super::MUTATION_SEEDS;
+use super::profile::Profile;
 
 /// The seeds up to this one are tried for a bug that its own seed misses. Any new operation changes what a seed finds.
 /// The test prints the seed that finds each bug. Recording it makes the next run shorter.
@@ -354,31 +354,35 @@ fn every_bug_in_a_script_is_found() {
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_in_batches() {
-    assert_found(BATCH_BUGS, &Vec::from_iter(batches::FIRST_SEED..batches::FIRST_SEED + SEEDS_MAX));
+    assert_found(BATCH_BUGS, &seeds_of(Profile::Batches));
 }
 
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_when_the_clock_steps() {
-    assert_found(CLOCK_BUGS, &Vec::from_iter(FIRST_CLOCK_SEED..FIRST_CLOCK_SEED + SEEDS_MAX));
+    assert_found(CLOCK_BUGS, &seeds_of(Profile::ClockSteps));
 }
 
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
-    assert_found(TIMEOUT_BUGS, &Vec::from_iter(FIRST_TIMEOUT_SEED..FIRST_TIMEOUT_SEED + SEEDS_MAX));
+    assert_found(TIMEOUT_BUGS, &seeds_of(Profile::Timeouts));
 }
 
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_an_archive() {
-    assert_found(JOURNAL_BUGS, &Vec::from_iter(journal::FIRST_SEED..journal::FIRST_SEED + SEEDS_MAX));
+    assert_found(JOURNAL_BUGS, &[seeds_of(Profile::UnbatchedArchive), seeds_of(Profile::Archive)].concat());
 }
 
 #[test]
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_in_what_is_due() {
-    assert_found(VISIT_BUGS, &Vec::from_iter(super::VISITS_SEEDS));
+    assert_found(VISIT_BUGS, &seeds_of(Profile::Visits));
+}
+
+fn seeds_of(profile: Profile) -> Vec<u64> {
+    profile.seeds().take(SEEDS_MAX as usize).collect()
 }
 
 fn assert_found(bugs: &[Bug], seeds: &[u64]) {

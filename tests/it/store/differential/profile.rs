@@ -1,0 +1,64 @@
+//! The features that the operations of a run use. Any seed works with any profile.
+
+use serde::Deserialize;
+
+/// A set of features. No run has all of them, because some make others rare.
+#[derive(Clone, Copy, Debug, PartialEq, Deserialize)]
+pub enum Profile {
+    Plain,
+    /// Maintenance first goes only where something is due.
+    Visits,
+    Batches,
+    /// Batches, and a clock that steps.
+    ClockSteps,
+    /// Like `ClockSteps`, and leases are renewed for the timeouts of endpoints.
+    Timeouts,
+    /// Like `Timeouts`, with the journals of an archive.
+    Archive,
+    /// Like `Archive` without batches.
+    UnbatchedArchive,
+    /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
+    Healthy,
+    /// Like `Healthy`, with the journals of an archive.
+    HealthyArchive,
+}
+
+impl Profile {
+    /// The profile of a seed that is recorded without one, as in `lua_bugs.rs`.
+    pub fn of_recorded_seed(seed: u64) -> Self {
+        match seed {
+            0..70 => Self::Plain,
+            70..100 => Self::Visits,
+            100..200 => Self::Batches,
+            200..300 => Self::ClockSteps,
+            300..400 => Self::Timeouts,
+            407..412 => Self::UnbatchedArchive,
+            _ => Self::Archive,
+        }
+    }
+
+    /// The seeds that have this profile if they are recorded without one.
+    pub fn seeds(self) -> impl Iterator<Item = u64> {
+        (0..1_000).filter(move |seed| Self::of_recorded_seed(*seed) == self)
+    }
+
+    pub fn has_batches(self) -> bool {
+        matches!(self, Self::Batches | Self::ClockSteps | Self::Timeouts | Self::Archive)
+    }
+
+    pub fn steps_clock(self) -> bool {
+        self == Self::ClockSteps || self.has_timeouts()
+    }
+
+    pub fn has_timeouts(self) -> bool {
+        matches!(self, Self::Timeouts | Self::Archive | Self::UnbatchedArchive)
+    }
+
+    pub fn has_archive(self) -> bool {
+        matches!(self, Self::Archive | Self::UnbatchedArchive | Self::HealthyArchive)
+    }
+
+    pub fn is_healthy(self) -> bool {
+        matches!(self, Self::Healthy | Self::HealthyArchive)
+    }
+}
