@@ -1,4 +1,4 @@
-//! Prints the figures of a test as one line of JSON. `tests/reliability` collects them.
+//! Prints the figures of a test as one line of JSON. `tests/tools/reliability` collects them.
 
 use serde_json::{Value, json};
 
