@@ -5,8 +5,8 @@
 
 use recadero_core::attempts::egress::{Cause, Fault, Stage};
 
-use crate::network::Ways;
 use crate::assert_no_violation;
+use crate::network::Ways;
 use crate::process::LostReply;
 use crate::receivers::Behaviour;
 use crate::scenario::{Action, Profile, Role, Scenario};

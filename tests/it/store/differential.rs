@@ -131,6 +131,7 @@ fn note_expected_results(seen: &mut BTreeSet<&'static str>, text: &str) {
         .chain(BATCH_RESULTS)
         .chain(CLOCK_RESULTS)
         .chain(TIMEOUT_RESULTS)
+        .chain(POSTPONEMENT_RESULTS)
         .chain(JOURNAL_RESULTS)
         .filter(|word| !seen.contains(**word))
         .collect();
@@ -222,6 +223,9 @@ const CLOCK_RESULTS: &[&str] = &["clock_step_ms: Some(-", "clock_step_ms: Some(3
 /// The same for a run with timeouts of endpoints.
 const TIMEOUT_RESULTS: &[&str] = &["renewed Ok(true)", "renewed Ok(false)"];
 
+/// The same for a run with postponed lanes.
+const POSTPONEMENT_RESULTS: &[&str] = &["postponed Ok([true])", "postponed Ok([false])"];
+
 /// The same for a run with an archive.
 const JOURNAL_RESULTS: &[&str] = &[
     "is_first_part: false",
@@ -287,6 +291,12 @@ async fn the_stores_agree_on_steps_of_the_clock() {
 #[tokio::test]
 async fn the_stores_agree_on_timeouts_of_endpoints() {
     assert_stores_agree(OPS / 2, Profile::Timeouts, 300, TIMEOUT_RESULTS).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn the_stores_agree_on_postponed_lanes() {
+    assert_stores_agree(OPS / 2, Profile::Postponements, 900, POSTPONEMENT_RESULTS).await;
 }
 
 #[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]

@@ -9,7 +9,7 @@ use rand::rngs::StdRng;
 use rand::seq::IndexedRandom;
 use rand::{RngExt as _, SeedableRng as _};
 use recadero::store::append::{Append, Part, PreLease, ReservedPermits};
-use recadero::store::lease::{ClaimRequest, Commit, LEASE_MARGIN, Lease, Pool, Token};
+use recadero::store::lease::{ClaimRequest, Commit, LEASE_MARGIN, Lease, Pool, Postponement, Token};
 use recadero::store::notice_urls::NoticeUrl;
 use recadero::store::outbox::NoticeResult;
 use recadero::store::records::{AttemptRow, Config, LANE_GENERATIONS_MAX, ResendFrom, Retention, Unblock, Workspace};
@@ -220,6 +220,14 @@ impl Generator {
                 endpoint,
                 ids.into_iter().collect(),
             ));
+        }
+        if self.profile == Profile::Postponements
+            && self.chance(10)
+            && let Some(lease) = self.leases.choose(&mut self.random)
+        {
+            let leases = vec![(lease.lane.clone(), lease.token)];
+            let wait = Duration::from_secs(self.random.random_range(15..=60));
+            return Op::Postpone(leases, Postponement { wait, may_lose_events: !self.chance(4) });
         }
         if self.profile.has_timeouts()
             && self.chance(6)

@@ -270,6 +270,13 @@ const TIMEOUT_BUGS: &[Bug] = &[
     (300, "lane.due_ms > lease_end_ms and is_leased(lane)", "false"),
 ];
 
+/// Bugs that only postponed lanes show.
+const POSTPONEMENT_BUGS: &[Bug] = &[
+    (900, "set_state(lane, WAITING, now + args.wait_ms)", ""),
+    (900, "if args.may_lose_events then", "if true then"),
+    (900, "return is_behind(endpoint) or is_postponed(endpoint)", "return is_behind(endpoint)"),
+];
+
 /// Bugs that only an archive shows.
 const JOURNAL_BUGS: &[Bug] = &[
     (400, "is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
@@ -342,7 +349,9 @@ fn assert_agrees(seed: u64) {
 
 #[test]
 fn every_bug_in_a_script_can_be_inserted() {
-    for (_, correct, _) in [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, JOURNAL_BUGS, VISIT_BUGS].concat() {
+    for (_, correct, _) in
+        [BUGS, BATCH_BUGS, CLOCK_BUGS, TIMEOUT_BUGS, POSTPONEMENT_BUGS, JOURNAL_BUGS, VISIT_BUGS].concat()
+    {
         assert_eq!(occurrences(correct), 1, "{correct}");
     }
 }
@@ -371,6 +380,12 @@ fn every_bug_in_a_script_is_found_when_the_clock_steps() {
 #[ignore = "takes some minutes"]
 fn every_bug_in_a_script_is_found_with_timeouts_of_endpoints() {
     assert_found(TIMEOUT_BUGS, &seeds_of(Profile::Timeouts));
+}
+
+#[test]
+#[ignore = "takes some minutes"]
+fn every_bug_in_a_script_is_found_with_postponed_lanes() {
+    assert_found(POSTPONEMENT_BUGS, &seeds_of(Profile::Postponements));
 }
 
 #[test]

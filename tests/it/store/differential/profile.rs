@@ -17,6 +17,8 @@ pub enum Profile {
     Archive,
     /// Like `Archive` without batches.
     UnbatchedArchive,
+    /// Like `ClockSteps`, and an egress outage postpones lanes.
+    Postponements,
     /// Failures, rates and changes of endpoints are rare, so that many claims and commits take the fast path.
     Healthy,
     /// Like `Healthy`, with the journals of an archive.
@@ -33,6 +35,7 @@ impl Profile {
             200..300 => Self::ClockSteps,
             300..400 => Self::Timeouts,
             407..412 => Self::UnbatchedArchive,
+            900..1_000 => Self::Postponements,
             _ => Self::Archive,
         }
     }
@@ -43,11 +46,11 @@ impl Profile {
     }
 
     pub fn has_batches(self) -> bool {
-        matches!(self, Self::Batches | Self::ClockSteps | Self::Timeouts | Self::Archive)
+        matches!(self, Self::Batches | Self::ClockSteps | Self::Postponements | Self::Timeouts | Self::Archive)
     }
 
     pub fn steps_clock(self) -> bool {
-        self == Self::ClockSteps || self.has_timeouts()
+        matches!(self, Self::ClockSteps | Self::Postponements) || self.has_timeouts()
     }
 
     pub fn has_timeouts(self) -> bool {
