@@ -37,7 +37,7 @@ pub const POSITIONS_PER_MS: u64 = 1 << 16;
 /// While the erasures of a workspace that wait have this size, further ones are refused.
 pub const ERASURES_BYTES_MAX: usize = 1 << 20;
 
-/// While the archive is off, they are refused only until the oldest one has waited this long.
+/// While the archive is off, they are refused only for this long.
 pub const ERASURES_REFUSED_MS_MAX: u64 = 60 * 60 * 1000;
 
 /// A replay adds no events while more than this many wait.

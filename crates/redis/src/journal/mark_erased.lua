@@ -1,7 +1,7 @@
 -- Records an erasure for the archive.
 --
 --@flags allow-oom
---@keys partition key erasures journal workspaces
+--@keys partition key erasures workspaces
 --@keys workspace key
 --@include erasures token_generation
 --@constants ERASURES_BYTES_MAX ERASURES_REFUSED_MS_MAX ERASED_WORKSPACE FIRST_ROUTING_VERSION
@@ -14,10 +14,16 @@ local is_deletion = args.subject == ERASED_WORKSPACE
 local routing_version = call('HGET', workspace.key, 'routing_version') or FIRST_ROUTING_VERSION
 if is_deletion and is_off and call('HGET', workspace.key, 'deleted_version') == routing_version then return MARK_UNNEEDED end
 
--- Whether the archive seems to stay off, or the workspace's history in it is erased anyway.
+-- Whether the archive seems to stay off, or the workspace's history in it is erased anyway. It records when the first
+-- erasure was refused while the archive was off.
 local function may_erase_history()
   local oldest_ms, oldest_subject = string.match(call('HGET', partition.erasures, id), '^(%d+) ([^\n]*)')
-  return now - oldest_ms >= ERASURES_REFUSED_MS_MAX or oldest_subject == ERASED_WORKSPACE
+  local refused_ms = tonumber(call('HGET', workspace.key, 'erasure_refused_ms')) or 0
+  if refused_ms < tonumber(oldest_ms) then
+    refused_ms = now
+    call('HSET', workspace.key, 'erasure_refused_ms', decimal(now))
+  end
+  return now - refused_ms >= ERASURES_REFUSED_MS_MAX or oldest_subject == ERASED_WORKSPACE
 end
 
 local result = MARK_RECORDED
@@ -28,9 +34,9 @@ elseif is_off and may_erase_history() then
   mark_erased(workspace, ERASED_WORKSPACE)
   result = MARK_WIDENED
 else
+  if not is_off then call('HDEL', workspace.key, 'erasure_refused_ms') end
   return MARK_REFUSED
 end
-delete_unused_journal(partition)
 if is_deletion then
   raise_token_generation(workspace.key, partition.key)
   if not call('ZSCORE', partition.workspaces, id) then call('HSET', workspace.key, 'deleted_version', routing_version) end
