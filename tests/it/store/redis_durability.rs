@@ -231,3 +231,19 @@ async fn has_replication_state(node: &Redis, line: &str) -> bool {
     let info: String = redis::from_redis_value(node.cli(&["INFO", "replication"]).await).expect("a string");
     info.contains(line)
 }
+
+#[ignore = "needs WAITAOF of Redis 7.2: run tests/run"]
+#[tokio::test]
+async fn no_confirmation_by_waitaof_begins_when_only_the_primary_gets_an_append_only_file() {
+    let primary = Redis::start_with(&[]).await;
+    let replica = Redis::start_with(&["--replicaof", "127.0.0.1", &primary.port().to_string()]).await;
+    let store = open(&primary, |options| options.durability = Durability::Replica).await.expect("opens");
+    let is_in_sync = async || has_replication_state(&replica, "master_link_status:up").await;
+    until("the replica is in sync", STARTUP_TIMEOUT, is_in_sync).await;
+    for id in ["a", "b"] {
+        let appender = store.open_appender().await.expect("appender");
+        appender.append(&[unmatched_event(&ws("w"), id)], ReservedPermits::NONE).await.expect("append");
+        appender.persist().await.expect("the event is on the replica");
+        primary.cli(&["CONFIG", "SET", "appendonly", "yes"]).await;
+    }
+}

@@ -5,6 +5,7 @@
 //! server processes have the same `appendfsync`.
 
 use std::collections::BTreeSet;
+use std::sync::OnceLock;
 
 use recadero_core::store::Result;
 use tokio::sync::Mutex;
@@ -17,6 +18,9 @@ use crate::keys::Keys;
 pub(crate) struct RequiredDurability {
     durability: Durability,
     trial_keys: Vec<String>,
+    /// The check that was chosen first. A process never begins to wait for the disks of replicas, which may have no
+    /// append-only file although a new primary has one.
+    first_check: OnceLock<DurabilityCheck>,
     /// Locked during a trial, so that all appenders share it.
     last_trial: Mutex<Option<Trial>>,
 }
@@ -40,13 +44,22 @@ impl RequiredDurability {
     /// `None` for `memory` and `auto`, which every server provides.
     pub fn new(durability: Durability, keys: &Keys, partitions: u16) -> Option<Self> {
         let is_required = matches!(durability, Durability::Disk | Durability::Replica);
-        is_required.then(|| Self { durability, trial_keys: trial_keys(keys, partitions), last_trial: Mutex::default() })
+        is_required.then(|| Self {
+            durability,
+            trial_keys: trial_keys(keys, partitions),
+            first_check: OnceLock::new(),
+            last_trial: Mutex::default(),
+        })
     }
 
     /// Asks the primaries. The error is `Refused` if they cannot provide the durability.
     pub async fn choose(&self, connection: &mut Connection) -> Result<Confirmation> {
         let check = DurabilityCheck::choose(connection, self.durability).await?;
         let check = check.expect("disk and replica need a check");
+        let check = match *self.first_check.get_or_init(|| check) {
+            first @ DurabilityCheck::Wait(Destination::Replica) => first,
+            _ => check,
+        };
         let is_early = matches!(check, DurabilityCheck::Wait(Destination::Disk)) && self.is_early(connection).await?;
         Ok(Confirmation { check, is_early })
     }
@@ -66,7 +79,11 @@ impl RequiredDurability {
         {
             return Ok(trial.is_early);
         }
-        let is_early = try_early_confirmation(connection, &self.trial_keys).await?;
+        let mut is_early = try_early_confirmation(connection, &self.trial_keys).await?;
+        if !is_early && last_trial.as_ref().is_some_and(|trial| trial.is_early) {
+            // A server that stalls after a failover only seems to wait for its disk.
+            is_early = try_early_confirmation(connection, &self.trial_keys).await?;
+        }
         if is_early {
             tracing::info!("this server's WAITAOF replies before the sync; each batch of events also waits for that");
         }
