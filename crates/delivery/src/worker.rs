@@ -204,11 +204,7 @@ async fn postpone(context: &WorkerContext, slot: &AttemptSlot, lease: &Lease, sh
     if !shortage.is_outage() {
         return give_back(context, lease).await;
     }
-    let Components { store, clock, .. } = &context.components;
-    let how = context.postponed.postponement();
-    // After an error, the lane may still be leased. Resuming it gives it back all the same.
-    let _ = store.postpone(&[(lease.lane.clone(), lease.token)], how).await;
-    context.postponed.add(lease.lane.clone(), lease.token, how.wait, clock.monotonic());
+    context.postponed.add(context, lease).await;
     Yielded::NothingToDo
 }
 

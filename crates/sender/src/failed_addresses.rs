@@ -27,6 +27,8 @@ pub struct Failures {
     preferred: Option<IpAddr>,
     /// Those that are dialled last. The one that failed last comes last.
     avoided: Vec<IpAddr>,
+    /// Those that have answered 403 in place of the one that delivers, and when. They come after all others.
+    forbidding: Vec<(IpAddr, Duration)>,
     /// Whether the last request has failed. The pool may have further connections to its address.
     pub needs_new_connection: bool,
     /// When the last one was, in monotonic time.
@@ -37,7 +39,8 @@ impl Failures {
     /// Puts a host's addresses into the order in which they are dialled.
     pub fn sort(&self, addresses: &mut [IpAddr]) {
         let rank = |address: &IpAddr| self.avoided.iter().position(|avoided| avoided == address);
-        addresses.sort_by_key(|address| (self.preferred != Some(*address), rank(address)));
+        let forbids = |address: &IpAddr| self.forbidding.iter().any(|(forbidding, _)| forbidding == address);
+        addresses.sort_by_key(|address| (self.preferred != Some(*address), forbids(address), rank(address)));
     }
 }
 
@@ -103,6 +106,10 @@ impl FailedAddresses {
             failures.avoided.remove(0);
         }
         failures.avoided.extend(address);
+        failures.forbidding.retain(|(other, at)| Some(*other) != address && now < *at + AVOIDED_FOR);
+        if status == Some(403) && failures.preferred.is_some() && failures.forbidding.len() < ADDRESSES_MAX {
+            failures.forbidding.extend(address.map(|address| (address, now)));
+        }
         failures.needs_new_connection = true;
         failures.last_at = now;
         true
@@ -158,6 +165,13 @@ mod tests {
     fn each_address_is_tried_while_the_one_that_delivered_stays_broken() {
         assert_eq!(addresses_for(&[200, 502, 403, 502, 500, 502, 200].map(|it| (0, it))), [1, 1, 2, 1, 3, 1, 4]);
         assert_eq!(addresses_for(&[(0, 502); 5]), [1, 2, 3, 4, 1]);
+    }
+
+    #[test]
+    fn addresses_that_forbid_us_get_no_further_retry_for_ten_minutes() {
+        let mut requests = [200, 502, 403, 502, 403, 502, 403, 502].map(|it| (0, it)).to_vec();
+        requests.extend([(600, 502), (630, 200)]);
+        assert_eq!(addresses_for(&requests), [1, 1, 2, 1, 3, 1, 4, 1, 1, 2]);
     }
 
     #[test]

@@ -169,20 +169,22 @@ impl Route {
     /// Connects to an address. A proxy that is down or answers 407 is not asked again, because the operator must hear of it.
     async fn dial(&self, address: SocketAddr) -> Result<TcpStream, SendError> {
         let started = Instant::now();
-        let mut dials = 0;
-        loop {
-            let error = match self.dialler.clone().dial(address).await {
-                Ok(stream) => return Ok(stream),
-                Err(error) => error,
-            };
-            dials += 1;
-            let is_ours = shortage_of(&*error, address.ip()).is_some()
-                || find_cause::<ProxyDown>(&*error).is_some()
-                || matches!(find_cause(&*error), Some(TunnelRefused(407)));
-            if is_ours || dials == self.dials_max || started.elapsed() >= REDIAL_WITHIN {
-                return Err(error);
+        let error = match self.dialler.clone().dial(address).await {
+            Ok(stream) => return Ok(stream),
+            Err(error) => error,
+        };
+        let is_ours = shortage_of(&*error, address.ip()).is_some()
+            || find_cause::<ProxyDown>(&*error).is_some()
+            || matches!(find_cause(&*error), Some(TunnelRefused(407)));
+        for _ in 1..self.dials_max {
+            if is_ours || started.elapsed() >= REDIAL_WITHIN {
+                break;
+            }
+            if let Ok(stream) = self.dialler.clone().dial(address).await {
+                return Ok(stream);
             }
         }
+        Err(error)
     }
 
     /// Connects to the first of these addresses that answers.

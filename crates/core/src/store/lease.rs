@@ -111,7 +111,7 @@ pub trait LeaseStore: Send + Sync {
     /// Lets lanes of one call group wait because of an egress outage. Returns for each whether it waits.
     ///
     /// - The lane becomes *waiting*, and its lease ends. The token stays valid, so another call extends the wait, and
-    ///   [`give_back`](Self::give_back) ends it.
+    ///   [`give_back`](Self::give_back) ends it. So does a change of the URL.
     /// - Nothing changes if the token is not the lane's, or if the lane is held or ready.
     /// - With [`Postponement::may_lose_events`], memory pressure treats the endpoint like one that is behind, except that its
     ///   owner is not warned of being slow. That lasts for [`POSTPONEMENT_MAX`], until this event leaves its lane, or until a

@@ -164,6 +164,13 @@ impl Judge {
         present.filter_map(|(suspicion, case)| Some((*suspicion, case.outage.clone()?))).collect()
     }
 
+    /// Whether there are outages, and the host of an endpoint has passed the last controls of all.
+    pub fn is_spared(&self, lease: &Lease) -> bool {
+        let outages = self.outages();
+        let Some(witness) = witness_of(&lease.lane.workspace, &lease.config) else { return false };
+        !outages.is_empty() && outages.values().all(|outage| outage.spared.contains(&witness.origin))
+    }
+
     /// Finds out whether the present outages still last.
     pub async fn review(self: &Arc<Self>) {
         join_all(self.outages().into_keys().map(|suspicion| self.clone().control_if(suspicion, |_| true))).await;

@@ -12,7 +12,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use recadero_core::ids::{LaneId, WorkspaceId};
-use recadero_core::store::lease::{POSTPONEMENT_MAX, Postponement, Token};
+use recadero_core::store::lease::{Lease, POSTPONEMENT_MAX, Postponement, Token};
 use tokio::sync::Notify;
 use tokio_util::sync::CancellationToken;
 
@@ -37,8 +37,8 @@ const SAVED_LANES_MAX: f64 = 8.0;
 const WAIT_MIN: Duration = Duration::from_secs(15);
 const WAIT_PER_LANE: Duration = Duration::from_millis(10);
 
-/// For how long a lane that has resumed counts as postponed, unless it gets an answer. It covers an attempt and its verdict.
-const RESUMED_FOR: Duration = Duration::from_secs(10);
+/// A lane that has resumed counts as postponed for the timeout of its attempt and this long, unless it gets an answer.
+const VERDICT_MARGIN: Duration = Duration::from_secs(5);
 
 /// Further lanes are attempted whenever their wait has run out.
 const LANES_MAX: usize = 262_144;
@@ -57,7 +57,9 @@ struct State {
     waiting_count: usize,
     /// Workspaces take turns. A lane of this one resumed last.
     last_workspace: Option<WorkspaceId>,
-    resumed_at: BTreeMap<LaneId, Duration>,
+    resumed_until: BTreeMap<LaneId, Duration>,
+    /// The lanes that have got an answer while others waited. Their next failure removes them.
+    served: BTreeSet<LaneId>,
     /// How many lanes may resume.
     allowance: f64,
     /// When the first wait is half over.
@@ -69,11 +71,12 @@ struct WaitingLane {
     lane: LaneId,
     token: Token,
     since: Duration,
+    timeout: Duration,
 }
 
 impl PostponedLanes {
     /// How the store should let a lane wait.
-    pub fn postponement(&self) -> Postponement {
+    fn postponement(&self) -> Postponement {
         let state = self.state();
         let wait = (WAIT_PER_LANE * state.waiting_count as u32).clamp(WAIT_MIN, POSTPONEMENT_MAX);
         Postponement { wait, may_lose_events: state.may_lose_events }
@@ -88,14 +91,27 @@ impl PostponedLanes {
         }
     }
 
-    /// Adds a lane that waits in the store for `wait`.
-    pub fn add(&self, lane: LaneId, token: Token, wait: Duration, now: Duration) {
+    /// Lets a leased lane wait. If the outage seems to spare its receiver, it does not queue behind the others.
+    pub async fn add(&self, context: &WorkerContext, lease: &Lease) {
+        let components = &context.components;
+        let lane = lease.lane.clone();
+        let token = lease.token;
+        let timeout = lease.config.timeout_under(&context.policy);
+        let was_served = self.state().served.remove(&lane);
+        let is_spared = was_served || context.judge.as_ref().is_some_and(|judge| judge.is_spared(lease));
+        let how = if is_spared { Postponement { wait: PAUSE_MIN, ..self.postponement() } } else { self.postponement() };
+        // After an error, the lane may still be leased. It resumes all the same, or its lease ends.
+        let _ = components.store.postpone(&[(lane.clone(), token)], how).await;
+        let now = components.clock.monotonic();
         let mut state = self.state();
-        state.resumed_at.remove(&lane);
-        if state.waiting_count < LANES_MAX {
-            state.waiting.entry(lane.workspace.clone()).or_default().push_back(WaitingLane { lane, token, since: now });
+        if is_spared {
+            state.resumed_until.insert(lane, now + how.wait + timeout + VERDICT_MARGIN);
+        } else if state.waiting_count < LANES_MAX {
+            state.resumed_until.remove(&lane);
+            let lanes = state.waiting.entry(lane.workspace.clone()).or_default();
+            lanes.push_back(WaitingLane { lane, token, since: now, timeout });
             state.waiting_count += 1;
-            state.extend_at = Some(state.extend_at.unwrap_or(Duration::MAX).min(now + wait / 2));
+            state.extend_at = Some(state.extend_at.unwrap_or(Duration::MAX).min(now + how.wait / 2));
         }
         self.has_new_lane.notify_waiters();
     }
@@ -103,14 +119,19 @@ impl PostponedLanes {
     /// Records that the receiver of a lane has answered.
     pub fn record_answer(&self, lane: &LaneId) {
         let mut state = self.state();
-        if state.resumed_at.remove(lane).is_some() {
+        if state.resumed_until.remove(lane).is_some() {
             state.allowance += LANES_PER_ANSWER;
+        }
+        if state.waiting.is_empty() {
+            state.served.clear();
+        } else if state.served.len() < LANES_MAX {
+            state.served.insert(lane.clone());
         }
     }
 
     pub fn is_empty(&self) -> bool {
         let state = self.state();
-        state.waiting.is_empty() && state.resumed_at.is_empty()
+        state.waiting.is_empty() && state.resumed_until.is_empty()
     }
 
     /// The workspaces whose lanes wait.
@@ -138,14 +159,14 @@ impl PostponedLanes {
 impl State {
     /// Raises the allowance, and removes the lanes that resume.
     fn resume(&mut self, allowance: f64, now: Duration) -> Vec<(LaneId, Token)> {
-        self.resumed_at.retain(|_, at| now < *at + RESUMED_FOR);
+        self.resumed_until.retain(|_, until| now < *until);
         self.allowance += allowance;
         let mut leases = Vec::new();
         while self.allowance >= 1.0
-            && let Some(WaitingLane { lane, token, .. }) = self.pop(now)
+            && let Some(WaitingLane { lane, token, timeout, .. }) = self.pop(now)
         {
             self.allowance -= 1.0;
-            self.resumed_at.insert(lane.clone(), now);
+            self.resumed_until.insert(lane.clone(), now + timeout + VERDICT_MARGIN);
             leases.push((lane, token));
         }
         self.allowance = self.allowance.min(SAVED_LANES_MAX);

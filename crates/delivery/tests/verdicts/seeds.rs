@@ -136,8 +136,10 @@ impl History {
             self.publish(&trials, 5).await;
         }
         wait(2).await;
+        for customer in self.with(&others).iter().take(7).chain(&self.with(&trials)) {
+            assert!(self.installation.press_test(customer).await);
+        }
         for customer in self.with(&[Fate::Deleted]) {
-            assert!(self.installation.press_test(&customer).await);
             self.installation.delete(&customer).await;
         }
         self.kill(&trials);

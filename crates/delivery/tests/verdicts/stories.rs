@@ -67,7 +67,9 @@ async fn abandoned_endpoints_do_not_keep_a_dead_receiver_enabled() {
 #[tokio::test(start_paused = true)]
 async fn the_host_of_a_deleted_endpoint_gets_no_control() {
     let installation = start(Policy::default(), 1).await;
-    served(&installation, "working", 3, 3).await;
+    for customer in served(&installation, "working", 3, 3).await {
+        assert!(installation.press_test(&customer).await);
+    }
     let deleted = served(&installation, "tunnel", 4, 4).await;
     for customer in &deleted {
         assert!(installation.press_test(customer).await);
@@ -153,6 +155,24 @@ async fn an_outage_ends_when_no_postponed_lane_remains() {
         installation.delete(&customers[0]).await;
         wait(30).await;
         assert!(!installation.has_outage(), "{deliverers} deliverers");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_host_that_the_outage_spares_does_not_queue_behind_the_others_after_one_failure() {
+    let installation = start(Policy::default(), 1).await;
+    let customers = served(&installation, "host", 400, 400).await;
+    installation.network.state().host("host0.test").is_spared = true;
+    installation.network.state().outage = Some((REFUSED, 1.0));
+    publish(&installation, &customers[1..]).await;
+    for fault in [None, Some(REFUSED), Some(REFUSED)] {
+        wait(5).await;
+        installation.network.state().host("host0.test").fault = fault;
+        publish(&installation, &customers[..1]).await;
+        wait(1).await;
+        installation.network.state().host("host0.test").fault = None;
+        wait(3).await;
+        assert_eq!(installation.endpoint(&customers[0]).await.backlog_events, 0);
     }
 }
 

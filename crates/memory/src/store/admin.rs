@@ -105,10 +105,11 @@ impl AdminStore for MemoryStore {
             if has_new_url {
                 endpoint.end_pause(now_ms);
             }
-            // A lane does not wait for an attempt of an event that will be skipped.
+            // A lane does not wait for an attempt of an event that will be skipped, and a postponed one tries a new URL.
             endpoint.release_lanes(&mut operation, |lane| {
                 let waits = lane.is_waiting(now_ms) && !lane.has_token;
-                waits && lane.events().next().is_some_and(|(_, head)| !is_wanted(config, head))
+                let resumes = has_new_url && lane.lease.is_some();
+                waits && (resumes || lane.events().next().is_some_and(|(_, head)| !is_wanted(config, head)))
             });
         } else if config.version != 1 {
             return Ok(PutResult::Missing);

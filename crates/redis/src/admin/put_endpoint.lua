@@ -47,9 +47,11 @@ if changes_lanes then
 end
 if exists(endpoint) then
   if args.changes_url then end_pause(endpoint) end
-  -- A lane that waits to retry an event that is no longer wanted becomes ready, and the event is skipped.
+  -- A lane that waits to retry an event that is no longer wanted becomes ready, and the event is skipped. So does a
+  -- postponed lane, which waits with its token, if the URL changes.
   for _, lane in ipairs(endpoint.lanes) do
-    if lane.state == WAITING and lane.due_ms > now and not wants_head(args.config, lane) then
+    local resumes = args.changes_url and token_of(lane.attempt) ~= NO_TOKEN
+    if lane.state == WAITING and lane.due_ms > now and (resumes or not wants_head(args.config, lane)) then
       set_state(lane, READY, now)
     end
   end

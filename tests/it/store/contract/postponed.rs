@@ -10,6 +10,7 @@ use crate::store::store_fixture::{SECOND, StoreFixture, ep, lane, ws};
 promises! {
     a_postponed_lane_waits_until_it_is_given_back_or_its_wait_runs_out,
     a_postponed_endpoint_can_lose_events_until_it_delivers_or_a_minute_has_passed,
+    a_new_url_ends_the_wait_of_a_postponed_lane,
     the_option_keeps_the_events_of_postponed_endpoints,
 }
 
@@ -80,4 +81,15 @@ async fn a_postponed_endpoint_can_lose_events_until_it_delivers_or_a_minute_has_
 async fn the_option_keeps_the_events_of_postponed_endpoints(open: &Open) {
     let (fixture, _) = postponed(open, Policy { evict_behind: false, ..Policy::default() }).await;
     assert!(!loses_event(&fixture).await);
+}
+
+async fn a_new_url_ends_the_wait_of_a_postponed_lane(open: &Open) {
+    let (fixture, _) = postponed(open, Policy::default()).await;
+    for (suffix, due) in [("", 0), ("/new", 1)] {
+        let mut config = fixture.endpoint("ep_a").await.config;
+        config.version += 1;
+        config.url += suffix;
+        fixture.store.put_endpoint(&ws("w"), &ep("ep_a"), &config).await.expect("put_endpoint");
+        assert_eq!(fixture.due(Pool::Healthy).await.len(), due);
+    }
 }
