@@ -38,7 +38,7 @@ async fn an_archive_that_stays_off_neither_blocks_erasures_for_ever_nor_misses_o
     assert_eq!(mark_large(&*fixture.store).await, Marked::Refused, "nor does a long one while the archive is on");
     assert_eq!(mark_large(&off).await, Marked::Refused, "nor a short one after that");
     let journals = fixture.server().cli(&["KEYS", "*:journal"]).await;
-    assert!(journals.contains("journal"), "the records of other workspaces stay");
+    assert_ne!(journals, redis::Value::Array(Vec::new()), "the records of other workspaces stay");
     fixture.advance(HOUR);
     for _ in 0..3 {
         fixture.advance(MINUTE);
