@@ -27,8 +27,9 @@ pub struct Failures {
     preferred: Option<IpAddr>,
     /// Those that are dialled last. The one that failed last comes last.
     avoided: Vec<IpAddr>,
-    /// Those that have answered 403 in place of the one that delivers, and when. They come after all others.
-    forbidding: Vec<(IpAddr, Duration)>,
+    /// An alternative that has answered 4xx, as an allow list or a default virtual host does. It misses its next chance, so
+    /// that an event's last retry is not spent on it.
+    refusing: Option<IpAddr>,
     /// Whether the last request has failed. The pool may have further connections to its address.
     pub needs_new_connection: bool,
     /// When the last one was, in monotonic time.
@@ -39,8 +40,8 @@ impl Failures {
     /// Puts a host's addresses into the order in which they are dialled.
     pub fn sort(&self, addresses: &mut [IpAddr]) {
         let rank = |address: &IpAddr| self.avoided.iter().position(|avoided| avoided == address);
-        let forbids = |address: &IpAddr| self.forbidding.iter().any(|(forbidding, _)| forbidding == address);
-        addresses.sort_by_key(|address| (self.preferred != Some(*address), forbids(address), rank(address)));
+        addresses
+            .sort_by_key(|address| (self.preferred != Some(*address), self.refusing == Some(*address), rank(address)));
     }
 }
 
@@ -96,6 +97,7 @@ impl FailedAddresses {
         }
         let failures = urls.failures.get_or_insert_mut(url.clone(), Failures::default);
         failures.avoided.retain(|avoided| Some(*avoided) != address);
+        let has_returned = address.is_some() && failures.preferred == address;
         failures.preferred = match delivery {
             Some(_) => elsewhere.map(|(delivering, _)| delivering),
             // No delivery is known. An address that has had an error is more promising than one that refuses us.
@@ -106,9 +108,10 @@ impl FailedAddresses {
             failures.avoided.remove(0);
         }
         failures.avoided.extend(address);
-        failures.forbidding.retain(|(other, at)| Some(*other) != address && now < *at + AVOIDED_FOR);
-        if status == Some(403) && failures.preferred.is_some() && failures.forbidding.len() < ADDRESSES_MAX {
-            failures.forbidding.extend(address.map(|address| (address, now)));
+        if matches!(status, Some(400..=499)) && failures.preferred.is_some() {
+            failures.refusing = address;
+        } else if !has_returned {
+            failures.refusing = None;
         }
         failures.needs_new_connection = true;
         failures.last_at = now;
@@ -125,6 +128,7 @@ impl Urls {
         self.deliveries.put(url.clone(), (address, status));
         if let Some(failures) = self.failures.peek_mut(url) {
             failures.preferred = Some(address);
+            failures.refusing = None;
             failures.avoided.retain(|avoided| *avoided != address);
             failures.needs_new_connection = false;
         }
@@ -140,13 +144,17 @@ fn depends_on_address(status: u16) -> bool {
 mod tests {
     use super::*;
 
-    /// Sends a request for each status, at these seconds, to the first of four addresses. Returns their numbers.
     fn addresses_for(requests: &[(u64, u16)]) -> Vec<u8> {
+        addresses_among(4, requests)
+    }
+
+    /// Sends a request for each status, at these seconds, to the first of so many addresses. Returns their numbers.
+    fn addresses_among(count: u8, requests: &[(u64, u16)]) -> Vec<u8> {
         let known = FailedAddresses::default();
         let url = Arc::new(Url::parse("https://a.example").unwrap());
         let send = |(seconds, status): &(u64, u16)| {
             let now = Duration::from_secs(*seconds);
-            let mut addresses = [1, 2, 3, 4].map(|number| IpAddr::from([1, 1, 1, number]));
+            let mut addresses = Vec::from_iter((1..=count).map(|number| IpAddr::from([1, 1, 1, number])));
             known.of(&url, now).unwrap_or_default().sort(&mut addresses);
             known.record(&url, Some(addresses[0]), Some(*status), now);
             let IpAddr::V4(address) = addresses[0] else { unreachable!() };
@@ -168,10 +176,15 @@ mod tests {
     }
 
     #[test]
-    fn addresses_that_forbid_us_get_no_further_retry_for_ten_minutes() {
-        let mut requests = [200, 502, 403, 502, 403, 502, 403, 502].map(|it| (0, it)).to_vec();
-        requests.extend([(600, 502), (630, 200)]);
-        assert_eq!(addresses_for(&requests), [1, 1, 2, 1, 3, 1, 4, 1, 1, 2]);
+    fn an_alternative_that_refuses_us_misses_only_its_next_chance() {
+        for status in [401, 403, 404] {
+            let requests = [200, 502, status, 502, 502, 200, 200].map(|it| (0, it));
+            assert_eq!(addresses_among(2, &requests), [1, 1, 2, 1, 1, 2, 2]);
+            assert_eq!(
+                addresses_among(3, &[200, 502, status, 502, 502, 502, 200].map(|it| (0, it))),
+                [1, 1, 2, 1, 3, 1, 2]
+            );
+        }
     }
 
     #[test]
