@@ -1,6 +1,6 @@
 //! The hosts that controls go to, and the verdict that follows from their results.
 //!
-//! A control that passes always counts. What a failed one shows depends on the host's past, which is its [`Vote`]: an
+//! A control that passes always counts. What a failed one shows depends on the host's past, which gives it a vote: an
 //! abandoned receiver fails even if our network works.
 
 use std::cmp::Reverse;
