@@ -30,6 +30,9 @@ pub struct Failures {
     /// An alternative that has answered 4xx, as an allow list or a default virtual host does. It misses its next chance, so
     /// that an event's last retry is not spent on it.
     refusing: Option<IpAddr>,
+    /// The address that has answered 200, after an alternative has answered another 2xx. Only a retry shows that the endpoint
+    /// does not accept that status.
+    for_retries: Option<IpAddr>,
     /// Whether the last request has failed. The pool may have further connections to its address.
     pub needs_new_connection: bool,
     /// When the last one was, in monotonic time.
@@ -62,9 +65,14 @@ impl Default for FailedAddresses {
 
 impl FailedAddresses {
     /// The recent failures of a URL. The request after a failure always learns of it, however long its retry delay is.
-    pub fn of(&self, url: &Arc<Url>, now: Duration) -> Option<Failures> {
+    pub fn of(&self, url: &Arc<Url>, is_retry: impl Fn() -> bool, now: Duration) -> Option<Failures> {
         let mut urls = self.lock();
-        let failures = urls.failures.peek(url)?;
+        let failures = urls.failures.peek_mut(url)?;
+        if failures.for_retries.is_some() && is_retry() {
+            failures.refusing = failures.preferred;
+            failures.preferred = failures.for_retries.take();
+            failures.needs_new_connection = true;
+        }
         if failures.needs_new_connection || now < failures.last_at + AVOIDED_FOR {
             return Some(failures.clone());
         }
@@ -73,7 +81,7 @@ impl FailedAddresses {
     }
 
     /// Records how a request has ended: with a status, or without a response. `address` is `None` if the host has only one,
-    /// or if none has connected. Returns whether the next request avoids the address.
+    /// or if none has connected. Returns whether its connection has to leave the pool.
     pub fn record(&self, url: &Arc<Url>, address: Option<IpAddr>, status: Option<u16>, now: Duration) -> bool {
         let mut urls = self.lock();
         if address.is_none() && status.is_some() {
@@ -83,16 +91,22 @@ impl FailedAddresses {
         let delivery = urls.deliveries.peek(url).copied();
         let elsewhere = delivery.filter(|(delivering, _)| Some(*delivering) != address);
         if let (Some(address), Some(status @ 200..=299)) = (address, status) {
-            // The endpoint may accept only 200.
-            let is_worse = status != 200 && elsewhere.is_some_and(|(_, before)| before == 200);
-            let has_tried_to_return = urls.failures.peek(url).is_some_and(|it| it.avoided.last() == Some(&address));
-            if !is_worse || has_tried_to_return {
-                urls.record_delivery(url, address, status);
-                return false;
+            if status != 200
+                && let Some((delivering, 200)) = elsewhere
+                && let Some(failures) = urls.failures.peek_mut(url)
+            {
+                failures.preferred = Some(address);
+                failures.for_retries = Some(delivering);
+                failures.needs_new_connection = false;
+                return true;
             }
+            urls.record_delivery(url, address, status);
+            return false;
         }
         let blames_address = address.is_some() && status.is_none_or(depends_on_address);
-        if !blames_address && elsewhere.is_none() && !urls.failures.contains(url) {
+        // The address that delivers can refuse an event. Only a refusal of the sender is a reason to leave it.
+        let is_searching = |it: &Failures| it.needs_new_connection || matches!(status, None | Some(401 | 403));
+        if !blames_address && elsewhere.is_none() && !urls.failures.peek(url).is_some_and(is_searching) {
             return false;
         }
         let failures = urls.failures.get_or_insert_mut(url.clone(), Failures::default);
@@ -114,6 +128,7 @@ impl FailedAddresses {
             failures.refusing = None;
         }
         failures.needs_new_connection = true;
+        failures.for_retries = None;
         failures.last_at = now;
         true
     }
@@ -129,6 +144,7 @@ impl Urls {
         if let Some(failures) = self.failures.peek_mut(url) {
             failures.preferred = Some(address);
             failures.refusing = None;
+            failures.for_retries = None;
             failures.avoided.retain(|avoided| *avoided != address);
             failures.needs_new_connection = false;
         }
@@ -155,7 +171,7 @@ mod tests {
         let send = |(seconds, status): &(u64, u16)| {
             let now = Duration::from_secs(*seconds);
             let mut addresses = Vec::from_iter((1..=count).map(|number| IpAddr::from([1, 1, 1, number])));
-            known.of(&url, now).unwrap_or_default().sort(&mut addresses);
+            known.of(&url, || false, now).unwrap_or_default().sort(&mut addresses);
             known.record(&url, Some(addresses[0]), Some(*status), now);
             let IpAddr::V4(address) = addresses[0] else { unreachable!() };
             address.octets()[3]
@@ -190,5 +206,11 @@ mod tests {
     #[test]
     fn the_refusal_of_an_event_moves_no_request() {
         assert_eq!(addresses_for(&[422, 200, 422, 200].map(|it| (0, it))), [1; 4]);
+        assert_eq!(addresses_among(2, &[502, 200, 429, 422, 200].map(|it| (0, it))), [1, 2, 2, 2, 2]);
+    }
+
+    #[test]
+    fn an_alternative_with_another_2xx_is_kept_unless_the_event_is_retried() {
+        assert_eq!(addresses_among(2, &[200, 502, 202, 202, 202].map(|it| (0, it))), [1, 1, 2, 2, 2]);
     }
 }

@@ -43,6 +43,7 @@ use recadero_core::credentials::custom_signature::CustomSignature;
 use recadero_core::webhook::challenge::{WEBHOOK_CHALLENGE, WEBHOOK_CHALLENGE_RESPONSE};
 use recadero_core::webhook::client_certificate::CertificateProblem;
 use recadero_core::webhook::guard::Guard;
+use recadero_core::webhook::header_names::X_WEBHOOK_ATTEMPT;
 use recadero_core::webhook::{IDLE_MAX, Request, Sender};
 use rustls::ClientConfig;
 use tokio::time::{Instant, Sleep, sleep, timeout};
@@ -357,7 +358,8 @@ impl HttpSender {
         limit: &mut AttemptTimeLimit<'_>,
         transport: &mut Transport,
     ) -> Result<RequestResult, Shortage> {
-        if let Some(failures) = self.failed_addresses.of(&request.url, limit.started_at) {
+        let is_retry = || request.headers.get(X_WEBHOOK_ATTEMPT).is_none_or(|attempt| attempt != "1");
+        if let Some(failures) = self.failed_addresses.of(&request.url, is_retry, limit.started_at) {
             if failures.needs_new_connection {
                 connections = Connections::New;
             }
