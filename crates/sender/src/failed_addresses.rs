@@ -35,7 +35,9 @@ pub struct Failures {
     for_retries: Option<IpAddr>,
     /// Whether the last request has failed. The pool may have further connections to its address.
     pub needs_new_connection: bool,
-    /// When the last one was, in monotonic time.
+    /// Whether the pool has led back to an avoided address, because other URLs of the host keep connections there.
+    pub avoids_pool: bool,
+    /// When the last failure was, in monotonic time.
     last_at: Duration,
 }
 
@@ -94,6 +96,8 @@ impl FailedAddresses {
             if status != 200
                 && let Some((delivering, 200)) = elsewhere
                 && let Some(failures) = urls.failures.peek_mut(url)
+                // If no retry has followed the previous such answer, the endpoint accepts it.
+                && failures.for_retries.is_none()
             {
                 failures.preferred = Some(address);
                 failures.for_retries = Some(delivering);
@@ -106,10 +110,17 @@ impl FailedAddresses {
         let blames_address = address.is_some() && status.is_none_or(depends_on_address);
         // The address that delivers can refuse an event. Only a refusal of the sender is a reason to leave it.
         let is_searching = |it: &Failures| it.needs_new_connection || matches!(status, None | Some(401 | 403));
-        if !blames_address && elsewhere.is_none() && !urls.failures.peek(url).is_some_and(is_searching) {
+        let may_be_allow_list = delivery.is_none() && matches!(status, Some(401 | 403));
+        if !blames_address
+            && !may_be_allow_list
+            && elsewhere.is_none()
+            && !urls.failures.peek(url).is_some_and(is_searching)
+        {
             return false;
         }
         let failures = urls.failures.get_or_insert_mut(url.clone(), Failures::default);
+        failures.avoids_pool |=
+            !failures.needs_new_connection && address.is_some_and(|it| failures.avoided.contains(&it));
         failures.avoided.retain(|avoided| Some(*avoided) != address);
         let has_returned = address.is_some() && failures.preferred == address;
         failures.preferred = match delivery {
@@ -212,5 +223,11 @@ mod tests {
     #[test]
     fn an_alternative_with_another_2xx_is_kept_unless_the_event_is_retried() {
         assert_eq!(addresses_among(2, &[200, 502, 202, 202, 202].map(|it| (0, it))), [1, 1, 2, 2, 2]);
+        assert_eq!(addresses_among(2, &[200, 502, 202, 202, 429, 202].map(|it| (0, it))), [1, 1, 2, 2, 2, 2]);
+    }
+
+    #[test]
+    fn a_url_that_has_never_delivered_leaves_an_address_that_forbids_us() {
+        assert_eq!(addresses_among(2, &[403, 200, 200].map(|it| (0, it))), [1, 2, 2]);
     }
 }

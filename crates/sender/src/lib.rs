@@ -360,7 +360,7 @@ impl HttpSender {
     ) -> Result<RequestResult, Shortage> {
         let is_retry = || request.headers.get(X_WEBHOOK_ATTEMPT).is_none_or(|attempt| attempt != "1");
         if let Some(failures) = self.failed_addresses.of(&request.url, is_retry, limit.started_at) {
-            if failures.needs_new_connection {
+            if failures.needs_new_connection || failures.avoids_pool {
                 connections = Connections::New;
             }
             context.failures.get_or_init(|| failures);
