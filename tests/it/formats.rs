@@ -61,7 +61,7 @@ async fn format_3_stays_until_migrate_raises_it_and_the_log_the_metrics_and_doct
     );
 
     let (status, output) = run(&["migrate"], &installation.variables()).await;
-    assert!(status == 0 && output.contains("from format 3 to format 6"), "{output}");
+    assert!(status == 0 && output.contains("from format 3 to format 7"), "{output}");
     until("the process notices the format", TIMEOUT, async || gauges(&process).await == (6.0, 0.0)).await;
 }
 

@@ -6,7 +6,7 @@
 pub use crate::observe::store_status::MigrationStep;
 
 /// The format that an empty store starts in.
-pub const FORMAT_NEWEST: u64 = 6;
+pub const FORMAT_NEWEST: u64 = 7;
 
 /// The first format with compressed bodies and packed summaries.
 pub const FORMAT_COMPACT: u64 = 4;
