@@ -296,7 +296,7 @@ config:
   # How long records wait in Redis to share a file of the archive.
   # @schema {$ref: "#/definitions/duration"}
   archive-interval: 60s
-  # Maximum size of the records that wait in Redis while the archive's storage is away.
+  # Maximum size of the records that wait in Redis while the archive's storage is unavailable.
   # @schema {$ref: "#/definitions/size"}
   archive-buffer-bytes: 256MiB
   # How long event ids are remembered to detect duplicates.

@@ -56,7 +56,7 @@ pub struct Options {
     /// Adopt a Redis without any workspace; the events that wait in RabbitMQ are then discarded
     #[arg(long)]
     allow_empty: bool,
-    /// Only mark the data as lost and end the tokens, so that events wait while you apply an export; adopt it afterwards
+    /// Only mark the data as lost and revoke the tokens, so that events wait while you apply an export; adopt it afterwards
     #[arg(long, conflicts_with_all = ["archive", "dry_run"])]
     mark: bool,
     /// Show what Redis has and what would happen, without changing anything

@@ -345,7 +345,7 @@ pub struct Rules {
     #[arg(long, env = "RECADERO_GENTLE_ENABLE", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]
     pub gentle_enable: bool,
-    /// When a receiver cannot be reached, try a few others that worked, without a request. If they fail too, the outage is
+    /// When a receiver cannot be reached, probe a few others that worked, without a request. If they fail too, the outage is
     /// ours: the attempt is postponed and not counted
     #[arg(long, env = "RECADERO_EGRESS_CONTROLS", value_name = "BOOL")]
     #[arg(default_value = "true", action = ArgAction::Set, num_args = 0..=1, default_missing_value = "true")]

@@ -123,7 +123,7 @@ groups:
         annotations:
           summary: Data in Redis is damaged.
           description: >-
-            {{ $labels.job }} passes over an endpoint, a workspace or a partition that it cannot read. Its events may
+            {{ $labels.job }} skips an endpoint, a workspace or a partition that it cannot read. Its events may
             be neither delivered nor expired. The log names it.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoredamaged
       - alert: RecaderoStorePartlyUnreachable
@@ -134,7 +134,7 @@ groups:
         annotations:
           summary: A part of Redis cannot be reached.
           description: >-
-            {{ $labels.job }} passes over the partitions of a node of the Cluster. Their workspaces get no deliveries,
+            {{ $labels.job }} skips the partitions of a node of the Cluster. Their workspaces get no deliveries,
             and gauges and searches leave them out.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostorepartlyunreachable
       - alert: RecaderoStoreSetBack
@@ -143,8 +143,8 @@ groups:
         annotations:
           summary: Redis has lost its last writes.
           description: >-
-            A failover or a crash has set the Redis of {{ $labels.job }} back. Deliveries go on, but recent revocations
-            and erasures may be undone.
+            A failover or a crash has undone the last writes to the Redis of {{ $labels.job }}. Deliveries continue,
+            but recent revocations and erasures may be lost.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderostoresetback
       - alert: RecaderoStoreClockStepped
         # Expiry is suspended for an hour after a jump ahead.
@@ -212,7 +212,8 @@ groups:
         annotations:
           summary: An exchange, queue or binding is missing in RabbitMQ.
           description: >-
-            {{ $labels.job }} cannot restore it, or may not. RabbitMQ confirms and discards the events that it cannot
+            {{ $labels.job }} cannot declare it, or is not allowed to.
+            RabbitMQ confirms and discards the events that it cannot
             route.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderotopologymissing
       - alert: RecaderoTopologyRestored
@@ -308,13 +309,14 @@ groups:
         annotations:
           summary: Records wait for the archive.
           description: >-
-            Its storage is slow or away. Deliveries go on, but history gets a gap when too many records wait in Redis.
+            The archive's storage is slow or unavailable. Deliveries continue, but the archive gets a gap when too many
+            records wait in Redis.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivebehind
       - alert: RecaderoArchiveGap
         expr: sum by (namespace, job) (increase(recadero_archive_lost_records_total{job="recadero"}[15m])) > 0
         labels: {severity: warning}
         annotations:
-          summary: Records were given up, and are missing in the archive.
+          summary: Records were lost before they reached the archive.
           description: >-
             {{ $value | humanize }} events, attempts and drops of the last 15 minutes cannot be looked up or replayed.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchivegap
@@ -325,7 +327,8 @@ groups:
         annotations:
           summary: The archive is missing, or belongs to another installation.
           description: >-
-            {{ $labels.job }} reads, writes and deletes nothing there. Deliveries go on, and records wait in Redis.
+            {{ $labels.job }} reads, writes and deletes nothing in the archive. Deliveries continue,
+            and records wait in Redis.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderoarchiverefused
       - alert: RecaderoArchiveDamaged
         expr: max by (namespace, job) (recadero_archive_damaged_files{job="recadero"}) > 0
@@ -453,7 +456,8 @@ groups:
           summary: A backlog limit has dropped waiting events.
           description: >-
             {{ $value | humanize }} events were dropped in 15 minutes (reason: {{ $labels.reason }}). Events dropped by
-            backlog_events or backlog_age can be resent; those dropped by backlog_bytes cannot.
+            backlog_events or backlog_age can be resent; those dropped by backlog_bytes can only be replayed
+            from an archive.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderobacklogdropped
       - alert: RecaderoManyEndpointsDisabled
         # Endpoints of different customers fail independently. If many fail at once, the cause may be on our side.

@@ -100,7 +100,7 @@ pub struct EventPageView {
     data: Vec<LoggedEventView>,
     /// The `cursor` of the next page. Null on the last page, and never with `order=asc`.
     next_cursor: Option<String>,
-    /// Whether further events may follow already. If not, a follower has caught up.
+    /// Whether further events may follow already. If not, the reader has caught up.
     has_more: bool,
     /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]

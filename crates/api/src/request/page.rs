@@ -139,7 +139,7 @@ pub struct Page<T> {
     pub data: Vec<T>,
     /// The `cursor` of the next page. Null on the last page.
     pub next_cursor: Option<String>,
-    /// Present and true if the list has passed over data that is damaged or unreachable.
+    /// Present and true if the list has skipped data that is damaged or unreachable.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub incomplete: bool,
 }

@@ -26,11 +26,11 @@ impl ArchiveMetrics {
         let lag = options("archive_lag_seconds", "How long the oldest record has waited for the archive");
         Self {
             waiting: make.gauge("archive_waiting_bytes", "Size of all records that wait in Redis for the archive"),
-            waiting_max: make.gauge("archive_waiting_max_bytes", "Size at which waiting records are given up"),
+            waiting_max: make.gauge("archive_waiting_max_bytes", "Size at which waiting records are evicted"),
             lag: make.register(Gauge::with_opts(lag)),
             stored: make.counter("archive_records_total", "Events, attempts and drops stored in the archive"),
             lost: make
-                .counter("archive_lost_records_total", "Records that were given up, and are missing in the archive"),
+                .counter("archive_lost_records_total", "Records that were lost before they could reach the archive"),
             errors,
             refused: make.gauge("archive_refused", "1 while the archive belongs to another store, or is missing"),
             damaged: make.gauge("archive_damaged_files", "Files of the archive that this process cannot decode"),

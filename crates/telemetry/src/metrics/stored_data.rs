@@ -48,7 +48,7 @@ impl StoredDataMetrics {
                 .gauge("store_without_workspaces", "1 if events have arrived and the store has no workspace at all"),
             passed_over: make.counters(
                 "store_passed_over_total",
-                "Times that an endpoint, a workspace or a partition failed and was passed over",
+                "Times that an endpoint, a workspace or a partition failed and was skipped",
                 &["reason"],
             ),
             gauges_incomplete: make.gauge(
