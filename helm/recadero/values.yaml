@@ -318,7 +318,7 @@ config:
   name-servers: ""
   # URL of an HTTP CONNECT proxy for deliveries, without user and password.
   egress-proxy: ""
-  # When a receiver cannot be reached, try a few others that worked. If they fail too, postpone the attempt.
+  # When a receiver cannot be reached, probe a few others that worked. If they fail too, postpone the attempt.
   egress-controls: true
   # IP addresses or CIDRs that receivers see deliveries come from. The console only shows them.
   # @schema {$ref: "#/definitions/names"}

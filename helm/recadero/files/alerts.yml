@@ -212,9 +212,8 @@ groups:
         annotations:
           summary: An exchange, queue or binding is missing in RabbitMQ.
           description: >-
-            {{ $labels.job }} cannot declare it, or is not allowed to.
-            RabbitMQ confirms and discards the events that it cannot
-            route.
+            {{ $labels.job }} cannot declare it, or is not allowed to. RabbitMQ confirms and discards the events that it
+            cannot route.
           runbook_url: https://docs.rs/crate/recadero/latest/source/docs/runbook.md#recaderotopologymissing
       - alert: RecaderoTopologyRestored
         expr: sum by (namespace, job) (increase(recadero_topology_restored_total{job="recadero"}[15m])) > 0
