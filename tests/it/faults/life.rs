@@ -4,11 +4,14 @@
 //! Each life prints its steps. `RECADERO_LIFE=17` repeats a seed, `0..50` runs many, and `Fail,Restore` runs these steps:
 //! `RECADERO_LIFE=17 tests/run --all life`. A new feature adds a [`Step`], and what it promises to the [`oracle`].
 
+#[path = "../../story/checks.rs"]
+mod checks;
 mod customers;
 mod event_log;
 mod operator;
 mod oracle;
 mod site;
+mod story;
 
 use std::panic::catch_unwind;
 use std::sync::Mutex;
@@ -102,6 +105,7 @@ async fn live(name: &str, steps: &[Step]) {
     }
     life.check_the_end().await;
     life.check_event_logs().await;
+    life.check_what_is_said().await;
     println!("life {name} has passed");
 }
 

@@ -8,6 +8,7 @@ use std::time::Instant;
 use serde_json::{Value, json};
 
 use super::Life;
+use super::checks::Received;
 use super::site::Site;
 use crate::faults::installation::set_plan;
 use crate::faults::ledger::{ConfirmedEvent, Ledger};
@@ -32,6 +33,8 @@ pub struct Customers {
     pub is_failing: Arc<AtomicBool>,
     /// The events that the receiver has answered with 200.
     pub accepted: Arc<Mutex<BTreeSet<String>>>,
+    /// Each request with its answer.
+    pub answered: Arc<Mutex<Vec<Received>>>,
     /// The events that may be missing, each with the words of its row in the manual's table.
     pub excused: BTreeMap<String, &'static str>,
     /// The events whose attempts the current archive has.
@@ -44,10 +47,22 @@ pub struct Customers {
 impl Customers {
     pub async fn sign_up(site: &Site) -> Self {
         let (is_failing, accepted) = (Arc::new(AtomicBool::new(false)), Arc::new(Mutex::new(BTreeSet::new())));
+        let answered = Arc::new(Mutex::new(Vec::new()));
         let receiver = Receiver::start({
+            let answered = answered.clone();
             let (is_failing, accepted) = (is_failing.clone(), accepted.clone());
             move |request| {
-                if request.path == format!("/w{FAILING}") && is_failing.load(Ordering::SeqCst) {
+                let fails = request.path == format!("/w{FAILING}") && is_failing.load(Ordering::SeqCst);
+                answered.lock().unwrap().push(Received {
+                    id: request.header("webhook-id").unwrap().to_owned(),
+                    sequence: request.header("x-webhook-sequence").unwrap().parse().unwrap(),
+                    attempt: request.header("x-webhook-attempt").unwrap().parse().unwrap(),
+                    status: if fails { 500 } else { 200 },
+                    path: request.path.clone(),
+                    has_own_header: request.header("x-setting").is_some(),
+                    was_disabled: None,
+                });
+                if fails {
                     return Response::status(500);
                 }
                 accepted.lock().unwrap().insert(request.header("webhook-id").unwrap().to_owned());
@@ -72,6 +87,7 @@ impl Customers {
             ledger: Ledger::default(),
             is_failing,
             accepted,
+            answered,
             excused: BTreeMap::new(),
             archived: BTreeSet::new(),
             erased: BTreeMap::new(),

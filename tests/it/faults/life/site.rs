@@ -112,10 +112,14 @@ impl Site {
         self.api("GET", path, Value::Null).await
     }
 
-    pub async fn command(&self, arguments: &[&str]) -> String {
+    pub async fn try_command(&self, arguments: &[&str]) -> (i32, String) {
         let api = self.processes.first().map(Process::http).unwrap_or_default();
         let installation = self.installation().with("RECADERO_API_URL", &api).with("RECADERO_API_TOKEN", ADMIN_TOKEN);
-        let (status, output) = run(arguments, &installation.variables()).await;
+        run(arguments, &installation.variables()).await
+    }
+
+    pub async fn command(&self, arguments: &[&str]) -> String {
+        let (status, output) = self.try_command(arguments).await;
         assert_eq!(status, 0, "{arguments:?}: {output}");
         output
     }
