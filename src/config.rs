@@ -42,7 +42,7 @@ use recadero_core::events::sources::Sources;
 use recadero_core::messaging::publisher::DEFAULT_EXCHANGE;
 use recadero_core::roles::Roles;
 use recadero_core::sensitive::Sensitive;
-use recadero_core::settings::policy::{Limits, MenuPath, Plans, Policy, Quota};
+use recadero_core::settings::policy::{Limits, MailServer, MenuPath, Plans, Policy, Quota};
 use recadero_core::tls::client_name;
 use recadero_core::webhook::guard::Guard;
 use recadero_notify::smtp::{Sender, SmtpRelay};
@@ -424,6 +424,7 @@ fn policy(rules: options::Rules, limits: options::Limits) -> Result<Policy, Conf
         archive: None,
         menu_path: MenuPath::default(),
         mail_accent: None,
+        mail_server: MailServer::Present,
         limits: Limits {
             endpoints: limits.max_endpoints,
             backlog_events: limits.backlog_max_events,

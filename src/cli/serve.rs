@@ -21,7 +21,7 @@ use recadero_core::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero_core::publisher::Publisher;
 use recadero_core::rejects::RejectedMessages;
 use recadero_core::security::renewal::Renewal;
-use recadero_core::settings::policy::{OnExhausted, Policy};
+use recadero_core::settings::policy::{MailServer, OnExhausted, Policy};
 use recadero_core::store::MembershipStore;
 use recadero_core::store::Store;
 use recadero_core::store::StoreError;
@@ -239,13 +239,18 @@ pub(crate) fn api(
     components: &Components,
     rejected_messages: Arc<dyn RejectedMessages>,
 ) -> Arc<Api> {
+    let mail_server = match &components.mail {
+        Some(_) => MailServer::Present,
+        None if settings.roles.notifier => MailServer::Absent,
+        None => MailServer::Unknown,
+    };
     Arc::new(Api {
         store: components.store.clone(),
         sender: components.sender.clone(),
         publisher: components.publisher.clone(),
         rejected_messages,
         exchange: settings.amqp.topology.exchange.clone(),
-        policy: settings.policy.clone(),
+        policy: Policy { mail_server, ..settings.policy.clone() },
         event_types: settings.event_types.clone(),
         event_bytes_max: settings.event_bytes_max,
         guard: settings.egress.guard.clone(),

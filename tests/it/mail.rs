@@ -12,7 +12,7 @@ use mail_parser::Addr;
 use serde_json::{Value, json};
 
 use crate::rig::ports::Port;
-use crate::rig::recadero::Process;
+use crate::rig::recadero::{ADMIN_TOKEN, Process};
 use crate::rig::receiver::{Receiver, Response};
 use crate::rig::smtp::{Mail, Options, Smtp};
 use crate::rig::until;
@@ -426,4 +426,32 @@ async fn without_recipients_or_a_mail_server_the_notice_is_logged() {
         assert_eq!(outcomes(&service.process, "sent").await, 0.0);
     }
     assert_eq!(server.smtp.mails().len(), 0);
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn without_a_mail_server_the_console_says_that_no_e_mail_is_sent() {
+    let service = Service::start(&[]).await;
+    service.call("PUT", "/v1/workspaces/acme", json!({"plan": "advanced", "notify": ["owner@acme.test"]})).await;
+    let smtp_url = closed_url().replace("http", "smtp");
+    let with_mail = [("RECADERO_SMTP_URL", smtp_url.trim_end_matches('/')), ("RECADERO_MAIL_FROM", "hooks@acme.test")];
+    let client = reqwest::Client::builder().redirect(reqwest::redirect::Policy::none()).build().unwrap();
+    for (variables, note, lists_addresses) in [
+        (&[][..], Some("No e-mail is sent, because"), false),
+        (&[NO_NOTIFIER][..], Some("No e-mail is sent unless"), true),
+        (&with_mail[..], None, true),
+    ] {
+        let process = service.start_another(variables).await;
+        let sign_in = client.post(process.http() + "/console/sign-in").body(format!("token={ADMIN_TOKEN}"));
+        let response = sign_in.send().await.unwrap();
+        let cookie = response.headers()["set-cookie"].to_str().unwrap().split(';').next().unwrap();
+        for (path, has_address) in
+            [("/console/workspaces/acme/notices", lists_addresses), ("/console/workspaces", true)]
+        {
+            let response = client.get(process.http() + path).header("cookie", cookie).send().await.unwrap();
+            let page = response.text().await.unwrap();
+            assert_eq!(page.contains(note.unwrap_or("No e-mail")), note.is_some(), "{page}");
+            assert_eq!(page.contains("owner@acme.test"), has_address, "{page}");
+        }
+    }
 }

@@ -503,6 +503,12 @@ const PATCHES: &[Patch] = &[
         wrong: "true",
     },
     Patch {
+        bug: Bug::LosesInSilence,
+        file: "crates/memory/src/store/state/loss.rs",
+        correct: "loss.is_told || operation.is_eviction",
+        wrong: "loss.is_told || operation.is_eviction || self.disabled.is_some()",
+    },
+    Patch {
         bug: Bug::ConditionsIgnored,
         file: "crates/core/src/routing/conditions.rs",
         correct: "pattern.matches(content)",

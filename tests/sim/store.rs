@@ -50,6 +50,7 @@ use recadero_core::memory_pressure::history::HistoryKind;
 use recadero_core::memory_pressure::report::{Footprint, MemoryReport, NodeMemory};
 use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
+use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::routing::route::Routing;
 use tokio::sync::mpsc;
@@ -836,6 +837,9 @@ impl QueryStore for Connection {
     }
     async fn resolve_external_ids(&self, workspace: &WorkspaceId, ids: &[&str]) -> Result<Vec<Option<EndpointId>>> {
         self.memory().resolve_external_ids(workspace, ids).await
+    }
+    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
+        self.memory().loss(workspace, endpoint).await
     }
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {
         self.memory().log_reach(workspace, endpoint).await

@@ -29,6 +29,8 @@ pub(crate) mod egress_outage;
 mod export;
 pub mod health;
 pub mod import;
+#[doc(hidden)]
+pub mod lost;
 pub mod matching;
 pub mod public_key;
 mod put;
@@ -131,7 +133,11 @@ fn parse_cursor(text: &str) -> Option<(u64, EndpointId)> {
     ),
 )]
 pub async fn get(State(service): State<Arc<Service>>, at: EndpointPath) -> Result<Tagged<EndpointView>, Problem> {
-    Ok(EndpointView::tagged(service.endpoint(&at.workspace, &at.endpoint).await?, &service))
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    let lost = service.lost(&at.workspace, &endpoint).await?;
+    let mut view = EndpointView::tagged(endpoint, &service);
+    view.body.lost = lost.map(Into::into);
+    Ok(view)
 }
 
 /// Delete an endpoint

@@ -2,4 +2,6 @@
 
 pub mod audit;
 pub mod drop_warnings;
+#[doc(hidden)]
+pub mod loss;
 pub mod notice;

@@ -160,6 +160,8 @@ pub enum Bug {
     HeldNeverRecovers,
     /// Every drop causes a warning.
     WarnsOfEachDrop,
+    /// The owner of a disabled endpoint is not told that it loses events.
+    LosesInSilence,
     /// Events are sent although they do not fulfil the endpoint's condition.
     ConditionsIgnored,
     /// Waiting events are sent although the data of their contact was erased.

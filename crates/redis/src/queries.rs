@@ -12,6 +12,7 @@ use recadero_core::batching::fitting_prefix;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
+use recadero_core::reporting::loss::Loss;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
@@ -35,7 +36,9 @@ use crate::append::read_routing;
 use crate::event::StoredEvent;
 use crate::generations::{OnLanes, retry_on_change};
 use crate::log_row::LogRows;
-use crate::reply::{array, corrupt, optional_string};
+use crate::record::Record;
+use crate::reply::{array, bytes, corrupt, optional_string};
+use crate::schema::LossRecord;
 use crate::schema::constants::EXTERNAL_ID_PREFIX;
 use crate::schema::texts::FailureText;
 use crate::scripts::arguments::Digits;
@@ -171,6 +174,15 @@ impl QueryStore for RedisStore {
             read_attempts(&self.log_rows(workspace, endpoint), rows, limit)
         };
         self.known_page("attempts", limit, read).await
+    }
+
+    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
+        let mut command = redis::cmd("HGET");
+        command.arg(self.keys.endpoint(self.partition(workspace), &format!("{workspace}/{endpoint}"))).arg("loss");
+        let record = bytes(self.timed(StoreOperation::Endpoint, self.connections.send(&command)).await?)?;
+        let LossRecord { events, since_ms, last_ms, epoch, is_told } =
+            LossRecord::decode_stored(&record).ok_or_else(|| corrupt("a count of lost events"))?;
+        Ok((events > 0).then_some(Loss { events, since_ms, last_ms, epoch, is_told: is_told == 1 }))
     }
 
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {

@@ -8,7 +8,7 @@
 //! They have the same functions, without positions. [`constants`] has the values that scripts share with Rust.
 //!
 //! A later release may add fields to the end of a record that is stored by itself: `endpoint`, `lane`, `health`,
-//! `batch_size` and `dropped_list`. Fields that a stored record lacks read as zeros, and scripts write back those that they do not know.
+//! `batch_size`, `dropped_list` and `loss`. Fields that a stored record lacks read as zeros, and scripts write back those that they do not know.
 //! Records within other records never grow.
 //!
 //! The keys of a kind of thing are listed with their types and contents below. A script requests those that it needs with
@@ -262,6 +262,17 @@ record! {
 }
 
 record! {
+    /// The fields of `Loss`, in the field `loss` of an endpoint's hash.
+    pub(super) struct LossRecord as "loss" {
+        events: u64,
+        since_ms: u64,
+        last_ms: u64,
+        epoch: u64,
+        is_told: u8,
+    }
+}
+
+record! {
     /// An old row about a delivery. The id of its event follows. See `RowText` for the fields.
     pub(super) struct SummaryRecord as "summary" {
         /// The sum of the constants `SUMMARY_…` that apply.
@@ -423,6 +434,7 @@ const RECORDS: [Definition; 21] = [
     stored::<LaneRecord>(),
     stored::<HealthRecord>(),
     stored::<DroppedListRecord>(),
+    stored::<LossRecord>(),
     stored::<BatchSizeRecord>(),
     plain::<PolicyRecord>(),
     plain::<AttemptRecord>(),

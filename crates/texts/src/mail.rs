@@ -80,26 +80,23 @@ texts! {
                          pides.",
                 }
                 Occasion::Expiring => {
-                    en: "This webhook in {workspace} has missed events that we will soon delete. After that, they \
-                         cannot be resent.",
-                    es: "Pronto eliminaremos eventos que no llegaron a este webhook de {workspace}. Después no podrás \
-                         reenviarlos.",
+                    en: "This webhook in {workspace} has missed events that we will soon delete.",
+                    es: "Pronto eliminaremos eventos que no llegaron a este webhook de {workspace}.",
                 }
                 Occasion::Behind => {
                     en: "This webhook in {workspace} gets events faster than its rate limit or your server takes them, \
                          and we are running out of room for those that wait. If that continues, we delete the oldest \
-                         ones. They cannot be resent.",
+                         ones.",
                     es: "Este webhook de {workspace} recibe más eventos de los que admiten su ritmo máximo o tu \
                          servidor, y nos estamos quedando sin espacio para los que esperan. Si sigue así, eliminaremos \
-                         los más antiguos y no podrás reenviarlos.",
+                         los más antiguos.",
                 }
                 Occasion::Evicted => {
                     en: "So many events were waiting for this webhook in {workspace} that we ran out of room. On {at}, \
-                         we began to delete the oldest ones. They cannot be resent, and more may follow while so many \
-                         wait.",
+                         we began to delete the oldest ones. More may follow while so many wait.",
                     es: "Había tantos eventos en espera para este webhook de {workspace} que nos quedamos sin espacio. \
-                         El {at} empezamos a eliminar los más antiguos. No se pueden reenviar, y podríamos eliminar \
-                         más mientras haya tantos en espera.",
+                         El {at} empezamos a eliminar los más antiguos. Podríamos eliminar más mientras haya tantos \
+                         en espera.",
                 }
             }
         }
@@ -149,6 +146,30 @@ texts! {
         /// Dropped events that are no longer stored.
         gone { en: "No longer stored", es: "Ya no se conservan" }
         gone_note { en: "These cannot be resent.", es: "No se pueden reenviar." }
+        /// The same events, if the archive has them.
+        lost { en: "Lost from the queue", es: "Perdidos de la cola" }
+        lost_note {
+            en: "The event history keeps each for up to {archived_for} after we received it.",
+            es: "El historial de eventos conserva cada uno hasta {archived_for} después de recibirlo.",
+        }
+        send_lost_again {
+            en: "To get the lost events once the webhook works, open its events, choose the dropped ones, and select \
+                 Send again.",
+            es: "Para recuperar los eventos perdidos cuando el webhook funcione, abre sus eventos, elige los \
+                 descartados y selecciona Enviar de nuevo.",
+        }
+        /// Follows a warning that events will be deleted, with or without an archive that has them.
+        after_deletion(is_archived: bool) -> Text {
+            match is_archived {
+                true => {
+                    en: "After that, they can only be sent again from the event history, for up to {archived_for} \
+                         after we received them.",
+                    es: "Después solo podrás volver a enviarlos desde el historial de eventos, hasta {archived_for} \
+                         después de que los recibiéramos.",
+                }
+                false => { en: "After that, they cannot be resent.", es: "Después no podrás reenviarlos." }
+            }
+        }
         fetch_gone {
             en: "Check whether your system lacks data, and get it from {platform} in another way.",
             es: "Comprueba si a tu sistema le faltan datos y obtenlos de {platform} por otra vía.",

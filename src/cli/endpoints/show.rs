@@ -56,6 +56,14 @@ fn describe(endpoint: &Record, replay: String) -> String {
         ("health", output::first_of(&endpoint.value("health"), "detail", "state")),
         ("waiting", events(endpoint.value("backlog"))),
         ("dropped", events(endpoint.value("dropped"))),
+        ("lost", lost(&endpoint.value("lost"))),
         ("last replay", replay),
     ])
+}
+
+fn lost(lost: &Value) -> String {
+    if lost.is_null() {
+        return String::new();
+    }
+    format!("{} since {}; {}", lost["events"], text(&lost["since"]), text(&lost["detail"]))
 }

@@ -230,7 +230,13 @@ fn check_notices(model: &Model, endpoint_id: &str, problems: &mut Problems) {
     if !(usize::from(must_be_told)..=usize::from(endpoint.was_evicted)).contains(&of_evictions) {
         problems.push((Invariant::Notices, format!("{of_evictions} warnings of evictions")));
     }
-    let warnings = count("endpoint.warning", "dropped").0 - of_evictions;
+    let of_losses = model.notices.keys().filter(|id| id.starts_with(&format!("lost-{endpoint_id}-"))).count();
+    let warnings = count("endpoint.warning", "dropped").0 - of_evictions - of_losses;
+    // Each outage has at most one. A warning of a drop in the same step takes its place.
+    let outages = if model.settings.backlog_bytes < REACHABLE_BYTES { endpoint.enable_reasons.len() + 1 } else { 0 };
+    if of_losses > outages || endpoint.lost_to_limit && of_losses + warnings == 0 {
+        problems.push((Invariant::Notices, format!("{of_losses} warnings of lost events")));
+    }
     if warnings != usize::from(endpoint.dropped_while_enabled) && !endpoint.may_have_dropped_erased() {
         problems.push((Invariant::Notices, format!("{warnings} warnings of drops")));
     }

@@ -454,6 +454,7 @@ impl Model {
         let state_before = std::mem::replace(&mut delivery.state, DeliveryState::DroppedByLimit);
         delivery.limit = Some(reason.to_owned());
         delivery.finished = Some(at);
+        endpoint.lost_to_limit |= reason == "backlog_bytes" && !is_evicted && !delivery.was_erased;
         if state_before != DeliveryState::Pending || in_progress {
             let text = format!(
                 "{event} of {endpoint_id} is dropped by {reason}, but its state was {state_before:?}, in progress: \

@@ -62,6 +62,8 @@ pub struct Endpoint {
     pub discard_count: u64,
     /// Whether it has dropped an event against its owner's will while it was not disabled.
     pub dropped_while_enabled: bool,
+    /// Whether the limit on bytes has deleted a waiting event.
+    pub lost_to_limit: bool,
     /// When an event was last restored, and at which time.
     pub restored: Option<(usize, u64)>,
     /// How many events were restored that had been dropped after their last attempt.
@@ -245,6 +247,7 @@ impl Endpoint {
             health: Health::default(),
             discard_count: 0,
             dropped_while_enabled: false,
+            lost_to_limit: false,
             restored: None,
             restored_after_retries: 0,
             dropped_by_limit: BTreeMap::new(),

@@ -15,6 +15,7 @@ use utoipa::ToSchema;
 use super::Enabled;
 use super::export::Export;
 use super::health::{Health, HealthView};
+use super::lost::LostView;
 use crate::Service;
 use crate::document::schemas;
 use crate::history::attempts::AttemptView;
@@ -91,6 +92,11 @@ pub struct EndpointView {
     backlog: BacklogView,
     /// The events that were dropped and can still be resent.
     dropped: DroppedView,
+    /// The events that were lost in an outage. It is only returned when one endpoint is retrieved, and for seven days after
+    /// the last loss.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub(super) lost: Option<LostView>,
     /// The newest attempt. Skipped events do not count as attempts.
     last_attempt: Option<AttemptView>,
     /// When the endpoint was created.
@@ -229,6 +235,7 @@ impl EndpointView {
             created_at: rfc3339(created_ms),
             updated_at: rfc3339(updated_ms),
             secret_overlap_until: overlap_until_ms.map(rfc3339),
+            lost: None,
             secret: None,
             export: None,
             verification_error: None,

@@ -11,6 +11,7 @@ use recadero_api::console::console_session::Session;
 use recadero_api::{Caller, Problem, Service, WorkspaceState};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::parsing::text::{escape_invisible, is_invisible};
+use recadero_core::settings::policy::MailServer;
 use recadero_texts::Locale;
 
 use super::assets;
@@ -52,6 +53,15 @@ impl Breadcrumb {
 }
 
 impl Page {
+    /// What a page with addresses for alerts has to add, if they may get none.
+    pub fn mail_note(&self) -> Option<&'static str> {
+        match self.context.mail_server {
+            MailServer::Present => None,
+            MailServer::Absent => Some(self.texts.notices.no_mail_server),
+            MailServer::Unknown => Some(self.texts.notices.unknown_mail_server),
+        }
+    }
+
     pub fn of(context: RequestContext) -> Self {
         let texts = Texts::of_console(context.locale, context.options.spanish, context.options.vocabulary);
         Self { texts, context, workspace: None }

@@ -12,6 +12,7 @@ use recadero_api::console::console_session::{Credential, NewSession, Session};
 use recadero_api::serve::ForwardedHttps;
 use recadero_api::{Caller, ConsoleOptions, Problem, Service};
 use recadero_core::parsing::input::typed;
+use recadero_core::settings::policy::MailServer;
 use recadero_texts::Locale;
 use url::Url;
 
@@ -45,6 +46,7 @@ pub struct RequestContext {
     pub is_embedded: bool,
     /// The look that the operator has chosen.
     pub options: Arc<ConsoleOptions>,
+    pub mail_server: MailServer,
     /// The language in the query of a link (`?lang=es`), which the browser has to remember.
     pub requested_language: Option<&'static str>,
     /// What links have chosen.
@@ -95,6 +97,7 @@ impl RequestContext {
             is_https,
             is_embedded: is_frame && !service.console.embed_origins.is_empty(),
             options: Arc::clone(&service.console),
+            mail_server: service.policy.mail_server,
             requested_language: requested_language(request.uri()),
             look: Look::default(),
             is_look_new: false,

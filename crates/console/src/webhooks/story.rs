@@ -2,6 +2,7 @@
 
 use askama::Template;
 use askama::filters::HtmlSafe;
+use recadero_api::endpoints::lost::Lost;
 use recadero_api::workspace::audit_log::AuditFilter;
 use recadero_api::{Problem, Service};
 use recadero_core::failures::count_causes;
@@ -40,6 +41,7 @@ pub struct Story {
     /// The most important one is first.
     actions: Vec<Action>,
     quota: Option<ExceededQuota>,
+    lost: Option<LostNote>,
 }
 
 /// The template escapes its values.
@@ -54,6 +56,13 @@ struct Failure {
     text: String,
     /// The page of the attempt.
     path: String,
+}
+
+/// The events that were lost in an outage.
+struct LostNote {
+    count: String,
+    advice: Text,
+    last: Timestamp,
 }
 
 enum Action {
@@ -89,6 +98,7 @@ impl Story {
             times: Vec::new(),
             actions: Vec::new(),
             quota: None,
+            lost: None,
         };
         match endpoint.disabled.filter(|_| state != State::Paused) {
             Some(disabled) => story.tell_disabled(service, page, workspace, endpoint, disabled).await?,
@@ -98,6 +108,9 @@ impl Story {
             let (texts, counts) = (&page.texts.exclusions, service.condition_counts(workspace, &endpoint.id).await?);
             story.facts.push((texts.all)(counts.excluded));
             story.actions.push(Action::Link { label: texts.review, path: format!("{path}/settings") });
+        }
+        if let Some(lost) = service.lost(workspace, endpoint).await? {
+            story.tell_lost(page, &path, &lost);
         }
         if !page.may_write() {
             story.actions.clear();
@@ -188,6 +201,21 @@ impl Story {
             self.add_next_attempt(service, endpoint.next_probe_ms);
         }
         Ok(())
+    }
+
+    fn tell_lost(&mut self, page: &Page, path: &str, lost: &Lost) {
+        let texts = page.texts;
+        let (label, advice) = match lost.is_archived {
+            true => (texts.mail.lost, texts.overview.lost_archived),
+            false => (texts.mail.gone, texts.overview.lost_for_good),
+        };
+        let count = format!("{label}: {}.", page.context.locale.events(lost.loss.events));
+        self.lost = Some(LostNote { count, advice, last: Timestamp(lost.loss.last_ms) });
+        // With dropped events in the list, there is such a button already.
+        if lost.is_archived && matches!(self.state, State::Healthy | State::New) {
+            let label = texts.overview.recover_lost.to_owned();
+            self.actions.push(Action::Recover { label, path: format!("{path}/replay"), csrf: page.csrf() });
+        }
     }
 
     fn add_next_attempt(&mut self, service: &Service, at_ms: Option<u64>) {

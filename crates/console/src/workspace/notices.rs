@@ -12,6 +12,7 @@ use recadero_api::request::path::{NoticePath, WorkspacePath};
 use recadero_api::{Problem, Service};
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::Channel;
+use recadero_core::settings::policy::MailServer;
 
 use crate::access::form::FormData;
 use crate::frame::flash::Flash;
@@ -27,6 +28,7 @@ struct Notices {
     texts: &'static Texts,
     path: String,
     mail: String,
+    may_send_mail: bool,
     channels: Vec<ChannelForm>,
 }
 
@@ -138,6 +140,7 @@ async fn show(page: Page, service: &Service, workspace: &WorkspaceId, change: Ch
         texts,
         path: format!("{}{}", page.base(), notices_path(workspace)),
         mail: if addresses.is_empty() { texts.terms.none.to_owned() } else { addresses.join(", ") },
+        may_send_mail: service.policy.mail_server != MailServer::Absent,
         channels: Channel::WITH_URL.map(form).into(),
         page,
     };

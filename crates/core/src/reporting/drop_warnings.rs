@@ -38,6 +38,12 @@ impl DropWarnings {
         warns
     }
 
+    /// Whether the owner was warned of a drop at this time.
+    #[doc(hidden)]
+    pub fn has_warned_at(&self, at_ms: u64) -> bool {
+        self.warned_ms == Some(at_ms)
+    }
+
     /// The endpoint is behind, and may soon lose events to memory pressure. Returns whether to warn. An owner who has just
     /// been told of such a loss needs no warning of it.
     pub fn warns_of_being_behind(&mut self, now_ms: u64) -> bool {

@@ -63,6 +63,19 @@ pub struct Policy {
     /// The colour of links and buttons in e-mails, as `#rrggbb`. White text on it must be readable.
     #[doc(hidden)]
     pub mail_accent: Option<String>,
+    /// Whether e-mails are sent, as far as this process knows.
+    #[doc(hidden)]
+    pub mail_server: MailServer,
+}
+
+/// Whether the installation has a mail server.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum MailServer {
+    Present,
+    Absent,
+    /// This process has none, but the notifier runs in another.
+    Unknown,
 }
 
 /// Where the users of a platform find its webhooks (`RECADERO_CONSOLE_MENU_PATH`).
@@ -278,6 +291,7 @@ impl Default for Policy {
             recover_by_default: false,
             menu_path: MenuPath::default(),
             mail_accent: None,
+            mail_server: MailServer::Present,
         }
     }
 }

@@ -18,6 +18,7 @@ use super::search::{Found, Search};
 use super::seek::Seek;
 use super::{Result, StoreError};
 use crate::ids::{EndpointId, EventId, WorkspaceId};
+use crate::reporting::loss::Loss;
 use crate::routing::route::Routing;
 
 /// Reads workspaces, endpoints and their history.
@@ -108,6 +109,12 @@ pub trait QueryStore: Send + Sync {
         before: Option<u64>,
         limit: usize,
     ) -> Result<Vec<Attempt>>;
+
+    /// Returns what an endpoint has lost in its last outage with a loss. The default says that nothing is known.
+    #[doc(hidden)]
+    async fn loss(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<Option<Loss>> {
+        Ok(None)
+    }
 
     /// Returns how far back the attempts log reaches. The default says that nothing is known.
     async fn log_reach(&self, _workspace: &WorkspaceId, _endpoint: &EndpointId) -> Result<LogReach> {

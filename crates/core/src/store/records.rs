@@ -61,6 +61,13 @@ pub struct Retention {
 }
 
 impl Retention {
+    /// How long the archive can send the workspace's events again. `None` if it has no payloads.
+    #[doc(hidden)]
+    pub fn archived_for(self, policy: &Policy) -> Option<Duration> {
+        let archive = policy.archive?;
+        (!self.deletes_payloads).then(|| self.log_age(archive.retention))
+    }
+
     /// The maximum age of the logs. `limit` is that of the operator.
     pub fn log_age(self, limit: Duration) -> Duration {
         self.log_days.map_or(limit, |days| limit.min(Duration::from_secs(24 * 60 * 60 * u64::from(days))))

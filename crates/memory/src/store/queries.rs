@@ -7,6 +7,7 @@ use async_trait::async_trait;
 use recadero_core::attempts::quota::ErrorWindow;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
+use recadero_core::reporting::loss::Loss;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
@@ -160,6 +161,10 @@ impl QueryStore for MemoryStore {
         let rows = endpoint.attempts_log.rows().into_iter();
         let rows = rows.filter(|row| before.is_none_or(|before| row.number < before));
         Ok(rows.take(limit.min(PAGE_ROWS_MAX)).cloned().collect())
+    }
+
+    async fn loss(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Option<Loss>> {
+        Ok(self.lock().endpoint(workspace, endpoint).and_then(|endpoint| endpoint.loss))
     }
 
     async fn log_reach(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<LogReach> {

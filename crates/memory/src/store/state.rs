@@ -12,6 +12,7 @@ mod health;
 mod journal;
 mod lane;
 mod lane_generations;
+mod loss;
 mod outbox;
 mod restore;
 mod seen_ids;

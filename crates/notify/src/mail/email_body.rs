@@ -5,14 +5,16 @@
 //!   characters. The HTML template escapes them.
 //! - Secrets and headers of an endpoint, and the query of its URL, never reach a template. A link grants no access.
 
+use std::time::Duration;
+
 use askama::Template;
 use recadero_core::failures::FailureCause;
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use recadero_core::reporting::notice::Notice;
 use recadero_core::settings::policy::{Policy, QuotaScope};
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{DroppedSummary, Endpoint};
 use recadero_texts::Explanation;
-use recadero_texts::{Locale, Mail, Occasion, Texts, fill};
+use recadero_texts::{Locale, Mail, Occasion, Texts, fill, short_duration};
 use url::Url;
 
 use super::facts::Facts;
@@ -133,7 +135,9 @@ impl View {
             occasion != Occasion::Manual && endpoint.is_some() && (is_disabled || !occasion.is_disabling());
         let last = facts.last.as_ref();
         let explanation = last.filter(|_| needs_repair).and_then(|last| Explanation::of_row(locale, &last.row, policy));
-        let advice = endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref()).join(" "));
+        let is_archived = archived_for(facts, policy).is_some();
+        let advice =
+            endpoint.map(|endpoint| advice(texts, occasion, endpoint, explanation.as_ref(), is_archived).join(" "));
         let page = public_url.zip(endpoint).map(|(base, endpoint)| page(base, notice, endpoint));
         let (below, button) = match (asks_to_enable, is_about_drops) {
             (true, _) => ("", texts.enable_button),
@@ -159,11 +163,18 @@ impl View {
             url: endpoint.map_or_else(|| format!("{} ({})", notice.endpoint, texts.deleted), url_without_query),
             description: endpoint.map(|endpoint| short(&endpoint.config.description)).unwrap_or_default(),
             figures: endpoint.map_or_else(Vec::new, |endpoint| {
-                let waiting = figure(texts.waiting, endpoint.backlog_events, texts.waiting_note);
-                let dropped = figure(texts.dropped, endpoint.dropped.events, texts.dropped_note);
-                let gone =
-                    (endpoint.dropped.gone > 0).then(|| figure(texts.gone, endpoint.dropped.gone, texts.gone_note));
-                [waiting, dropped].into_iter().chain(gone).collect()
+                let DroppedSummary { events, gone, .. } = endpoint.dropped;
+                let mut figures = vec![figure(texts.waiting, endpoint.backlog_events, texts.waiting_note)];
+                // Lost events were dropped too, so a zero beside them would be false.
+                if events > 0 || gone == 0 {
+                    figures.push(figure(texts.dropped, events, texts.dropped_note));
+                }
+                if gone > 0 && is_archived {
+                    figures.push(figure(texts.lost, gone, texts.lost_note));
+                } else if gone > 0 {
+                    figures.push(figure(texts.gone, gone, texts.gone_note));
+                }
+                figures
             }),
             advice: fill(&advice.unwrap_or_default()),
             explanation,
@@ -205,11 +216,16 @@ fn values(locale: Locale, notice: &Notice, facts: &Facts, policy: &Policy) -> Ve
         ("success", policy.success.in_words("2xx", Texts::of(locale).mail.or)),
         ("timeout", locale.duration(policy.timeout)),
         ("kept_for", locale.duration(policy.limits.backlog_age)),
+        ("archived_for", archived_for(facts, policy).map(short_duration).unwrap_or_default()),
         ("failed_at", time(facts.last.as_ref().map(|last| last.at_ms))),
         ("retried_at", time(endpoint.and_then(|endpoint| endpoint.next_probe_ms))),
         ("dropped_expire", time(endpoint.and_then(|endpoint| endpoint.dropped.expires_ms))),
         ("certificate_expires", time(certificate.map(|certificate| certificate.expires_ms))),
     ]
+}
+
+fn archived_for(facts: &Facts, policy: &Policy) -> Option<Duration> {
+    facts.workspace.as_ref().map(|workspace| workspace.retention).unwrap_or_default().archived_for(policy)
 }
 
 /// The paragraphs in front of the endpoint's URL.
@@ -221,6 +237,9 @@ fn opening(texts: &Mail, occasion: Occasion, facts: &Facts, policy: &Policy) -> 
         Occasion::QuotaWarning if facts.quota_used.is_some() => vec![texts.shared_quota_warning, texts.most_failures],
         Occasion::QuotaWarning if is_shared => vec![texts.shared_quota_warning, texts.last_failure_at],
         Occasion::Certificate if !has_certificate => vec![texts.certificate_removed],
+        Occasion::Expiring | Occasion::Behind => {
+            vec![(texts.opening)(occasion), (texts.after_deletion)(archived_for(facts, policy).is_some())]
+        }
         _ => vec![(texts.opening)(occasion)],
     }
 }
@@ -231,12 +250,15 @@ fn advice<'a>(
     occasion: Occasion,
     endpoint: &Endpoint,
     explanation: Option<&'a Explanation>,
+    is_archived: bool,
 ) -> Vec<&'a str> {
     let (is_disabled, has_dropped) = (endpoint.disabled.is_some(), endpoint.dropped.events > 0);
     let action = explanation.map(|explanation| explanation.action.as_str());
     let repair = Some(action.unwrap_or(texts.answer_in_time));
     let resend = has_dropped.then_some(texts.resend_dropped);
-    let rest = resend.or(Some(if endpoint.dropped.gone > 0 { texts.fetch_gone } else { texts.nothing_to_do }));
+    let has_lost = endpoint.dropped.gone > 0 || occasion == Occasion::Evicted;
+    let way_back = has_lost.then_some(if is_archived { texts.send_lost_again } else { texts.fetch_gone });
+    let rest = if has_dropped || has_lost { resend } else { Some(texts.nothing_to_do) };
     let with_dropped = has_dropped.then_some(texts.with_dropped);
     let then_enable = Some(if endpoint.next_probe_ms.is_some() { texts.retried_at } else { texts.then_enable });
     let sentences = match occasion {
@@ -249,7 +271,7 @@ fn advice<'a>(
         Occasion::Dropping | Occasion::Expiring => vec![rest],
         Occasion::Behind | Occasion::Evicted => {
             let remedy = if is_disabled { then_enable } else { action.is_none().then_some(texts.catch_up) };
-            vec![action, remedy, (occasion == Occasion::Evicted).then_some(texts.fetch_gone)]
+            vec![action, remedy]
         }
         _ if !is_disabled => vec![Some(texts.enabled_again), rest],
         Occasion::Manual => vec![Some(texts.enable_if_unintended), with_dropped],
@@ -257,7 +279,7 @@ fn advice<'a>(
             vec![repair, then_enable, with_dropped, (occasion == Occasion::Exhausted).then_some(texts.or_skip)]
         }
     };
-    sentences.into_iter().flatten().collect()
+    sentences.into_iter().flatten().chain(way_back).collect()
 }
 
 fn short(text: &str) -> String {

@@ -24,7 +24,8 @@ pub struct Facts {
     pub platform: String,
     /// `None` if the workspace was never set.
     pub workspace: Option<Workspace>,
-    /// The endpoint that the e-mail is about. `None` if it has been deleted since.
+    /// The endpoint that the e-mail is about. `None` if it has been deleted since. Its `dropped.gone` counts all
+    /// events that were lost in the outage, even if that is over.
     pub endpoint: Option<Endpoint>,
     /// For a warning about a shared quota: how many failures it counts. `endpoint` is then the one with most of them.
     /// `None` if failures have left the window since the notice, whose own count and endpoint are shown instead.
@@ -59,7 +60,15 @@ pub async fn read(store: &dyn Store, policy: &Policy, platform: &str, notice: &N
         None if is_warning => (&notice.endpoint, notice.count.unwrap_or_default()),
         None => (&notice.endpoint, u64::from(policy.quota.limit) + 1),
     };
-    let endpoint = store.endpoint(workspace, id).await?;
+    let mut endpoint = store.endpoint(workspace, id).await?;
+    if let Some(endpoint) = &mut endpoint
+        && let Some(loss) = store.loss(workspace, id).await?
+    {
+        let is_of_this_outage = loss.is_of_last_outage(endpoint.enable_epoch) && loss.is_recent(notice.at_ms);
+        if is_of_this_outage || notice.at_ms <= loss.last_ms {
+            endpoint.dropped.gone = loss.events;
+        }
+    }
     let last_attempt = endpoint.as_ref().and_then(|endpoint| endpoint.last_attempt.as_ref());
     let mut failures = match occasion {
         Occasion::Recovered | Occasion::Certificate => Vec::new(),

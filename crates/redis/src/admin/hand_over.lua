@@ -21,6 +21,7 @@ local list = dropped_list(endpoint)
 if list.gone > 0 and list.gone_seq <= last_seq then
   list.gone, list.gone_seq = 0, 0
   save_dropped_list(endpoint)
+  call('HDEL', endpoint.key, 'loss')
 end
 
 local function was_delivered(event) return event.seq <= last_seq end

@@ -25,7 +25,7 @@ local function plan(endpoint, at_ms) endpoint.visit_ms = math.min(endpoint.visit
 local function delete_expired_dropped(endpoint)
   local until_ms = now - policy.dropped_retention_ms
   local expired = call('ZRANGEBYSCORE', endpoint.dropped_by_time, '-inf', until_ms, 'LIMIT', 0, rest)
-  for i = 1, #expired do lose_dropped(endpoint, expired[i]) end
+  for i = 1, #expired do lose_dropped(endpoint, expired[i], true) end
   rest = rest - #expired
   local first_ms = call('ZRANGE', endpoint.dropped_by_time, 0, 0, 'WITHSCORES')[2]
   if first_ms then plan(endpoint, first_ms + policy.dropped_retention_ms) end

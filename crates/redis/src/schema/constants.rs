@@ -9,6 +9,7 @@ use recadero_core::leases::clock_steps::{CLOCK_TOLERANCE_MS, EXPIRY_SUSPENSION_M
 use recadero_core::memory_pressure::behind::{BEHIND_AFTER_US, BEHIND_ROWS};
 use recadero_core::memory_pressure::history::ROWS_FLOOR;
 use recadero_core::reporting::drop_warnings::DROP_WARNING_INTERVAL_MS;
+use recadero_core::reporting::loss::{LOSS_PAUSE_MS, LOSS_WARNING_PREFIX};
 use recadero_core::reporting::notice::{Channel, EVICTION_WARNING_PREFIX};
 use recadero_core::settings::pace::{FULL_PACE, PAUSE_MS, STEADY_MS, STEADY_MS_MAX};
 use recadero_core::store::audit::{AUDIT_AGE_MAX, AUDIT_ENTRIES_MAX, AUDIT_NUMBERS_PER_MS, AUDIT_READS_MAX};
@@ -145,6 +146,8 @@ fn rules() -> Vec<(&'static str, String)> {
         ("BEHIND_AFTER_US", BEHIND_AFTER_US.to_string()),
         ("BEHIND_ROWS", BEHIND_ROWS.to_string()),
         ("BEHIND_WARNING_KIND", lua_string(BEHIND_WARNING_KIND)),
+        ("LOSS_PAUSE_MS", LOSS_PAUSE_MS.to_string()),
+        ("LOSS_WARNING_PREFIX", lua_string(LOSS_WARNING_PREFIX)),
         ("EVICTION_WARNING_PREFIX", lua_string(EVICTION_WARNING_PREFIX)),
         ("CEILING_MS", CEILING_MS.to_string()),
         ("CLOSE_MS", CLOSE_MS.to_string()),

@@ -63,6 +63,7 @@ includes!(
     "lane_state",
     "lease",
     "limits",
+    "loss",
     "memory_usage",
     "names",
     "next_events",

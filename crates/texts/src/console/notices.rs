@@ -10,6 +10,14 @@ texts! {
                  la cuota de errores y cuando un webhook se deshabilita o se recupera.",
         }
         mail { en: "Alert e-mails", es: "Correos de aviso" }
+        no_mail_server {
+            en: "No e-mail is sent, because the platform has not set up a mail server.",
+            es: "No se envía ningún correo, porque la plataforma no ha configurado un servidor de correo.",
+        }
+        unknown_mail_server {
+            en: "No e-mail is sent unless the platform has set up a mail server.",
+            es: "No se envía ningún correo salvo que la plataforma haya configurado un servidor de correo.",
+        }
         webhook { en: "Your own program", es: "Tu propio programa" }
         slack_hint {
             en: "In Slack, create an app with an incoming webhook, and copy its URL.",

@@ -26,6 +26,21 @@ texts! {
             es: "Los eventos nuevos se envían con normalidad. Los descartados solo se envían si los recuperas antes de \
                  que caduquen.",
         }
+        /// Follows the number of lost events.
+        lost_archived {
+            en: "They exceeded a limit before your server got them. If you have not done so yet, send them again from \
+                 the event history.",
+            es: "Superaron un límite antes de llegar a tu servidor. Si aún no lo has hecho, vuelve a enviarlos desde \
+                 el historial de eventos.",
+        }
+        lost_for_good {
+            en: "They exceeded a limit before your server got them, and cannot be resent. Check whether your system \
+                 lacks data.",
+            es: "Superaron un límite antes de llegar a tu servidor y no se pueden reenviar. Comprueba si a tu sistema \
+                 le faltan datos.",
+        }
+        last_loss { en: "Last loss", es: "Última pérdida" }
+        recover_lost { en: "Send again", es: "Enviar de nuevo" }
         recover(dropped: u64) {
             en: format!("Recover {}", En.events(dropped)),
             es: format!("Recuperar {}", Es.events(dropped)),

@@ -1,5 +1,6 @@
 //! What an e-mail is about.
 
+use recadero_core::reporting::loss::LOSS_WARNING_PREFIX;
 use recadero_core::reporting::notice::{DisableReason, Notice, NoticeKind, WarningReason};
 
 /// The kind of a notice together with its reason.
@@ -25,7 +26,7 @@ pub enum Occasion {
     Expiring,
     /// The endpoint is behind, and may lose events to memory pressure.
     Behind,
-    /// The endpoint has lost events to memory pressure.
+    /// The endpoint has lost events to memory pressure, or to its own limits.
     Evicted,
 }
 
@@ -38,6 +39,7 @@ impl Occasion {
             (NoticeKind::Warning, _) if warns_of(WarningReason::Certificate) => Self::Certificate,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Behind) => Self::Behind,
             (NoticeKind::Warning, _) if notice.is_about_eviction() => Self::Evicted,
+            (NoticeKind::Warning, _) if notice.id.starts_with(LOSS_WARNING_PREFIX) => Self::Evicted,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Dropped) => Self::Dropping,
             (NoticeKind::Warning, _) if warns_of(WarningReason::Expiring) => Self::Expiring,
             (NoticeKind::Warning, _) => Self::QuotaWarning,

@@ -2,15 +2,18 @@
 
 use recadero::store::records::ResendFrom;
 use recadero::store::seek::Seek;
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::reporting::notice::{Channel, NoticeKind};
+use recadero_core::settings::policy::Policy;
 
 use crate::store::backends::Open;
-use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, ws};
+use crate::store::store_fixture::{HOUR, SECOND, StoreFixture, ep, lane, ws};
 
 promises! {
     the_owner_is_warned_at_the_first_drop_and_then_at_most_once_a_day,
     the_owner_is_warned_once_a_day_before_dropped_events_expire,
     there_is_no_warning_of_events_that_were_discarded_or_recovered,
+    the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once,
 }
 
 /// Runs maintenance, and returns the warnings that are then mailed, with their counts.
@@ -52,4 +55,25 @@ async fn there_is_no_warning_of_events_that_were_discarded_or_recovered(open: &O
     assert_eq!(fixture.store.enable(&workspace, &endpoint, true).await.expect("enable"), Some(1));
     fixture.advance(60 * HOUR);
     assert_eq!(warnings(&fixture).await, []);
+}
+
+async fn the_losses_of_each_outage_are_counted_beyond_its_end_and_told_once(open: &Open) {
+    let mut policy = Policy { gentle_enable: false, ..Policy::default() };
+    (policy.limits.backlog_events, policy.limits.dropped_events) = (1, 0);
+    let fixture = StoreFixture::open_with(open, policy).await;
+    fixture.create_endpoint("ep_a", 1).await;
+    let (workspace, endpoint) = (ws("w"), ep("ep_a"));
+    for lost in [5, 2] {
+        fixture.disable("ep_a").await;
+        for number in 0..=lost {
+            fixture.advance(SECOND);
+            fixture.publish_for_contact(&format!("{lost}-{number}"), 1).await;
+            assert_eq!(warnings(&fixture).await.len(), usize::from(number == 1));
+        }
+        fixture.store.enable(&workspace, &endpoint, false).await.expect("enable");
+        fixture.commit(&fixture.commit_of(&fixture.lease(&lane("ep_a")).await, Outcome::Delivered)).await;
+        fixture.run_maintenance().await;
+        let loss = fixture.store.loss(&workspace, &endpoint).await.expect("loss").expect("a count");
+        assert_eq!((loss.events, loss.last_ms - loss.since_ms), (lost, lost * 1_000));
+    }
 }

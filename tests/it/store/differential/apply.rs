@@ -404,6 +404,7 @@ impl Subject {
             parts.push(text(endpoints));
             for endpoint in ids {
                 parts.push(text(store.attempts(workspace, &endpoint, None, ALL).await));
+                parts.push(text(store.loss(workspace, &endpoint).await));
                 parts.push(text(store.log_reach(workspace, &endpoint).await));
                 parts.push(text(store.stats(workspace, &endpoint).await));
                 let count = RestoreRequest { below: None, limit: ALL, only_counts: true };

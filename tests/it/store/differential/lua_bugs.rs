@@ -65,6 +65,9 @@ const BUGS: &[Bug] = &[
     (61, "lane.delivered_below = delivered_below(lane)", "lane.delivered_below = read_attempt(lane.attempt).seq + 1"),
     (61, "delivered_below = seq + 1,", "delivered_below = 1,"),
     (61, "if entry.reason ~= 'discarded' then count_gone", "if true then count_gone"),
+    // lost events
+    (61, "if loss.is_told == 1 or endpoint.is_evicted", "if endpoint.is_evicted"),
+    (61, "event.at_ms <= loss.last_ms or loss.epoch == epoch and", "false and"),
     // endpoints that are behind
     (61, "args.includes_behind and is_behind_or", "is_behind_or"),
     (61, "math.floor(events / per_request) * interval_us", "0"),

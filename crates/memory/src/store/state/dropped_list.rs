@@ -53,8 +53,8 @@ struct DroppedEvent {
 }
 
 impl DroppedList {
-    /// Adds an event, which replaces an earlier one with its id. Deletes the oldest events beyond `events_max`.
-    pub fn push(&mut self, seq: u64, event: Arc<QueuedEvent>, reason: DropReason, now_ms: u64, events_max: u64) {
+    /// Adds an event, which replaces an earlier one with its id.
+    pub fn push(&mut self, seq: u64, event: Arc<QueuedEvent>, reason: DropReason, now_ms: u64) {
         self.take(&event.id);
         self.bytes += event.body.len() as u64;
         self.seqs.insert(event.id.clone(), seq);
@@ -63,9 +63,6 @@ impl DroppedList {
         match reason.is_requested() {
             true => self.discarded += 1,
             false => self.warnings.record_kept(now_ms),
-        }
-        while self.by_seq.len() as u64 > events_max {
-            self.delete_oldest();
         }
     }
 
@@ -101,17 +98,9 @@ impl DroppedList {
         Some(dropped)
     }
 
-    /// Deletes an event because of a limit.
-    fn lose(&mut self, seq: u64) {
-        if self.remove(seq).is_some_and(|dropped| !dropped.reason.is_requested()) {
-            self.gone.add(seq);
-        }
-    }
-
-    /// Deletes the event with the lowest number. Returns `false` if the list is empty.
-    pub fn delete_oldest(&mut self) -> bool {
-        let oldest = self.by_seq.first_key_value().map(|(seq, _)| *seq);
-        oldest.inspect(|seq| self.lose(*seq)).is_some()
+    /// Deletes an event because of a limit. Returns it, unless its owner had given it up.
+    pub fn lose(&mut self, seq: u64) -> Option<Arc<QueuedEvent>> {
+        self.remove(seq).filter(|dropped| !dropped.reason.is_requested()).map(|dropped| dropped.event)
     }
 
     /// The lowest number in the list.
@@ -132,11 +121,12 @@ impl DroppedList {
         erased.iter().filter_map(|id| self.take(id)).count() as u64
     }
 
-    pub fn expire(&mut self, now_ms: u64, retention_ms: u64) {
+    /// The numbers of the events that have expired, in the order of their drops and then of their ids.
+    pub fn expired(&self, now_ms: u64, retention_ms: u64) -> Vec<u64> {
         let is_expired = |(dropped_ms, _): &(u64, u64)| dropped_ms.saturating_add(retention_ms) <= now_ms;
-        while let Some((_, seq)) = self.by_time.first().copied().filter(is_expired) {
-            self.lose(seq);
-        }
+        let mut expired: Vec<_> = self.by_time.iter().copied().take_while(is_expired).collect();
+        expired.sort_by_key(|(dropped_ms, seq)| (*dropped_ms, self.by_seq[seq].event.id.as_str()));
+        expired.into_iter().map(|(_, seq)| seq).collect()
     }
 
     /// Returns at most `limit` events with their numbers, from the highest below `seq` downwards.

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::attempts::health::Health;
 use recadero_core::ids::{EndpointId, EventId, LaneId, WorkspaceId};
+use recadero_core::reporting::loss::Loss;
 use recadero_core::reporting::notice::{DropReason, Notice, NoticeKind, WarningReason};
 use recadero_core::routing::route::Route;
 use recadero_core::settings::policy::Policy;
@@ -51,6 +52,7 @@ pub struct EndpointState {
     /// When a lane was last postponed, and the number of its head, if the endpoint may lose events meanwhile.
     pub postponed: Option<(u64, u64)>,
     pub dropped_list: DroppedList,
+    pub loss: Option<Loss>,
     pub attempts_log: AttemptsLog,
     /// The last events that were dropped, oldest first.
     pub drops: VecDeque<PastEvent>,
@@ -80,6 +82,7 @@ impl EndpointState {
             backlog_bytes: 0,
             postponed: None,
             dropped_list: DroppedList::default(),
+            loss: None,
             attempts_log: AttemptsLog::default(),
             drops: VecDeque::new(),
             replay: None,
@@ -199,7 +202,8 @@ impl EndpointState {
         if !reason.is_requested() && !event.is_erased() {
             self.warn_of_drop(operation);
             if !reason.is_resendable() {
-                self.dropped_list.gone.add(seq);
+                self.count_lost(seq, &event, operation.now_ms);
+                self.warn_of_loss(operation);
             }
         }
         // A restored event can be dropped a second time.
@@ -225,8 +229,10 @@ impl EndpointState {
         push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();
         if is_kept {
-            let events_max = operation.policy.limits.dropped_events;
-            self.dropped_list.push(seq, event, reason, operation.now_ms, events_max);
+            self.dropped_list.push(seq, event, reason, operation.now_ms);
+            while self.dropped_list.count() > operation.policy.limits.dropped_events {
+                self.delete_oldest_dropped(operation);
+            }
         }
     }
 
@@ -294,7 +300,7 @@ impl EndpointState {
     /// Frees the memory of one event: the oldest in the dropped list, or if that is empty, the oldest in a queue. Returns
     /// `false` if there is none.
     pub fn delete_oldest(&mut self, operation: &mut Operation<'_>) -> bool {
-        self.dropped_list.delete_oldest() || self.drop_oldest(DropReason::BacklogBytes, operation)
+        self.delete_oldest_dropped(operation) || self.drop_oldest(DropReason::BacklogBytes, operation)
     }
 
     /// Finds the payload of an event that was delivered or skipped. If several events have the id, returns the one with the

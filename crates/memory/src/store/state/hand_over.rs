@@ -21,7 +21,8 @@ impl EndpointState {
         while removed < limit && (self.dropped_list.remove_first_up_to(last_seq) || self.remove_first_up_to(last_seq)) {
             removed += 1;
         }
-        if self.dropped_list.gone.seq <= last_seq {
+        if self.dropped_list.gone.events > 0 && self.dropped_list.gone.seq <= last_seq {
+            self.loss = None;
             self.dropped_list.gone = Gone::default();
         }
         let is_unfinished =

@@ -4,7 +4,7 @@
 -- unless that is shared. The sorted sets `dropped_by_number` and `dropped_by_time` have the ids.
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
---@include queue outbox dropped_list drop_warnings journal
+--@include queue outbox dropped_list drop_warnings loss journal
 --@records drop
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
@@ -30,12 +30,12 @@ local function delete_dropped(endpoint, id)
 end
 
 -- Deletes an event of the dropped list because of a limit.
-local function lose_dropped(endpoint, id)
+local function lose_dropped(endpoint, id, has_expired)
   local text = call('HGET', endpoint.dropped, id)
   if not text then return end
   local entry = read_dropped_event(text)
   delete_dropped(endpoint, id)
-  if entry.reason ~= 'discarded' then count_gone(endpoint, seq_of(entry.metadata)) end
+  if entry.reason ~= 'discarded' then count_gone(endpoint, read_metadata(entry.metadata), has_expired) end
 end
 
 local function delete_oldest_dropped(endpoint)
@@ -92,7 +92,7 @@ local function drop_event(lane, is_head, reason, keep)
   local endpoint, event, dropped = lane.endpoint, remove_event(lane, is_head)
   if reason ~= 'discarded' and not is_erased(event) then
     warn_of_drop(endpoint)
-    if not keep then count_gone(endpoint, event.seq) end
+    if not keep then count_gone(endpoint, event) end
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end

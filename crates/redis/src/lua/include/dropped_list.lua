@@ -17,14 +17,7 @@ local function resize_dropped_list(endpoint, events, bytes)
   save_dropped_list(endpoint)
 end
 
--- Counts a dropped event that is no longer stored, although the owner has not asked for that.
-local function count_gone(endpoint, seq)
-  local list = dropped_list(endpoint)
-  list.gone, list.gone_seq = list.gone + 1, math.max(list.gone_seq, seq)
-  save_dropped_list(endpoint)
-end
-
--- Returns that count, or 0 if a newer event has been delivered. All lanes must be loaded.
+-- Returns how many dropped events are no longer stored, or 0 if a newer event has been delivered. All lanes must be loaded.
 local function gone_events(endpoint)
   local list = dropped_list(endpoint)
   for _, lane in ipairs(endpoint.lanes) do

@@ -1,0 +1,65 @@
+//! The events that an endpoint has lost in an outage, and whether they can be sent again.
+
+use recadero_core::clock::rfc3339;
+use recadero_core::ids::WorkspaceId;
+use recadero_core::reporting::loss::Loss;
+use recadero_core::store::records::Endpoint;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::{Problem, Service};
+
+/// A recent loss.
+pub struct Lost {
+    /// What the store has counted.
+    pub loss: Loss,
+    /// Whether the archive keeps the workspace's payloads.
+    pub is_archived: bool,
+}
+
+impl Service {
+    /// What an endpoint has lost lately, if anything.
+    #[doc(hidden)]
+    pub async fn lost(&self, workspace: &WorkspaceId, endpoint: &Endpoint) -> Result<Option<Lost>, Problem> {
+        let loss = self.store.loss(workspace, &endpoint.id).await?;
+        let Some(mut loss) = loss.filter(|loss| loss.is_recent(self.now_ms())) else { return Ok(None) };
+        if loss.since_ms == 0 {
+            loss.since_ms = endpoint.config.created_ms;
+        }
+        let retention = self.store.workspace(workspace).await?.unwrap_or_default().retention;
+        Ok(Some(Lost { loss, is_archived: retention.archived_for(&self.policy).is_some() }))
+    }
+}
+
+/// The events of an outage that a limit has deleted before they were delivered. They are not in the dropped list.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Lost)]
+pub struct LostView {
+    /// The number of events. Sending them again does not lower it.
+    events: u64,
+    /// None of them was received earlier. Use it as `filter.since` of a replay.
+    #[schema(format = DateTime)]
+    since: String,
+    /// When the last of them was lost.
+    #[schema(format = DateTime)]
+    last_at: String,
+    /// Whether the archive keeps the workspace's payloads, so that a replay can send the events within its retention.
+    archived: bool,
+    /// How to get them back, in one line for people.
+    detail: &'static str,
+}
+
+impl From<Lost> for LostView {
+    fn from(Lost { loss, is_archived }: Lost) -> Self {
+        Self {
+            events: loss.events,
+            since: rfc3339(loss.since_ms),
+            last_at: rfc3339(loss.last_ms),
+            archived: is_archived,
+            detail: match is_archived {
+                true => "a replay from the archive with the state `dropped` sends them again",
+                false => "they cannot be resent; publish them again with new ids",
+            },
+        }
+    }
+}

@@ -1,0 +1,71 @@
+//! The events that an endpoint has lost in an outage: a limit has deleted them from the store before they were delivered.
+//!
+//! The store counts each one as it deletes it. The count outlasts the outage, because that is when the owner can act.
+//! Rejected: ending the count at the next delivery. An endpoint that catches up slowly delivers and loses at the same time.
+
+use crate::process::clock::HOUR_MS;
+
+/// How the id of a warning about an outage's first loss begins. Its reason is `dropped`.
+pub const LOSS_WARNING_PREFIX: &str = "lost-";
+
+/// The time without a loss that ends an outage, even if the endpoint was never disabled.
+pub const LOSS_PAUSE_MS: u64 = 24 * HOUR_MS;
+
+/// How long people are shown a count after its last loss.
+const SHOWN_FOR_MS: u64 = 7 * 24 * HOUR_MS;
+
+/// What an endpoint has lost in the last outage in which it lost anything. Times are Unix milliseconds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Loss {
+    /// The number of events. A resent copy counts as one.
+    pub events: u64,
+    /// None of them was received earlier. It is 0 if one was a copy, which does not have its original's time.
+    pub since_ms: u64,
+    /// When the last of them was lost.
+    pub last_ms: u64,
+    /// The enable epoch in which the outage has disabled the endpoint, or would.
+    pub epoch: u64,
+    /// Whether the owner was warned.
+    pub is_told: bool,
+}
+
+/// An event at the moment of its loss, with the state of its endpoint.
+#[derive(Clone, Copy, Debug)]
+#[allow(missing_docs, reason = "the names say it")]
+pub struct LostEvent {
+    pub queued_ms: u64,
+    pub is_copy: bool,
+    pub enable_epoch: u64,
+    pub is_enabled: bool,
+}
+
+impl Loss {
+    /// Counts an event. One that was already queued at the previous loss belongs to the same outage.
+    pub fn count(previous: Option<Self>, event: LostEvent, now_ms: u64) -> Self {
+        let epoch = event.enable_epoch + u64::from(event.is_enabled);
+        let since_ms = if event.is_copy { 0 } else { event.queued_ms };
+        let goes_on = |loss: &Self| {
+            event.queued_ms <= loss.last_ms || loss.epoch == epoch && now_ms < loss.last_ms + LOSS_PAUSE_MS
+        };
+        let Some(loss) = previous.filter(goes_on) else {
+            return Self { events: 1, since_ms, last_ms: now_ms, epoch, is_told: false };
+        };
+        Self {
+            events: loss.events + 1,
+            since_ms: loss.since_ms.min(since_ms),
+            last_ms: now_ms,
+            epoch: if event.is_enabled { loss.epoch } else { epoch },
+            is_told: loss.is_told,
+        }
+    }
+
+    /// Whether people are still shown it.
+    pub fn is_recent(&self, now_ms: u64) -> bool {
+        now_ms < self.last_ms + SHOWN_FOR_MS
+    }
+
+    /// Whether the endpoint has not been disabled again since this outage.
+    pub fn is_of_last_outage(&self, enable_epoch: u64) -> bool {
+        enable_epoch <= self.epoch + 1
+    }
+}

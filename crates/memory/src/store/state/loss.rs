@@ -1,0 +1,55 @@
+//! Counts the events that limits delete before they are delivered, and tells their owner.
+
+use recadero_core::reporting::loss::{LOSS_WARNING_PREFIX, Loss, LostEvent};
+use recadero_core::reporting::notice::{NoticeKind, WarningReason};
+use recadero_core::store::queued_event::QueuedEvent;
+
+use super::Operation;
+use super::endpoint::EndpointState;
+
+impl EndpointState {
+    /// Deletes the dropped event with the lowest number to make room. Returns `false` if there is none.
+    pub fn delete_oldest_dropped(&mut self, operation: &mut Operation<'_>) -> bool {
+        let Some(seq) = self.dropped_list.first_seq() else { return false };
+        if let Some(event) = self.dropped_list.lose(seq) {
+            self.count_lost(seq, &event, operation.now_ms);
+            self.warn_of_loss(operation);
+        }
+        true
+    }
+
+    /// Deletes the dropped events that have expired. Their owner was warned beforehand.
+    pub fn expire_dropped(&mut self, now_ms: u64, retention_ms: u64) {
+        for seq in self.dropped_list.expired(now_ms, retention_ms) {
+            if let Some(event) = self.dropped_list.lose(seq) {
+                self.count_lost(seq, &event, now_ms);
+            }
+        }
+    }
+
+    pub fn count_lost(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) {
+        self.dropped_list.gone.add(seq);
+        let event = LostEvent {
+            queued_ms: event.at_ms,
+            is_copy: event.resend,
+            enable_epoch: self.enable_epoch,
+            is_enabled: self.disabled.is_none(),
+        };
+        self.loss = Some(Loss::count(self.loss, event, now_ms));
+    }
+
+    /// Warns once per outage. An eviction has its own warning, and that of a drop in the same step has the count too.
+    pub fn warn_of_loss(&mut self, operation: &mut Operation<'_>) {
+        let now_ms = operation.now_ms;
+        let Some(loss) = &mut self.loss else { return };
+        if loss.is_told || operation.is_eviction {
+            return;
+        }
+        loss.is_told = true;
+        if !self.dropped_list.warnings.has_warned_at(now_ms) {
+            let id = format!("{LOSS_WARNING_PREFIX}{}-{now_ms}", self.id);
+            let notice = self.notice(NoticeKind::Warning, id, WarningReason::Dropped.as_str(), now_ms);
+            operation.outbox(&self.workspace).record_unless_full(&notice);
+        }
+    }
+}
