@@ -1,5 +1,8 @@
 //! The routes and pages with an archive (contract, section 5, *Archive*). The store keeps next to no history here.
 
+mod completeness;
+mod costs;
+mod damage;
 mod event_log;
 mod fixture;
 mod following;

@@ -207,6 +207,10 @@ impl JournalStore for Connection {
         self.process.call(self.memory().note_cleaned(partition, at_ms)).await
     }
 
+    async fn note_expired(&self, partition: Partition, newest_ms: u64) -> Result<()> {
+        self.process.call(self.memory().note_expired(partition, newest_ms)).await
+    }
+
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
         self.process.call(self.memory().waiting_erasures(workspace)).await
     }

@@ -67,6 +67,11 @@ impl PassedOver {
         lock(&self.0).clone()
     }
 
+    /// Whether any of them has records of this time or later.
+    pub fn has_any_since(&self, at_ms: u64) -> bool {
+        lock(&self.0).iter().any(|gap| gap.until_ms >= at_ms)
+    }
+
     pub fn has_any(&self) -> bool {
         !lock(&self.0).is_empty()
     }

@@ -104,6 +104,8 @@ mod tests {
             set_back_ms: 0,
             trims: 0,
             cleaned_ms: 0,
+            expired_ms: 0,
+            filed: None,
         };
         let due = |sizes: [u64; 2], percent: u64| {
             let journals = sizes.map(journal);

@@ -3,6 +3,7 @@
 //! | key | value |
 //! |---|---|
 //! | `·g` start of the gap | a gap |
+//! | `·hn` or `·hr` first position | nothing: the file lacks the notes or the records from there to just before the key's position |
 //! | `<workspace>·c` the contact | an event of that contact, without its payload |
 //! | `<workspace>·e` | an event, then a line feed and its payload |
 //! | `<workspace>·i<event id>·` and the rest of another key | nothing: the id of that event, attempt or queued event |
@@ -32,6 +33,7 @@ use recadero_core::store::records::Attempt;
 use recadero_core::store::replays::ResendableEvent;
 
 use self::stored::{StoredAttempt, StoredEnd, StoredEvent, StoredGap, from_json, to_json};
+use crate::coverage::Content;
 use crate::error::{Error, Result};
 use crate::table::Entry;
 
@@ -44,6 +46,13 @@ pub struct Key(Vec<u8>);
 impl Key {
     pub fn gaps() -> Self {
         Self(b"\0g".to_vec())
+    }
+
+    pub fn holes(content: Content) -> Self {
+        match content {
+            Content::Notes => Self(b"\0hn".to_vec()),
+            Content::Records => Self(b"\0hr".to_vec()),
+        }
     }
 
     pub fn workspace(workspace: &WorkspaceId) -> Self {
@@ -150,6 +159,7 @@ impl Key {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Kind {
     Gap,
+    Hole,
     Event,
     EventOfContact,
     /// It only points to another entry.
@@ -167,6 +177,7 @@ impl Kind {
     pub fn of(key: &[u8]) -> Self {
         match split_text(key).1 {
             [b'g', ..] => Self::Gap,
+            [b'h', ..] => Self::Hole,
             [b'e', ..] => Self::Event,
             [b'c', ..] => Self::EventOfContact,
             [b'i' | b'l', ..] => Self::Id,
@@ -264,6 +275,14 @@ impl Entry {
 
     pub fn of_gap(gap: Gap, workspace: Option<WorkspaceId>, position: u64) -> Self {
         Self::new(Key::gaps().number(gap.since_ms), position, gap.until_ms, to_json(&StoredGap { gap, workspace }))
+    }
+
+    pub fn of_hole(content: Content, positions: Range<u64>, at_ms: u64) -> Self {
+        Self::new(Key::holes(content).number(positions.start), positions.end, at_ms, Vec::new())
+    }
+
+    pub fn hole(&self) -> Range<u64> {
+        self.number()..position_of(&self.key)
     }
 
     pub fn of_erasure(workspace: &WorkspaceId, erasure: &Erasure, position: u64) -> Self {

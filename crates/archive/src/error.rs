@@ -3,8 +3,10 @@
 use std::io;
 use std::path::PathBuf;
 
+use recadero_core::clock::rfc3339;
 use recadero_core::security::tls::advice;
 use recadero_core::store::StoreError;
+use recadero_core::store::journal::Gap;
 
 pub type Result<T> = std::result::Result<T, Error>;
 
@@ -39,6 +41,19 @@ pub enum Error {
         file: String,
         /// What is wrong with it.
         cause: String,
+    },
+    /// Files are missing.
+    #[error(
+        "the archive lacks files with records from {} to {}; correct RECADERO_ARCHIVE_URL or bring the files back. If they are \
+         lost, repeat the erasures of that period, and then create the empty file {stand_in}",
+        rfc3339(period.since_ms),
+        rfc3339(period.until_ms)
+    )]
+    Hole {
+        /// When their records were made.
+        period: Gap,
+        /// The path of a file by which an operator accepts the loss.
+        stand_in: String,
     },
     /// An entry of a readable file cannot be decoded.
     #[error("the archive has an entry that this release cannot read")]

@@ -18,9 +18,8 @@ use self::deliveries::{Breadth, with_deliveries};
 use crate::Archive;
 use crate::entries::position_of;
 use crate::error::Result;
-use crate::replays::joined;
 use crate::table::Direction;
-use crate::view::{Extent, View, Walk, Wanted};
+use crate::view::{Completeness, Extent, View, Walk, Wanted};
 
 /// A page ends with the event that brings its payloads to this size.
 const PAGE_BYTES_MAX: usize = 2 << 20;
@@ -47,6 +46,28 @@ impl Archive {
         self.read(workspace, Extent::FilesAndTail, |view| ascending(view, query)).await
     }
 
+    /// A page in ascending order while the storage fails. `None` if a file may have some of it.
+    pub(crate) async fn follow_journal(
+        &self,
+        workspace: &WorkspaceId,
+        query: &EventQuery,
+    ) -> Result<Option<EventPage>> {
+        let Some(view) = self.view_of_tail(workspace).await? else { return Ok(None) };
+        let before_period = query.period().start.saturating_mul(POSITIONS_PER_MS).saturating_sub(1);
+        let position = query.cursor.unwrap_or_default().position.max(before_period);
+        let status = &view.status;
+        if status.filed.is_none()
+            || position < status.filed_position()
+            || position / POSITIONS_PER_MS < status.set_back_ms
+        {
+            return Ok(None);
+        }
+        if let Some(gap) = status.last_gap_for(workspace) {
+            view.passed_over.add(gap.since_ms, gap.until_ms);
+        }
+        ascending(view, query).await.map(Some)
+    }
+
     /// What the journal alone has of a page in descending order. `None` if that is nothing.
     pub(crate) async fn newest_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> Result<Option<EventPage>> {
         let Some(view) = self.view_of_tail(workspace).await? else { return Ok(None) };
@@ -55,47 +76,67 @@ impl Archive {
             return Ok(None);
         }
         let next = listed.last.map(|(position, at_ms)| LogCursor { position, at_ms, has_caught_up: false });
-        let page = page(&view, listed, Vec::new()).await?;
+        let passed =
+            next.unwrap_or_default().at_ms..query.cursor.map_or(u64::MAX, |cursor| cursor.at_ms.saturating_add(1));
+        let page = page(&view, listed, passed).await?;
         Ok(Some(EventPage { next, has_more: true, is_incomplete: true, ..page }))
     }
 }
 
-/// A trim that meets a cut leaves the journal's position behind, so after a gap only the files know what follows.
+/// Whether no file has a record behind a position, or a gap of the workspace there.
 fn tail_has_all_after(view: &View<'_>, position: u64) -> bool {
-    let trimmed = view.tail.start.position;
-    position >= trimmed && view.status.last_gap.is_none_or(|gap| gap.until_ms < trimmed / POSITIONS_PER_MS)
+    let status = &view.status;
+    // Unless the store knows where the files end, any cut may have hidden a trim from it.
+    let gap = if status.filed.is_some() { status.last_gap_for(view.workspace) } else { status.last_gap };
+    position >= status.filed_position() && gap.is_none_or(|gap| gap.until_ms < status.position / POSITIONS_PER_MS)
 }
 
 async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
     let from = query.cursor.unwrap_or_default();
-    let end = end_of_log(&view);
+    let period = query.period();
+    let mut end = end_of_log(&view);
+    let mut end_ms = view.tail.until_ms;
+    // Another process probably has the newest files, so the follower waits in front of them.
+    let missing_end = view.coverage.missing_end.as_ref();
+    let awaited =
+        missing_end.filter(|hole| from.position < hole.positions.end - 1 && period.start <= hole.period.until_ms);
+    if let Some(hole) = awaited {
+        end = hole.positions.start - 1;
+        end_ms = hole.period.since_ms - 1;
+        if view.hidden_until_ms >= hole.period.since_ms {
+            end = 0;
+            end_ms = 0;
+        }
+    }
     let listed = list(&view, query, from.position.saturating_add(1)..end + 1).await?;
     let (position, at_ms) = match listed.last {
         Some(last) if listed.has_more => last,
-        _ => (end, view.tail.until_ms),
+        _ => (end, end_ms),
     };
     let kept_since_ms = view.kept_since_ms();
     let next = LogCursor {
         position: position.max(from.position),
         at_ms: at_ms.max(from.at_ms).max(kept_since_ms),
-        has_caught_up: from.has_caught_up || !listed.has_more,
+        has_caught_up: from.has_caught_up || !listed.has_more && awaited.is_none(),
     };
-    let period = query.period();
     let since_ms = from.at_ms.max(period.start);
-    let passed = since_ms.max(kept_since_ms)..period.end.min(next.at_ms.saturating_add(1));
-    let mut gaps = gaps_within(&view, passed.clone()).await?;
-    let began_ms = began_ms(&view)?;
+    let mut passed = since_ms.max(kept_since_ms)..period.end.min(next.at_ms.saturating_add(1));
+    if awaited.is_some() {
+        passed.end = passed.end.min(end_ms + 1);
+    }
+    let mut page = page(&view, listed, passed.clone()).await?;
+    let began_ms = view.coverage.began_ms;
     if query.cursor.is_some() && passed.start < began_ms.min(passed.end) && began_ms <= next.at_ms {
         // The archive was off for some of this time, or was another one.
-        gaps.insert(0, Gap { since_ms: passed.start, until_ms: began_ms, records: 0 });
+        page.gaps.insert(0, Gap { since_ms: passed.start, until_ms: began_ms, records: 0 });
     }
     let has_expired = query.cursor.is_some() && since_ms < kept_since_ms.min(period.end);
     if has_expired {
-        gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
+        page.gaps.insert(0, Gap { since_ms, until_ms: kept_since_ms, records: 0 });
     }
-    let page = page(&view, listed, gaps).await?;
-    // What the tail has no room for comes later, so it is no gap.
-    let is_incomplete = page.is_incomplete || !page.has_more && view.tail.is_cut_short();
+    // What the tail has no room for comes later too, so it is no gap.
+    let is_late = !page.has_more && (awaited.is_some() || view.tail.is_cut_short());
+    let is_incomplete = page.is_incomplete || !page.gaps.is_empty() || is_late;
     Ok(EventPage { next: Some(next), has_expired, is_incomplete, ..page })
 }
 
@@ -125,8 +166,7 @@ pub async fn descending(view: View<'_>, query: &EventQuery) -> Result<EventPage>
         passed.start = at_ms;
         next = Some(LogCursor { position, at_ms, has_caught_up: false });
     }
-    let gaps = gaps_within(&view, passed).await?;
-    Ok(EventPage { next, ..page(&view, listed, gaps).await? })
+    Ok(EventPage { next, ..page(&view, listed, passed).await? })
 }
 
 async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Result<Listed> {
@@ -154,35 +194,19 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
     Ok(listed)
 }
 
-/// The gaps of a period, and what the view has passed over in it.
-async fn gaps_within(view: &View<'_>, period: Range<u64>) -> Result<Vec<Gap>> {
-    if period.is_empty() {
-        return Ok(Vec::new());
-    }
-    Ok(joined([view.gaps(&period).await?, view.passed_over.gaps()].concat(), &period))
-}
-
-/// Since when this archive has been on without a break.
-fn began_ms(view: &View<'_>) -> Result<u64> {
-    let since_ms = view.archive.journal()?.archive_since_ms().unwrap_or(0);
-    if view.files.is_empty() && view.archive.last_check.has_found_nothing() {
-        // What has left the journal is in another archive.
-        return Ok(since_ms.max(view.tail.start.position / POSITIONS_PER_MS));
-    }
-    Ok(since_ms)
-}
-
-/// A page without its cursor.
-async fn page(view: &View<'_>, listed: Listed, gaps: Vec<Gap>) -> Result<EventPage> {
+/// A page without its cursor. `passed` is the period that it has examined.
+async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<EventPage> {
+    let events = with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?;
+    let Completeness { gaps, kept_since_ms } = view.completeness(&passed).await?;
     Ok(EventPage {
-        events: with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?,
         next: None,
         has_more: listed.has_more,
         has_stopped_early: listed.has_stopped_early,
-        is_incomplete: !gaps.is_empty(),
+        is_incomplete: !gaps.is_empty() || events.iter().any(|event| event.is_incomplete),
+        events,
         gaps,
         has_expired: false,
-        kept_since_ms: view.kept_since_ms().max(began_ms(view)?),
+        kept_since_ms,
     })
 }
 

@@ -122,8 +122,8 @@ impl Archive {
         progress: &mut Progress,
         sink: &mut Sink<'_>,
     ) -> Result<Vec<Gap>> {
-        let files = self.list_anew(status).await?;
-        for group in overlapping(&files) {
+        let listing = self.list_anew(status).await?;
+        for group in overlapping(&listing.files) {
             let last = last_position(group);
             if last > progress.position {
                 let mut last_key = Bytes::new();
@@ -132,7 +132,8 @@ impl Archive {
                 progress.position = last;
             }
         }
-        self.stored_gaps((status, &files), &bounds.period, selection.workspace.as_ref()).await
+        let coverage = self.coverage(status, &listing)?;
+        self.missing((status, &listing.files, &coverage), &bounds.period, selection.workspace.as_ref()).await
     }
 
     async fn export_files(

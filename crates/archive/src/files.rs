@@ -2,7 +2,7 @@
 //!
 //! A name is `<first position>-<last position>-<oldest ms>-<newest ms>-<flags>-<id>-<key id>.rca`. The flags are `m` for a
 //! merged file or `s` for a segment, then `n` if it has notes (erasures or gaps), and `x` if all its records are in the indexes.
-//! The copy of its notes ends in `.rcn`.
+//! `h` follows if it has holes, and `p` if it is plain. The copy of its notes ends in `.rcn`.
 
 use std::ops::{Range, RangeInclusive};
 
@@ -24,7 +24,7 @@ const EXTENSION_OF_COPY: &str = ".rcn";
 /// What the name of a file says.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Label {
-    /// The positions of its records.
+    /// The positions of its records, and the unused ones since the previous file.
     pub positions: RangeInclusive<u64>,
     /// Their times, in Unix milliseconds.
     pub oldest_ms: u64,
@@ -33,6 +33,10 @@ pub struct Label {
     pub has_notes: bool,
     /// Whether the indexes of contacts and of unusual attempts have all its records.
     pub is_indexed: bool,
+    /// Whether it lists positions whose files were missing or damaged when it was merged.
+    pub has_holes: bool,
+    /// Whether it is known to revise no other file: it has no notes, and queues no earlier event.
+    pub is_plain: bool,
     pub id: u64,
     /// The id of the key that encrypts it.
     pub key: Option<String>,
@@ -49,6 +53,26 @@ pub struct File {
 }
 
 impl Label {
+    /// The label of a segment without notes, an id and a key.
+    pub fn new(positions: RangeInclusive<u64>, oldest_ms: u64, newest_ms: u64) -> Self {
+        Self {
+            positions,
+            oldest_ms,
+            newest_ms,
+            is_merged: false,
+            has_notes: false,
+            is_indexed: true,
+            has_holes: false,
+            is_plain: false,
+            id: 0,
+            key: None,
+        }
+    }
+
+    pub fn span(&self) -> Range<u64> {
+        *self.positions.start()..self.positions.end().saturating_add(1)
+    }
+
     pub fn name(&self) -> String {
         self.stem() + EXTENSION
     }
@@ -63,8 +87,10 @@ impl Label {
         let kind = if self.is_merged { "m" } else { "s" };
         let notes = if self.has_notes { "n" } else { "" };
         let indexes = if self.is_indexed { "x" } else { "" };
+        let holes = if self.has_holes { "h" } else { "" };
+        let plain = if self.is_plain { "p" } else { "" };
         let key = self.key.as_deref().unwrap_or_default();
-        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}{indexes}-{id:016x}-{key}")
+        format!("{first:016x}-{last:016x}-{oldest_ms}-{newest_ms}-{kind}{notes}{indexes}{holes}{plain}-{id:016x}-{key}")
     }
 
     /// The label of the file into which these are merged. `None` without any.
@@ -78,6 +104,8 @@ impl Label {
             is_merged: true,
             has_notes: labels().any(|label| label.has_notes),
             is_indexed: labels().all(|label| label.is_indexed),
+            has_holes: false,
+            is_plain: labels().all(|label| label.is_plain),
             id,
             key,
         })
@@ -103,10 +131,22 @@ impl File {
             is_merged: flags.contains('m'),
             has_notes: flags.contains('n'),
             is_indexed: flags.contains('x'),
+            has_holes: flags.contains('h'),
+            is_plain: flags.contains('p'),
             id: hexadecimal(id)?,
             key: (!key.is_empty()).then(|| key.to_owned()),
         };
         Some(Self { path, size, label, copy: None })
+    }
+
+    /// Whether it is a copy of notes, which has no records.
+    pub fn is_copy(&self) -> bool {
+        self.path.as_ref().ends_with(EXTENSION_OF_COPY)
+    }
+
+    /// Whether it only says that a lost file had no notes. Operators create such files, so their content is never read.
+    pub fn is_stand_in(&self) -> bool {
+        self.is_copy() && !self.label.has_notes
     }
 
     pub fn copy(&self) -> Option<Self> {
@@ -193,16 +233,7 @@ mod tests {
     /// A segment of these minutes, which are also its positions.
     fn file(minutes: RangeInclusive<u64>, size: u64) -> File {
         let (oldest_ms, newest_ms) = (minutes.start() * MINUTE_MS, minutes.end() * MINUTE_MS);
-        let label = Label {
-            positions: minutes,
-            oldest_ms,
-            newest_ms,
-            is_merged: false,
-            has_notes: false,
-            is_indexed: true,
-            id: 7,
-            key: None,
-        };
+        let label = Label { id: 7, ..Label::new(minutes, oldest_ms, newest_ms) };
         File { path: label.name().into(), size, label, copy: None }
     }
 

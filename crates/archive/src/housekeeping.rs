@@ -8,12 +8,12 @@ use recadero_core::observe::telemetry::ArchiveWork;
 use tokio::time::Instant;
 
 use crate::due::is_pass_due;
-use crate::entries::{Key, workspace_of};
+use crate::entries::{Key, Kind, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{File, Label, overlapping, plan_merges};
 use crate::notes::FileWriter;
 use crate::storage::LISTING_TIME_MAX;
-use crate::table::{Bounds, Scan};
+use crate::table::{Bounds, Run, Scan};
 use crate::view::Privacies;
 use crate::{Archive, Owner};
 
@@ -136,10 +136,13 @@ impl Archive {
             Pass::IfDue => is_pass_due(partition, self.parts.partitions, status.cleaned_ms, now_ms),
             Pass::Forced => true,
         };
-        let mut files = self.list_anew(&status).await?.to_vec();
+        let mut files = self.list_anew(&status).await?.files.to_vec();
         cleaned.files += files.len() as u64;
         let retained_since_ms = if pass == Pass::Forced { 0 } else { self.retained_since_ms(&status) };
         let expired: Vec<_> = files.extract_if(.., |file| file.label.newest_ms < retained_since_ms).collect();
+        if let Some(newest_ms) = expired.iter().map(|file| file.label.newest_ms).max() {
+            self.journal()?.note_expired(partition, newest_ms.max(status.expired_ms)).await?;
+        }
         // An erasure is in a file that is at least as new as those that it covers, so they go first.
         for file in &expired {
             self.delete(file).await?;
@@ -221,11 +224,18 @@ impl Archive {
         {
             return Ok(false);
         }
-        let Some(label) = Label::of_merge(files, self.next_file_id(), key) else { return Ok(false) };
-        let mut entries = Scan::open(self, files.to_vec(), Bounds::all(), None).await?;
+        let Some(mut label) = Label::of_merge(files, self.next_file_id(), key) else { return Ok(false) };
+        let holes: Run = self.spans(files).await?.hole_entries(&label).into();
+        label.has_holes = !holes.is_empty();
+        let mut entries =
+            Scan::open(self, files.to_vec(), Bounds::all(), None).await?.with_runs(std::slice::from_ref(&holes));
         let mut writer = FileWriter::new(self, partition, label)?;
         let copy = async {
             while let Some(entry) = entries.next().await? {
+                if Kind::of(&entry.key) == Kind::Hole && holes.iter().all(|hole| hole.key != entry.key) {
+                    // Another of the files has filled or widened it.
+                    continue;
+                }
                 // What is only hidden stays: the damaged file may be restored.
                 let (privacy, _) = privacies.of(self, &entry.key).await?;
                 if let Some(entry) = privacy.apply(entry)? {

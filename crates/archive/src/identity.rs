@@ -147,7 +147,8 @@ impl Archive {
                 Standing::Unnamed | Standing::Empty => {
                     // What was written before is in another archive.
                     let written_ms = if standing == Standing::Empty { self.last_written_ms().await? } else { None };
-                    let since_ms = written_ms.filter(|written_ms| Some(*written_ms) > store.archive_since_ms());
+                    let since_ms =
+                        written_ms.map(|at_ms| at_ms + 1).filter(|at_ms| Some(*at_ms) > store.archive_since_ms());
                     let beginning = ArchiveLink { state: LinkState::Beginning, identity: self.new_identity() };
                     store.link_archive(link, beginning, since_ms).await?;
                 }
@@ -174,8 +175,9 @@ impl Archive {
         let files = self.list_all().await?;
         let linked = ArchiveLink { state: LinkState::Linked, identity: self.new_identity() };
         self.write_identity(linked.identity).await?;
-        // A gap can be older than the archive.
-        let since_ms = files.iter().map(|file| file.label.positions.start() / POSITIONS_PER_MS).min();
+        // A gap can be older than the archive, and so can the position that its first file follows.
+        let began_ms = |File { label, .. }: &File| label.oldest_ms.max(label.positions.start() / POSITIONS_PER_MS);
+        let since_ms = files.iter().map(began_ms).min();
         if !store.link_archive(store.archive_link().await?, linked, since_ms).await? {
             return Err(changed_meanwhile());
         }
@@ -237,9 +239,10 @@ impl Archive {
         let files = self.list(partition).await?;
         let JournalStatus { position, oldest_ms, .. } = self.status(partition).await?;
         let next = oldest_ms.map(|oldest_ms| next_position(position, oldest_ms));
-        Ok(files
-            .last()
-            .is_some_and(|last| last_position(&files) == position || Some(*last.label.positions.start()) == next))
+        Ok(files.last().is_some_and(|last| {
+            last_position(&files) == position
+                || [next, Some(position + 1)].contains(&Some(*last.label.positions.start()))
+        }))
     }
 
     /// The time of the last record that the store has given to any archive, unless that has exceeded the retention.
@@ -247,8 +250,8 @@ impl Archive {
         let mut written_ms = None;
         for status in self.journal()?.journal_status(&self.partitions().collect::<Vec<_>>()).await {
             match status {
-                Ok(status) if status.position / POSITIONS_PER_MS >= self.retained_since_ms(&status) => {
-                    written_ms = written_ms.max(Some(status.position / POSITIONS_PER_MS));
+                Ok(status) if status.filed_position() / POSITIONS_PER_MS >= self.retained_since_ms(&status) => {
+                    written_ms = written_ms.max(Some(status.filed_position() / POSITIONS_PER_MS));
                 }
                 Ok(_) | Err(StoreError::Refused(_)) => {}
                 Err(error) => return Err(error.into()),

@@ -12,6 +12,7 @@
 //!   files by key. Writers therefore need no lock: a crash or a second writer leaves at worst a duplicate.
 //! - Requests also read the `tail`: the records that still wait in the journal, as the entries that they will become.
 //! - A file is deleted only by whoever has merged it into another one, or after its retention.
+//! - Files follow each other without a hole, so a reader knows when one is missing (`coverage`).
 //! - Every reader applies the `privacy` of a workspace, whether or not the files have been cleaned yet.
 //! - Nothing is read, written or deleted unless the archive has the `identity` that the store remembers.
 //! - Readers and merges pass over a file with `damage`. Erasures are `notes`, which are stored twice.
@@ -20,6 +21,7 @@
 
 #![warn(clippy::print_stdout, clippy::print_stderr)]
 
+mod coverage;
 mod damage;
 mod due;
 mod entries;
@@ -29,6 +31,7 @@ mod export;
 mod files;
 mod housekeeping;
 mod identity;
+mod listing;
 mod notes;
 mod privacy;
 mod queries;
@@ -60,11 +63,11 @@ pub use self::error::{Error, Refusal};
 pub use self::export::{Exported, Selection};
 pub use self::housekeeping::{Cleaned, Inventory};
 use self::identity::LastCheck;
+use self::listing::Listings;
 use self::notes::KnownErasures;
 pub use self::storage::{Location, Storage};
 use self::table::Cache;
 use self::tail::Tails;
-use self::view::Listings;
 
 /// The number of requests that read the archive at the same time, and a workspace's share of them.
 const READS_MAX: usize = 8;

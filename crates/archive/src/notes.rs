@@ -10,8 +10,9 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use lru::LruCache;
 use recadero_core::clock::HOUR_MS;
 use recadero_core::ids::{Partition, WorkspaceId};
-use recadero_core::store::journal::{Erasure, Gap, JournalStatus};
+use recadero_core::store::journal::{Erasure, Gap, JournalStatus, POSITIONS_PER_MS};
 
+use crate::coverage::Coverage;
 use crate::entries::{Key, Kind};
 use crate::error::{Error, Result};
 use crate::files::{File, Label};
@@ -39,7 +40,7 @@ impl<'a> FileWriter<'a> {
 
     pub async fn push(&mut self, entry: Entry) -> Result<()> {
         if let Some(copy) = &mut self.copy
-            && matches!(Kind::of(&entry.key), Kind::Erasure | Kind::Gap)
+            && matches!(Kind::of(&entry.key), Kind::Erasure | Kind::Gap | Kind::Hole)
         {
             copy.push(entry.clone()).await?;
         }
@@ -81,20 +82,20 @@ struct Known {
 }
 
 impl Archive {
-    /// The rules that follow from a workspace's erasures, and the files whose notes cannot be read. `since_ms` is the time of
+    /// The rules that follow from a workspace's erasures, and the periods whose notes cannot be read. `since_ms` is the time of
     /// the oldest entry that they will be applied to; earlier erasures cover nothing then.
     pub(crate) async fn erasures(
         &self,
         workspace: &WorkspaceId,
         mut erasures: Vec<Erasure>,
-        (status, files): (&JournalStatus, &Arc<[File]>),
+        (status, files, coverage): (&JournalStatus, &Arc<[File]>, &Coverage),
         since_ms: u64,
-    ) -> Result<(Privacy, Vec<Label>)> {
+    ) -> Result<(Privacy, Vec<Gap>)> {
         let is_current =
             |it: &&Known| it.began_ms > status.set_back_ms && status.now_ms.abs_diff(it.began_ms) < KNOWN_FOR_MS;
         let known = lock(&self.known_erasures.0).get(workspace).filter(is_current).cloned();
         let mut known = known.unwrap_or(Known { began_ms: status.now_ms, ..Known::default() });
-        let mut unreadable = Vec::new();
+        let mut unreadable = Vec::from_iter(coverage.lost_notes.iter().map(|hole| hole.period));
         let listing = Arc::downgrade(files);
         if !known.files.replace(listing.clone()).is_some_and(|earlier| earlier.ptr_eq(&listing)) {
             let after_ms = known.erased_ms.max(since_ms.saturating_sub(1));
@@ -112,7 +113,7 @@ impl Archive {
         Ok((known.privacy, unreadable))
     }
 
-    /// The gaps of a period, in order. With a workspace, only those that may concern it.
+    /// The recorded gaps of a period, and the periods whose notes cannot be read. With a workspace, only those that may concern it.
     pub(crate) async fn stored_gaps(
         &self,
         (status, files): (&JournalStatus, &[File]),
@@ -121,17 +122,19 @@ impl Archive {
     ) -> Result<Vec<Gap>> {
         let bounds = Bounds { keys: Key::gaps().range(), period: period.start..u64::MAX };
         let mut gaps = BTreeMap::new();
-        for entry in self.read_notes(files, &bounds, &mut Vec::new()).await? {
+        let mut unreadable = Vec::new();
+        for entry in self.read_notes(files, &bounds, &mut unreadable).await? {
             // A gap that has grown is stored again.
             gaps.insert(entry.number(), entry.gap()?);
         }
         gaps.extend(status.last_gap.map(|gap| (gap.since_ms, (gap, status.gap_of.clone()))));
         let concerns = |only: &Option<WorkspaceId>| only.is_none() || workspace.is_none() || only.as_ref() == workspace;
-        Ok(gaps.into_values().filter(|(gap, only)| gap.touches(period) && concerns(only)).map(|(gap, _)| gap).collect())
+        let recorded = gaps.into_values().filter(|(_, only)| concerns(only)).map(|(gap, _)| gap);
+        Ok(recorded.chain(unreadable).filter(|gap| gap.touches(period)).collect())
     }
 
-    /// The notes within the bounds, in order. Files of which they cannot be read are added to `unreadable`.
-    async fn read_notes(&self, files: &[File], bounds: &Bounds, unreadable: &mut Vec<Label>) -> Result<Vec<Entry>> {
+    /// The notes within the bounds, in order. The periods of files in which they cannot be read are added to `unreadable`.
+    async fn read_notes(&self, files: &[File], bounds: &Bounds, unreadable: &mut Vec<Gap>) -> Result<Vec<Entry>> {
         let mut reads = Vec::new();
         for file in files {
             if file.label.has_notes && file.label.touches(&bounds.period) {
@@ -142,7 +145,11 @@ impl Archive {
         for (file, notes) in stream::iter(reads).buffered(OPENED_AT_ONCE).try_collect::<Vec<_>>().await? {
             match notes {
                 Some(notes) => entries.extend(notes),
-                None => unreadable.push(file.label.clone()),
+                None => {
+                    // A gap is stored in the file that follows it.
+                    let since_ms = file.label.oldest_ms.min(file.label.positions.start() / POSITIONS_PER_MS);
+                    unreadable.push(Gap { since_ms, until_ms: file.label.newest_ms, records: 0 });
+                }
             }
         }
         entries.sort_by(|one, other| one.key.cmp(&other.key));

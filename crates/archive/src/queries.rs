@@ -38,7 +38,13 @@ impl archive::Archive for Archive {
 
     async fn logged_events(&self, workspace: &WorkspaceId, query: &EventQuery) -> store::Result<EventPage> {
         if query.is_ascending {
-            return self.within_limits(&self.follows, workspace, self.follow(workspace, query)).await;
+            return match self.within_limits(&self.follows, workspace, self.follow(workspace, query)).await {
+                Ok(page) => Ok(page),
+                Err(error) => self
+                    .within_limits(&self.follows, workspace, self.follow_journal(workspace, query))
+                    .await?
+                    .ok_or(error),
+            };
         }
         match self.answer(workspace, |view| event_log::descending(view, query)).await {
             Ok(page) => Ok(page),
@@ -98,7 +104,7 @@ impl archive::Archive for Archive {
 
     async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> store::Result<Vec<Gap>> {
         let period = &period;
-        self.answer(workspace, |view| async move { Ok(crate::replays::joined(view.gaps(period).await?, period)) }).await
+        self.answer(workspace, |view| async move { view.expected_gaps(period).await }).await
     }
 }
 
@@ -154,6 +160,7 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
     if found.event.is_none() && view.passed_over.has_any() {
         return Err(view.may_have_event());
     }
+    found.is_incomplete = found.event.as_ref().is_some_and(|event| view.passed_over.has_any_since(event.at_ms));
     Ok(found)
 }
 

@@ -5,6 +5,7 @@
 //!
 //! The journals of a busy platform do not all fit. Their tails would evict each other, and each request would read a whole journal.
 //! So when memory gets short, a tail takes only the records of workspaces that have readers, and is read again for a new one.
+//! If it still gets too large, it ends early for its large workspaces, and goes on for the others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -23,7 +24,11 @@ use crate::writer::{RECORDS_PER_TURN, next_position};
 use crate::{Archive, lock};
 
 /// The size at which a tail ends before its journal does, including the records that it leaves out.
-const TAIL_BYTES_MAX: usize = 48 << 20;
+const TAIL_BYTES_MAX: usize = 64 << 20;
+
+/// From this size of a tail on, it takes no further records of the workspaces that have their share of it.
+const CROWDED_FROM_BYTES: usize = 48 << 20;
+const SHARE_BYTES: usize = 2 << 20;
 
 /// The memory of all tails, and that from which they leave out the workspaces without readers.
 const ALL_BYTES_MAX: usize = 96 << 20;
@@ -103,8 +108,25 @@ pub struct Tail {
     selection: Option<Arc<BTreeSet<WorkspaceId>>>,
     bytes: usize,
     left_out_bytes: usize,
+    shares: Arc<BTreeMap<WorkspaceId, Share>>,
     /// The number of the read that has completed it, or 0.
     read: u64,
+}
+
+/// What a workspace has in a tail.
+#[derive(Clone, Copy, Default)]
+struct Share {
+    bytes: usize,
+    /// Where the tail ends for this workspace, if that is early.
+    end: Option<EarlyEnd>,
+}
+
+/// The fields of [`Tail`] before the first record that a workspace had no room for.
+#[derive(Clone, Copy)]
+struct EarlyEnd {
+    position: u64,
+    until_ms: u64,
+    cut_short_at: Duration,
 }
 
 impl Archive {
@@ -117,8 +139,9 @@ impl Archive {
         let known =
             lock(&tails.known).get(&partition).filter(|tail| tail.takes(workspace)).cloned().unwrap_or_default();
         let now = self.parts.clock.monotonic();
-        if known.read > earlier_reads || known.cut_short_at.is_some_and(|at| now < at + CUT_SHORT_KEPT) {
-            return Ok(known);
+        let own = known.clone().seen_by(workspace);
+        if own.read > earlier_reads || own.cut_short_at.is_some_and(|at| now < at + CUT_SHORT_KEPT) {
+            return Ok(own);
         }
         let read = tails.reads.fetch_add(1, Ordering::SeqCst) + 1;
         let mut tail = Tail { read: 0, cut_short_at: None, ..Tail::clone(&known) };
@@ -126,7 +149,12 @@ impl Archive {
             let last_number = tail.records.checked_sub(1).map(|index| tail.start.removed + index);
             let selection = tail.selection.clone().or_else(|| tails.selection(partition, workspace));
             let slice = match &selection {
-                Some(workspaces) => self.journal()?.read_journal_for(partition, last_number, workspaces).await?,
+                Some(workspaces) => {
+                    let with_room =
+                        workspaces.iter().filter(|it| last_number.is_none() || tail.early_end(it).is_none());
+                    let with_room: BTreeSet<_> = with_room.cloned().collect();
+                    self.journal()?.read_journal_for(partition, last_number, &with_room).await?
+                }
                 None => self.journal()?.read_journal_from(partition, last_number).await?,
             };
             let mut records = slice.records.into_iter();
@@ -143,7 +171,7 @@ impl Archive {
                 }
             }
             tail.selection = selection;
-            let has_fitted = tail.extend(records).await;
+            let has_fitted = tail.extend(records, now).await;
             tail.left_out_bytes += slice.left_out_bytes;
             let is_late = slice.has_more && self.parts.clock.monotonic() >= now + TAIL_TIME_MAX;
             if !has_fitted || is_late {
@@ -157,7 +185,7 @@ impl Archive {
             let shared = Arc::new(tail.clone());
             lock(&tails.known).put(partition, shared.clone(), tail.bytes);
             if tail.read == read {
-                return Ok(shared);
+                return Ok(shared.seen_by(workspace));
             }
         }
     }
@@ -169,17 +197,27 @@ impl Tail {
         self.cut_short_at.is_some()
     }
 
+    fn early_end(&self, workspace: &WorkspaceId) -> Option<EarlyEnd> {
+        self.shares.get(workspace)?.end
+    }
+
+    /// The tail up to where it has all records of a workspace.
+    fn seen_by(self: Arc<Self>, workspace: &WorkspaceId) -> Arc<Self> {
+        let Some(EarlyEnd { position, until_ms, cut_short_at }) = self.early_end(workspace) else { return self };
+        Arc::new(Self { position, until_ms, cut_short_at: Some(cut_short_at), ..Self::clone(&self) })
+    }
+
     fn takes(&self, workspace: &WorkspaceId) -> bool {
         self.selection.as_ref().is_none_or(|selection| selection.contains(workspace))
     }
 
     /// Adds the next records. Returns whether all have fitted.
-    async fn extend(&mut self, mut records: std::vec::IntoIter<(u64, Record)>) -> bool {
+    async fn extend(&mut self, mut records: std::vec::IntoIter<(u64, Record)>, now: Duration) -> bool {
         let mut entries = Vec::new();
         while self.bytes + self.left_out_bytes < TAIL_BYTES_MAX
             && let Some((at_ms, record)) = records.next()
         {
-            self.add(at_ms, record, &mut entries);
+            self.add(at_ms, record, now, &mut entries);
             if records.len() % RECORDS_PER_TURN == 1 {
                 tokio::task::yield_now().await;
             }
@@ -194,7 +232,8 @@ impl Tail {
         records.len() == 0
     }
 
-    fn add(&mut self, at_ms: u64, record: Record, entries: &mut Vec<Entry>) {
+    fn add(&mut self, at_ms: u64, record: Record, now: Duration, entries: &mut Vec<Entry>) {
+        let before = EarlyEnd { position: self.position, until_ms: self.until_ms, cut_short_at: now };
         self.records += 1;
         self.position = next_position(self.position, at_ms);
         self.until_ms = self.until_ms.max(at_ms);
@@ -205,13 +244,17 @@ impl Tail {
         } else {
             self.oldest_ms = Some(self.oldest_ms.map_or(at_ms, |oldest_ms| oldest_ms.min(at_ms)));
         }
-        if record.workspace().is_some_and(|workspace| !self.takes(workspace)) {
-            self.left_out_bytes += record.size();
+        let Some(workspace) = record.workspace().filter(|workspace| self.takes(workspace)) else { return };
+        let share = Arc::make_mut(&mut self.shares).entry(workspace.clone()).or_default();
+        if self.bytes >= CROWDED_FROM_BYTES && share.bytes >= SHARE_BYTES {
+            share.end.get_or_insert(before);
             return;
         }
         let first = entries.len();
         add_indexes(entries, &record, self.position);
         add_record(entries, record, self.position);
-        self.bytes += entries[first..].iter().map(|it| it.key.len() + it.value.len() + OVERHEAD_BYTES).sum::<usize>();
+        let bytes = entries[first..].iter().map(|it| it.key.len() + it.value.len() + OVERHEAD_BYTES).sum::<usize>();
+        share.bytes += bytes;
+        self.bytes += bytes;
     }
 }

@@ -5,7 +5,7 @@ mod walk;
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -20,43 +20,26 @@ use tokio::time::Instant;
 
 pub use self::lookups::{Lookup, in_batches};
 pub use self::walk::{EXAMINED_EVENTS_MAX, Walk, Wanted};
+use crate::Archive;
+use crate::coverage::Coverage;
 use crate::damage::PassedOver;
 use crate::entries::{Key, position_of, workspace_of};
 use crate::error::{Error, Result};
-use crate::files::{File, Label, overlapping};
+use crate::files::{File, overlapping};
 use crate::privacy::Privacy;
+use crate::replays::joined;
 use crate::table::{self, Bounds, Direction, Entry, OPENED_AT_ONCE, Scan};
 use crate::tail::Tail;
-use crate::{Archive, lock};
-
-/// How long a listing is used if the journal was not trimmed since.
-const LISTING_KEPT: Duration = Duration::from_secs(60);
 
 /// A search stops after this time, and says where to continue.
 pub const SEARCH_TIME_MAX: Duration = Duration::from_secs(2);
 
-/// The last listing of each partition.
-#[derive(Default)]
-pub struct Listings(Mutex<BTreeMap<Partition, Listing>>);
-
-struct Listing {
-    /// The trims, the position and the last setback of the journal.
-    state: [u64; 3],
-    /// In monotonic time.
-    listed_at: Duration,
-    files: Arc<[File]>,
-}
-
-impl Listing {
-    fn state_of(status: &JournalStatus) -> [u64; 3] {
-        [status.trims, status.position, status.set_back_ms]
-    }
-}
-
-impl Listings {
-    pub fn forget_all(&self) {
-        lock(&self.0).clear();
-    }
+/// What an answer about a period has to say of its own limits.
+pub struct Completeness {
+    /// The times of which records may be missing, in order.
+    pub gaps: Vec<Gap>,
+    /// How far back the workspace's records reach, in Unix milliseconds.
+    pub kept_since_ms: u64,
 }
 
 /// What a workspace has in the archive at one moment.
@@ -67,10 +50,11 @@ pub struct View<'a> {
     pub privacy: Privacy,
     /// The time of the workspace's last erasure. `privacy` includes it.
     pub erased_ms: u64,
-    /// Erasures up to this time may be in a damaged file, so entries up to then are not shown. 0 if there is none.
+    /// Erasures up to this time may be in a damaged or missing file, so entries up to then are not shown. 0 if there is none.
     pub hidden_until_ms: u64,
     pub passed_over: PassedOver,
     pub files: Arc<[File]>,
+    pub coverage: Coverage,
     /// Empty unless the view is for a request.
     pub tail: Arc<Tail>,
     pub began_at: Instant,
@@ -106,9 +90,9 @@ impl Archive {
     ) -> Result<T> {
         let partition = Partition::of(workspace, self.parts.partitions);
         match async { read(self.view(partition, workspace, extent).await?).await }.await {
-            Err(error) if error.is_outdated_listing() => lock(&self.listings.0).remove(&partition),
+            Err(error) if error.is_outdated_listing() => self.listings.forget(partition),
             result => return result,
-        };
+        }
         read(self.view(partition, workspace, extent).await?).await
     }
 
@@ -123,13 +107,19 @@ impl Archive {
             Extent::FilesSince(since_ms) => (Arc::default(), since_ms),
         };
         let status = self.status(partition).await?;
-        let files = self.current_files(&status).await?;
-        let (privacy, unreadable) = self.erasures(workspace, waiting, (&status, &files), since_ms).await?;
+        let listing = self.current_listing(&status).await?;
+        let coverage = self.coverage(&status, &listing)?;
+        if coverage.missing_end.is_some() && matches!(extent, Extent::FilesAndTail) {
+            // The files may still be on their way here.
+            self.listings.forget(partition);
+        }
+        let files = listing.files;
+        let (privacy, unreadable) = self.erasures(workspace, waiting, (&status, &files, &coverage), since_ms).await?;
         // The store knows when the workspace has last erased, unless it has lost that, or never wrote these files.
         let latest_ms = if status.trims == 0 { u64::MAX } else { erased_ms.max(status.set_back_ms) };
-        let may_have_erasures = |label: &&Label| label.oldest_ms <= latest_ms;
+        let may_have_erasures = |period: &&Gap| period.since_ms <= latest_ms;
         let hidden_until_ms =
-            unreadable.iter().filter(may_have_erasures).map(|label| label.newest_ms).max().unwrap_or(0);
+            unreadable.iter().filter(may_have_erasures).map(|period| period.until_ms).max().unwrap_or(0);
         let privacy = privacy.under(retention, self.now_ms(&status));
         let passed_over = PassedOver::default();
         Ok(View {
@@ -141,6 +131,7 @@ impl Archive {
             hidden_until_ms,
             passed_over,
             files,
+            coverage,
             tail,
             began_at,
         })
@@ -160,14 +151,16 @@ impl Archive {
         let (waiting, erased_ms) = erasures?;
         let retention = settings?.unwrap_or_default().retention;
         let tail = tail?;
-        if tail.oldest_ms.is_some_and(|oldest_ms| oldest_ms <= erased_ms) {
+        let status = self.status(partition).await?;
+        let filed_erasure_ms = status.filed.map_or(erased_ms, |filed| filed.erased_ms.min(erased_ms));
+        if tail.oldest_ms.is_some_and(|oldest_ms| oldest_ms <= filed_erasure_ms) {
             return Ok(None);
         }
-        let status = self.status(partition).await?;
         Ok(Some(View {
             archive: self,
             workspace,
             privacy: Privacy::default().with(waiting).under(retention, self.now_ms(&status)),
+            coverage: self.coverage_of_journal(&status)?,
             status,
             erased_ms,
             hidden_until_ms: 0,
@@ -176,26 +169,6 @@ impl Archive {
             tail,
             began_at,
         }))
-    }
-
-    /// The files of a partition, with all that its journal has lost by trimming.
-    async fn current_files(&self, status: &JournalStatus) -> Result<Arc<[File]>> {
-        if let Some(known) = lock(&self.listings.0).get(&status.partition)
-            && known.state == Listing::state_of(status)
-            && self.parts.clock.monotonic() < known.listed_at + LISTING_KEPT
-        {
-            return Ok(known.files.clone());
-        }
-        self.list_anew(status).await
-    }
-
-    /// Lists the files of a partition whose status has just been read, also for the views that follow.
-    pub(crate) async fn list_anew(&self, status: &JournalStatus) -> Result<Arc<[File]>> {
-        let listed_at = self.parts.clock.monotonic();
-        let files: Arc<[File]> = self.list_unless_missing(status.partition).await?.into();
-        let listing = Listing { state: Listing::state_of(status), listed_at, files: files.clone() };
-        lock(&self.listings.0).insert(status.partition, listing);
-        Ok(files)
     }
 
     /// The time of the oldest record that has not exceeded the retention.
@@ -237,17 +210,19 @@ impl<'a> View<'a> {
 
     /// The time of the oldest entry that has not expired.
     pub fn kept_since_ms(&self) -> u64 {
-        self.privacy.since_ms().max(self.archive.retained_since_ms(&self.status))
+        self.privacy.since_ms().max(self.coverage.kept_since_ms)
     }
 
+    /// The bounds of a read. It also notes what is known to be unreadable within them.
     fn visible(&self, keys: Range<Bytes>, period: Range<u64>) -> Bounds {
         let since_ms = period.start.max(self.kept_since_ms());
         let mut unread = Vec::from_iter(self.tail.damage);
+        unread.extend(self.coverage.lost_records.iter().map(|hole| hole.period));
         if self.tail.is_cut_short() {
             let since_ms = self.tail.until_ms + 1;
             unread.push(Gap { since_ms, until_ms: self.status.now_ms.max(since_ms), records: 0 });
         }
-        for gap in unread.iter().filter(|gap| gap.touches(&period)) {
+        for gap in unread.iter().filter(|gap| gap.touches(&(since_ms..period.end))) {
             self.passed_over.add(gap.since_ms, gap.until_ms);
         }
         if since_ms <= self.hidden_until_ms {
@@ -261,7 +236,7 @@ impl<'a> View<'a> {
         let part = if self.tail.is_cut_short() {
             "too many records wait for the archive, and the newest"
         } else {
-            "an unreadable part of the archive"
+            "a missing or unreadable part of the archive"
         };
         StoreError::Unavailable(format!("{part} may have the event")).into()
     }
@@ -282,14 +257,34 @@ impl<'a> View<'a> {
         let touching = group.iter().filter(|file| file.label.touches(&bounds.period));
         let Some(largest) = touching.max_by_key(|file| file.size) else { return Ok(0) };
         match table::estimate(self.archive, largest.clone(), bounds).await {
-            Err(Error::Unreadable { .. }) => Ok(0),
+            Err(Error::Unreadable { .. }) => {
+                self.passed_over.add(largest.label.oldest_ms, largest.label.newest_ms);
+                Ok(0)
+            }
             result => result,
         }
     }
 
-    /// The gaps of a period that may concern the workspace.
-    pub async fn gaps(&self, period: &Range<u64>) -> Result<Vec<Gap>> {
-        self.archive.stored_gaps((&self.status, &self.files), period, Some(self.workspace)).await
+    /// What may be missing of a period. It includes what the view's reads have skipped, so it comes after the last of them.
+    pub async fn completeness(&self, period: &Range<u64>) -> Result<Completeness> {
+        let mut gaps = Vec::new();
+        if !period.is_empty() {
+            gaps =
+                self.archive.missing((&self.status, &self.files, &self.coverage), period, Some(self.workspace)).await?;
+            gaps.extend(self.passed_over.gaps());
+        }
+        Ok(Completeness { gaps: joined(gaps, period), kept_since_ms: self.kept_since_ms().max(self.coverage.began_ms) })
+    }
+
+    /// The gaps that a read of a whole period would report, as far as this process knows without reading it.
+    pub async fn expected_gaps(&self, period: &Range<u64>) -> Result<Vec<Gap>> {
+        for File { label, .. } in self.files.iter().filter(|file| self.archive.damaged.error_of(&file.path).is_some()) {
+            self.passed_over.add(label.oldest_ms, label.newest_ms);
+        }
+        if self.hidden_until_ms >= self.kept_since_ms() {
+            self.passed_over.add(self.kept_since_ms(), self.hidden_until_ms);
+        }
+        Ok(self.completeness(period).await?.gaps)
     }
 
     /// The keys of an event's payloads, or of what an endpoint has of it, in order. There are at most `limit`.

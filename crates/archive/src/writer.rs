@@ -12,7 +12,7 @@ use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_P
 use crate::due::WriteRule;
 use crate::entries::{add_indexes, add_record, workspace_of};
 use crate::error::{Error, Result};
-use crate::files::Label;
+use crate::files::{Label, last_position};
 use crate::notes::FileWriter;
 use crate::privacy::Privacy;
 use crate::table::Entry;
@@ -144,8 +144,9 @@ impl Archive {
         let mut part = store.read_journal(partition).await?;
         let is_indexed = self.parts.store.format() >= FORMAT_EVENT_LOG;
         let Some(segment) = Segment::of(&mut part, is_indexed).await? else { return Ok(part.has_more) };
-        let label = Label { id: self.next_file_id(), key: self.key_for(false), ..segment.label };
-        let position = *label.positions.end();
+        let position = *segment.label.positions.end();
+        let positions = self.start_of_segment(partition, *segment.label.positions.start()).await?..=position;
+        let label = Label { positions, id: self.next_file_id(), key: self.key_for(false), ..segment.label };
         let mut writer = FileWriter::new(self, partition, label)?;
         for entry in segment.entries {
             writer.push(entry).await?;
@@ -157,6 +158,19 @@ impl Archive {
             self.parts.telemetry.emit(&TelemetryEvent::ArchiveLost { partition, records: segment.unreadable });
         }
         Ok(part.has_more)
+    }
+
+    /// Where a segment begins whose first record has this position: directly behind the previous file, if there is one.
+    async fn start_of_segment(&self, partition: Partition, first: u64) -> Result<u64> {
+        let status = self.status(partition).await?;
+        let mut previous = status.filed_position();
+        if status.set_back_ms > previous / POSITIONS_PER_MS {
+            // The archive can have files that the store has forgotten.
+            let mut files = self.list(partition).await?;
+            files.retain(|file| *file.label.positions.start() < first);
+            previous = previous.max(last_position(&files));
+        }
+        Ok(if previous == 0 { first } else { first.min(previous + 1) })
     }
 }
 
@@ -174,6 +188,7 @@ impl Segment {
     async fn of(part: &mut JournalPart, is_indexed: bool) -> Result<Option<Self>> {
         let records = std::mem::take(&mut part.records);
         let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
+        let last_ms = records.iter().map(|(at_ms, _)| *at_ms).fold(first_ms, u64::max);
         let mut position = part.position;
         let mut entries = Vec::new();
         let mut count = 0;
@@ -200,16 +215,11 @@ impl Segment {
         entries.extend(part.gap.map(|gap| Entry::of_gap(gap, part.gap_of.clone(), position)));
         entries.extend(damage.map(|gap| Entry::of_gap(gap, None, position)));
         entries.extend(part.complete_erasures().map(|(workspace, it)| Entry::of_erasure(workspace, it, position)));
-        let label = Label {
-            positions: next_position(part.position, first_ms)..=position,
-            oldest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::min),
-            newest_ms: entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::max),
-            is_merged: false,
-            has_notes: entries.len() > records_end,
-            is_indexed,
-            id: 0,
-            key: None,
-        };
+        let oldest_ms = entries.iter().map(|entry| entry.at_ms).fold(first_ms, u64::min);
+        let newest_ms = entries.iter().map(|entry| entry.at_ms).fold(last_ms, u64::max);
+        let has_notes = entries.len() > records_end;
+        let positions = next_position(part.position, first_ms)..=position;
+        let label = Label { has_notes, is_indexed, ..Label::new(positions, oldest_ms, newest_ms) };
         entries.sort_by(|one, other| one.key.cmp(&other.key));
         Ok(Some(Self { label, entries, records: count, unreadable: damage.map_or(0, |gap| gap.records) }))
     }

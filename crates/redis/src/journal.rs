@@ -12,8 +12,8 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::observe::operation::StoreOperation;
 use recadero_core::store::format::FORMAT_WORKSPACE_CUTS;
 use recadero_core::store::journal::{
-    ArchiveLink, ArchivedResend, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart, JournalStatus,
-    JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    ArchiveLink, ArchivedResend, Erasure, Filed, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart,
+    JournalStatus, JournalStore, LinkState, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
 };
 use recadero_core::store::{Result, StoreError};
 use redis::{Pipeline, Value};
@@ -136,9 +136,11 @@ impl JournalStore for RedisStore {
     }
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
-        let mut command = redis::cmd("HSET");
-        command.arg(self.keys.partition(partition)).arg("journal_cleaned_ms").arg(at_ms);
-        self.connections.send(&command).await.map(drop)
+        self.note_time(partition, "journal_cleaned_ms", at_ms).await
+    }
+
+    async fn note_expired(&self, partition: Partition, newest_ms: u64) -> Result<()> {
+        self.note_time(partition, "journal_expired_ms", newest_ms).await
     }
 
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)> {
@@ -170,6 +172,12 @@ impl RedisStore {
             journal: self.partition_key(partition, "journal"),
             erasures: self.partition_key(partition, "erasures"),
         }
+    }
+
+    async fn note_time(&self, partition: Partition, field: &str, at_ms: u64) -> Result<()> {
+        let mut command = redis::cmd("HSET");
+        command.arg(self.keys.partition(partition)).arg(field).arg(at_ms);
+        self.connections.send(&command).await.map(drop)
     }
 
     /// Fails if a record may be unreadable only because this process lacks a key that another one has.
@@ -328,6 +336,9 @@ fn read_status(partition: Partition, now_ms: u64, Caught(reply): Caught<JournalR
         set_back_ms: reply.set_back_ms,
         trims: reply.trims,
         cleaned_ms: reply.cleaned_ms,
+        expired_ms: reply.expired_ms,
+        filed: (reply.filed_trims == reply.trims)
+            .then_some(Filed { position: reply.filed_position, erased_ms: reply.filed_erased_ms }),
     })
 }
 

@@ -1,8 +1,8 @@
 //! A service with an archive, whose files the test writes when it lets time pass.
 
 use std::ops::{Deref, Range};
-use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -10,7 +10,7 @@ use futures_util::TryStreamExt;
 use object_store::memory::InMemory;
 use object_store::{ObjectStore, ObjectStoreExt};
 use recadero::archive::{Archive, Exported, Parts, Selection};
-use recadero::observe::telemetry::Telemetry;
+use recadero::observe::telemetry::{Sink, Telemetry, TelemetryEvent};
 use recadero::store::history::EventState;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::retry::AfterFailure;
@@ -18,7 +18,9 @@ use recadero_core::clock::Clock;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::settings::policy::{ArchivePolicy, Limits, Policy};
 use serde_json::Value;
+use tokio_util::sync::CancellationToken;
 
+use super::replays::SoleOwner;
 use crate::service::{PARTITIONS, Service, StoreKind, lane};
 use crate::storage::{self, Gate};
 
@@ -32,12 +34,23 @@ pub struct Archived {
     pub archive: Arc<Archive>,
     objects: Arc<InMemory>,
     way: Arc<WayToStorage>,
+    policy: ArchivePolicy,
 }
 
 #[derive(Default)]
 struct WayToStorage {
     is_away: AtomicBool,
     requests: AtomicUsize,
+    bytes: AtomicUsize,
+    failures: Mutex<Vec<String>>,
+}
+
+impl Sink for WayToStorage {
+    fn record(&self, event: &TelemetryEvent<'_>) {
+        if let TelemetryEvent::ArchiveFailed { detail, .. } = event {
+            self.failures.lock().unwrap().push((*detail).to_owned());
+        }
+    }
 }
 
 #[async_trait]
@@ -45,6 +58,10 @@ impl Gate for WayToStorage {
     async fn admits(&self) -> bool {
         self.requests.fetch_add(1, Ordering::SeqCst);
         !self.is_away.load(Ordering::SeqCst)
+    }
+
+    fn carries(&self, bytes: u64) {
+        self.bytes.fetch_add(bytes.try_into().unwrap(), Ordering::SeqCst);
     }
 }
 
@@ -62,15 +79,27 @@ impl Archived {
     }
 
     pub async fn with_limits(kind: StoreKind, limits: Limits) -> Self {
-        let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..limits };
-        let policy = Policy { archive: Some(ArchivePolicy::default()), limits, ..Policy::default() };
+        Self::with_policy(kind, Policy { limits, ..Policy::default() }).await
+    }
+
+    /// With a store in memory, in which failures disable no endpoint.
+    pub async fn without_quota() -> Self {
+        let mut policy = Policy::default();
+        policy.quota.limit = 1_000_000;
+        Self::with_policy(StoreKind::Memory, policy).await
+    }
+
+    async fn with_policy(kind: StoreKind, policy: Policy) -> Self {
+        let limits = Limits { log_attempts: 3, log_events: 4, log_payloads: 2, ..policy.limits };
+        let policy = Policy { archive: Some(ArchivePolicy::default()), limits, ..policy };
         let mut service = Service::with_policy(kind, policy).await;
         service.store.heartbeat(None).await.unwrap();
         let (objects, way) = (Arc::new(InMemory::new()), Arc::default());
-        let archive = open(&service, &objects, &way, service.api.clock.clone());
+        let policy = ArchivePolicy::default();
+        let archive = open(&service, &objects, &way, policy, service.api.clock.clone());
         service.serve_with(archive.clone()).await;
         assert_eq!(service.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await.status, 200);
-        Self { service, archive, objects, way }
+        Self { service, archive, objects, way, policy }
     }
 
     pub fn partition(&self) -> Partition {
@@ -101,18 +130,66 @@ impl Archived {
         self.way.requests.swap(0, Ordering::SeqCst)
     }
 
+    /// The same for the bytes that were read.
+    pub fn take_bytes(&self) -> usize {
+        self.way.bytes.swap(0, Ordering::SeqCst)
+    }
+
+    /// What the archive has reported to the operator since the last call.
+    pub fn failures(&self) -> Vec<String> {
+        std::mem::take(&mut self.way.failures.lock().unwrap())
+    }
+
+    /// The name and the content of each file, in order.
+    pub async fn objects(&self) -> Vec<(String, Vec<u8>)> {
+        storage::objects(&*self.objects).await
+    }
+
+    pub async fn put_object(&self, name: &str, content: Vec<u8>) {
+        self.objects.put(&name.into(), content.into()).await.unwrap();
+    }
+
+    pub async fn delete_object(&self, name: &str) {
+        self.objects.delete(&name.into()).await.unwrap();
+    }
+
+    pub fn snapshot(&self) -> InMemory {
+        self.objects.fork()
+    }
+
+    /// Lets the archive do a deliverer's work, on virtual time. The store must be in memory, and its clock stands still.
+    pub async fn run_for(&self, span: Duration) {
+        tokio::time::pause();
+        let _ = tokio::time::timeout(span, self.archive.run(Some(&SoleOwner), &CancellationToken::new())).await;
+        tokio::time::resume();
+    }
+
+    /// Lets it merge and delete the files that are due.
+    pub async fn keep_house(&self) {
+        self.run_for(40 * SECOND).await;
+    }
+
     /// Continues with another process, which has cached nothing.
     pub async fn restart(&mut self) {
         self.restart_with_clock(self.service.api.clock.clone()).await;
     }
 
     pub async fn restart_with_clock(&mut self, clock: Clock) {
-        self.archive = open(&self.service, &self.objects, &self.way, clock);
+        self.archive = open(&self.service, &self.objects, &self.way, self.policy, clock);
         self.service.serve_with(self.archive.clone()).await;
     }
 
     pub async fn restart_with_empty_storage(&mut self) {
-        self.objects = Arc::new(InMemory::new());
+        self.restart_with_storage(InMemory::new()).await;
+    }
+
+    pub async fn restart_with_retention(&mut self, retention: Duration) {
+        self.policy.retention = retention;
+        self.restart().await;
+    }
+
+    pub async fn restart_with_storage(&mut self, objects: InMemory) {
+        self.objects = Arc::new(objects);
         self.restart().await;
     }
 
@@ -151,13 +228,20 @@ impl Archived {
 
     /// All records of an export, as text.
     pub async fn export(&self) -> String {
+        let (text, has_succeeded) = self.try_export().await;
+        assert!(has_succeeded, "{:?}", self.failures());
+        text
+    }
+
+    /// The same, and whether the export has succeeded.
+    pub async fn try_export(&self) -> (String, bool) {
         let mut text = String::new();
         let mut sink = |record: Exported<'_>| {
             text += &format!("{record:?}\n");
             Ok(())
         };
-        self.archive.export(&Selection { period: 0..u64::MAX, workspace: None }, &mut sink).await.unwrap();
-        text
+        let result = self.archive.export(&Selection { period: 0..u64::MAX, workspace: None }, &mut sink).await;
+        (text, result.is_ok())
     }
 
     pub async fn deliver(&self, endpoint: &str) {
@@ -214,16 +298,22 @@ impl Archived {
     }
 }
 
-fn open(service: &Service, objects: &Arc<InMemory>, way: &Arc<WayToStorage>, clock: Clock) -> Arc<Archive> {
+fn open(
+    service: &Service,
+    objects: &Arc<InMemory>,
+    way: &Arc<WayToStorage>,
+    policy: ArchivePolicy,
+    clock: Clock,
+) -> Arc<Archive> {
     Arc::new(Archive::new(Parts {
         storage: storage::gated(objects.clone(), way.clone()),
         store: service.store.clone(),
         partitions: PARTITIONS,
-        policy: ArchivePolicy::default(),
+        policy,
         limits: service.api.policy.limits.clone(),
         cipher: None,
         clock,
-        telemetry: Telemetry::default(),
+        telemetry: Telemetry::new([way.clone() as Arc<dyn Sink>]),
         seed: rand::random(),
     }))
 }

@@ -24,20 +24,29 @@ promises! {
 }
 
 #[derive(Default)]
-struct Follower {
-    cursor: String,
-    seen: Vec<String>,
+pub struct Follower {
+    pub cursor: String,
+    pub seen: Vec<String>,
 }
 
 impl Follower {
-    async fn page(&mut self, it: &Archived, limit: usize) -> Value {
-        let page = it.get(&format!("{EVENTS}?order=asc&limit={limit}&cursor={}", self.cursor)).await.body;
-        page["next_cursor"].as_str().unwrap_or_else(|| panic!("{page}")).clone_into(&mut self.cursor);
-        self.seen.extend(ids(page["data"].as_array().unwrap()).into_iter().map(str::to_owned));
-        page
+    pub async fn page(&mut self, it: &Archived, limit: usize) -> Value {
+        self.try_page(it, limit).await.expect("the log is unavailable")
     }
 
-    async fn catch_up(&mut self, it: &Archived) {
+    /// `None` after a 503.
+    pub async fn try_page(&mut self, it: &Archived, limit: usize) -> Option<Value> {
+        let response = it.get(&format!("{EVENTS}?order=asc&limit={limit}&cursor={}", self.cursor)).await;
+        if response.status == 503 {
+            return None;
+        }
+        let page = response.body;
+        page["next_cursor"].as_str().unwrap_or_else(|| panic!("{page}")).clone_into(&mut self.cursor);
+        self.seen.extend(ids(page["data"].as_array().unwrap()).into_iter().map(str::to_owned));
+        Some(page)
+    }
+
+    pub async fn catch_up(&mut self, it: &Archived) {
         while self.page(it, 7).await["has_more"] == true {}
     }
 }

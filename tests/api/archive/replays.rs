@@ -19,7 +19,7 @@ promises! {
     missed_events_are_those_that_fit_today_and_are_kept,
 }
 
-struct SoleOwner;
+pub struct SoleOwner;
 
 impl Owner for SoleOwner {
     fn owns(&self, _: Partition) -> bool {

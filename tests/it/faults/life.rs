@@ -4,6 +4,7 @@
 //! Each life prints its steps. `RECADERO_LIFE=17` repeats a seed, `0..50` runs many, and `Fail,Restore` runs these steps:
 //! `RECADERO_LIFE=17 tests/run --all life`. A new feature adds a [`Step`], and what it promises to the [`oracle`].
 
+mod archive;
 mod customers;
 mod event_log;
 mod operator;
@@ -49,10 +50,13 @@ enum Step {
     RotateKeys,
     StopStorage,
     LetDaysPass,
+    DeleteWorkspace,
+    MoveArchive,
+    ChangeRetention,
 }
 
 const OF_CUSTOMERS: [Step; 4] = [Fail, ChangeSetting, Replay, Erase];
-const OF_THE_OPERATOR: [Step; 14] = [
+const OF_THE_OPERATOR: [Step; 17] = [
     TogglePreset,
     ToggleArchive,
     RollBack,
@@ -67,6 +71,9 @@ const OF_THE_OPERATOR: [Step; 14] = [
     RotateKeys,
     StopStorage,
     LetDaysPass,
+    DeleteWorkspace,
+    MoveArchive,
+    ChangeRetention,
 ];
 
 struct Life {
@@ -126,6 +133,9 @@ impl Life {
             RotateKeys => self.rotate_keys().await,
             StopStorage => self.stop_storage().await,
             LetDaysPass => self.let_days_pass().await,
+            DeleteWorkspace => self.delete_workspace().await,
+            MoveArchive => self.move_archive().await,
+            ChangeRetention => self.change_retention().await,
         }
     }
 }
@@ -158,6 +168,12 @@ async fn numbers_jump_when_a_replica_that_is_behind_takes_over() {
 #[tokio::test]
 async fn the_log_has_the_attempts_from_before_and_after_a_restore() {
     live("with a restore", &[Restore]).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn history_stays_private_and_says_what_it_lacks_while_the_archive_changes() {
+    live("with a changing archive", &[DeleteWorkspace, MoveArchive, ChangeRetention]).await;
 }
 
 #[ignore = "takes a quarter of an hour: run tests/run --all life"]

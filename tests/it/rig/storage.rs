@@ -26,6 +26,9 @@ pub trait Gate: Send + Sync + 'static {
     async fn returns(&self) -> bool {
         true
     }
+
+    /// Learns the size of what a read returns.
+    fn carries(&self, _bytes: u64) {}
 }
 
 #[derive(Clone)]
@@ -75,7 +78,7 @@ impl ObjectStore for Gated {
     }
 
     async fn get_opts(&self, path: &Path, options: GetOptions) -> Result<GetResult> {
-        self.pass(self.0.get_opts(path, options)).await
+        self.pass(self.0.get_opts(path, options)).await.inspect(|got| self.1.carries(got.range.end - got.range.start))
     }
 
     fn delete_stream(&self, paths: BoxStream<'static, Result<Path>>) -> BoxStream<'static, Result<Path>> {

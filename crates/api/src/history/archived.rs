@@ -144,7 +144,7 @@ impl Service {
         let kept_for = self.policy.archive.unwrap_or_default().retention;
         let kept_for = self.store.workspace(workspace).await?.unwrap_or_default().retention.log_age(kept_for);
         let started_ms = self.store.journal().and_then(|journal| journal.archive_since_ms()).unwrap_or(status.now_ms);
-        let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for)));
+        let since_ms = started_ms.max(status.now_ms.saturating_sub(millis(kept_for))).max(status.expired_ms + 1);
         let gap = status.last_gap_for(workspace).filter(|gap| gap.until_ms >= since_ms);
         Ok(Some(ArchiveReach {
             since_ms,

@@ -65,6 +65,9 @@ pub struct LoggedEventView {
     deliveries: Vec<DeliveryView>,
     /// Whether the list has left deliveries out. Retrieve the event to get all.
     has_more_deliveries: bool,
+    /// Present and true if deliveries may be missing or outdated, because a part of the archive cannot be read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    incomplete: bool,
     /// The payload, exactly as it is sent. Null if it is not kept. Absent if the token lacks `payloads:read`, and in a list
     /// without `payloads=true`.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -105,7 +108,7 @@ pub struct EventPageView {
     /// Present and true if the search has stopped before the page was full. Continue with `next_cursor`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     stopped_early: bool,
-    /// Present and true if events may be missing, because of `gaps` or because the archive cannot be read.
+    /// Present and true if events or deliveries may be missing, because of `gaps` or because the archive cannot be read.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     incomplete: bool,
     /// The times that this page has passed, of which events may be missing. Absent if there are none.
@@ -127,7 +130,10 @@ pub struct EventPageView {
 }
 
 impl LoggedEventView {
-    fn new(LoggedEvent { event, deliveries, has_more_deliveries }: LoggedEvent, with_payload: bool) -> Self {
+    fn new(
+        LoggedEvent { event, deliveries, has_more_deliveries, is_incomplete }: LoggedEvent,
+        with_payload: bool,
+    ) -> Self {
         Self {
             payload: with_payload.then(|| serde_json::from_slice(&event.body).ok()),
             event_id: event.id,
@@ -135,6 +141,7 @@ impl LoggedEventView {
             received_at: rfc3339(event.at_ms),
             deliveries: deliveries.into_iter().map(DeliveryView::from).collect(),
             has_more_deliveries,
+            incomplete: is_incomplete,
         }
     }
 

@@ -90,7 +90,7 @@ pub async fn with_deliveries(
                 is_settled: false,
             });
         }
-        logged.push(LoggedEvent { event, deliveries: Vec::new(), has_more_deliveries });
+        logged.push(LoggedEvent { event, deliveries: Vec::new(), has_more_deliveries, is_incomplete: false });
     }
     add_states(view, &mut recipients).await?;
     let time_left = STATES_TIME_MAX.saturating_sub(view.began_at.elapsed());
@@ -99,6 +99,9 @@ pub async fn with_deliveries(
     }
     for recipient in recipients.into_values().flatten() {
         logged[recipient.event].deliveries.push(recipient.delivery);
+    }
+    for logged in &mut logged {
+        logged.is_incomplete = view.passed_over.has_any_since(logged.event.at_ms);
     }
     Ok(logged)
 }

@@ -49,6 +49,9 @@ impl<'a> Cursor<'a> {
             window,
             read_ahead: 0,
         };
+        if cursor.file.is_stand_in() {
+            return Ok(cursor);
+        }
         let start = cursor.file.size.saturating_sub(TAIL_BYTES);
         cursor.tail = (start, cursor.fetch_cached(start..cursor.file.size).await?);
         let footer = cursor.tail.1.strip_suffix(&MAGIC).and_then(<[u8]>::last_chunk::<POINTER_BYTES>);

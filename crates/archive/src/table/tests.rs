@@ -33,16 +33,7 @@ fn entry(number: u64) -> Entry {
 }
 
 async fn write(archive: &Archive, id: u64, numbers: impl Iterator<Item = u64>) {
-    let label = Label {
-        positions: id..=id,
-        oldest_ms: 1,
-        newest_ms: 5_000,
-        is_merged: false,
-        has_notes: false,
-        is_indexed: true,
-        id,
-        key: None,
-    };
+    let label = Label { id, ..Label::new(id..=id, 1, 5_000) };
     let mut writer =
         Writer::new(archive, format!("{}/{}", archive.folder(Partition(0)), label.name()).into(), label).unwrap();
     for number in numbers {

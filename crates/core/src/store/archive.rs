@@ -69,6 +69,8 @@ pub struct ArchivedEvent {
     pub attempts: Vec<Attempt>,
     /// For [`ArchivedResend::erased_ms`](super::journal::ArchivedResend::erased_ms).
     pub erased_ms: u64,
+    /// Whether a part of the archive that cannot be read may have more.
+    pub is_incomplete: bool,
 }
 
 /// Selects attempts.

@@ -93,6 +93,8 @@ pub struct LoggedEvent {
     pub deliveries: Vec<Delivery>,
     /// Whether a list has left some out.
     pub has_more_deliveries: bool,
+    /// Whether a part of the archive that cannot be read may have further deliveries, or later states.
+    pub is_incomplete: bool,
 }
 
 /// An event at one endpoint.

@@ -101,6 +101,11 @@ pub trait JournalStore: Send + Sync {
     /// Sets [`JournalStatus::cleaned_ms`].
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()>;
 
+    /// Sets [`JournalStatus::expired_ms`]. If a store does not keep it, readers report the deleted files as a gap.
+    async fn note_expired(&self, _partition: Partition, _newest_ms: u64) -> Result<()> {
+        Ok(())
+    }
+
     /// Returns the erasures of a workspace that wait, and the time of its last one ever, or 0.
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
 
@@ -246,9 +251,27 @@ pub struct JournalStatus {
     pub trims: u64,
     /// When the last pass began that has removed erased data from the partition's files, or 0.
     pub cleaned_ms: u64,
+    /// The time of the newest record in the files that were deleted after their retention, or 0.
+    pub expired_ms: u64,
+    /// What the files have got. `None` if a release up to 0.3.0 has made the last trim.
+    pub filed: Option<Filed>,
+}
+
+/// What a journal has given to the archive's files. Readers learn from it whether they need those.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Filed {
+    /// The highest position. After a trim that coincides with a cut, it is above [`JournalStatus::position`].
+    pub position: u64,
+    /// No erasure among it is later than this.
+    pub erased_ms: u64,
 }
 
 impl JournalStatus {
+    /// The position that the archive's files must reach.
+    pub fn filed_position(&self) -> u64 {
+        self.position.max(self.filed.unwrap_or_default().position)
+    }
+
     /// The latest gap that may concern a workspace.
     pub fn last_gap_for(&self, workspace: &WorkspaceId) -> Option<Gap> {
         if self.gap_of.as_ref().is_none_or(|only| only == workspace) { self.last_gap } else { self.earlier_gap }

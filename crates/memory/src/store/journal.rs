@@ -57,6 +57,8 @@ impl JournalStore for MemoryStore {
                 set_back_ms: 0,
                 trims: journal.trims,
                 cleaned_ms: journal.cleaned_ms,
+                expired_ms: journal.expired_ms,
+                filed: Some(journal.filed),
             })
         };
         partitions.iter().map(status).collect()
@@ -134,6 +136,10 @@ impl JournalStore for MemoryStore {
         journal.gap.take_if(|gap| Some(*gap) == part.gap);
         journal.erasures.retain(|waiting| part.complete_erasures().all(|stored| stored != waiting));
         journal.trims += 1;
+        journal.filed.position = journal.filed.position.max(position);
+        for (_, erasure) in part.complete_erasures() {
+            journal.filed.erased_ms = journal.filed.erased_ms.max(erasure.at_ms);
+        }
         Ok(())
     }
 
@@ -177,6 +183,11 @@ impl JournalStore for MemoryStore {
 
     async fn note_cleaned(&self, partition: Partition, at_ms: u64) -> Result<()> {
         self.lock().journal(partition).cleaned_ms = at_ms;
+        Ok(())
+    }
+
+    async fn note_expired(&self, partition: Partition, newest_ms: u64) -> Result<()> {
+        self.lock().journal(partition).expired_ms = newest_ms;
         Ok(())
     }
 

@@ -23,8 +23,10 @@ local function status(partition)
     first = now_text
   end
   local stored = call('HMGET', partition.key, 'journal_bytes', 'journal_last_gap', 'journal_trims', 'journal_cleaned_ms',
-    'journal_position', 'set_back_ms', 'journal_gap_of', 'journal_earlier_gap', 'replaces')
+    'journal_position', 'set_back_ms', 'journal_gap_of', 'journal_earlier_gap', 'replaces',
+    'journal_expired_ms', 'journal_filed_position', 'journal_filed_erased_ms', 'journal_filed_trims')
   local added_bytes, last_gap, trims, cleaned_ms, position, set_back_ms, gap_of, earlier_gap, replaces = unpack(stored, 1, 9)
+  local expired_ms, filed_position, filed_erased_ms, filed_trims = unpack(stored, 10, 13)
   if replaces and not set_back_ms then
     -- The release of format 5 has adopted the data, at an unknown time.
     set_back_ms = now_text
@@ -33,7 +35,8 @@ local function status(partition)
   return journal_reply{
     bytes = math.max(0, (added_bytes or 0) - partition.removed_bytes), oldest_ms = first and time_of(first),
     has_erasures = erasures > 0, last_gap = last_gap, gap_of = gap_of, earlier_gap = earlier_gap, position = position,
-    set_back_ms = set_back_ms, trims = trims, cleaned_ms = cleaned_ms,
+    set_back_ms = set_back_ms, trims = trims, cleaned_ms = cleaned_ms, expired_ms = expired_ms,
+    filed_position = filed_position, filed_erased_ms = filed_erased_ms, filed_trims = filed_trims,
   }
 end
 

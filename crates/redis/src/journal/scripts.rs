@@ -132,6 +132,11 @@ replies! {
         set_back_ms: u64,
         trims: u64,
         cleaned_ms: u64,
+        expired_ms: u64,
+        /// The fields of `Filed`, and the number of the trim that has set them.
+        filed_position: u64,
+        filed_erased_ms: u64,
+        filed_trims: u64,
     }
 
     struct ElementsReply {

@@ -31,4 +31,14 @@ for _, stored in ipairs(args.erasures) do
     call('HSET', partition.erasures, stored.workspace, table.concat(later))
   end
 end
-call('HINCRBY', partition.key, 'journal_trims', 1)
+local trims = call('HINCRBY', partition.key, 'journal_trims', 1)
+
+local filed = call('HMGET', partition.key, 'journal_filed_position', 'journal_filed_erased_ms', 'journal_filed_trims')
+local position, erased_ms = filed[1] or '0', tonumber(filed[2] or 0)
+-- Positions have more digits than Lua's numbers.
+if #args.position > #position or #args.position == #position and args.position > position then position = args.position end
+-- Releases up to 0.3.0 trim without recording which erasures they have stored.
+if tonumber(filed[3] or 0) ~= trims - 1 then erased_ms = math.max(erased_ms, now) end
+for _, stored in ipairs(args.erasures) do erased_ms = math.max(erased_ms, stored.until_ms) end
+call('HSET', partition.key, 'journal_filed_position', position, 'journal_filed_erased_ms', decimal(erased_ms),
+  'journal_filed_trims', decimal(trims))

@@ -51,7 +51,10 @@ impl Life {
             has_gap |= page["gaps"].is_array();
             has_more = page["has_more"] == true;
         }
-        assert!(!has_gap || sets_back(step) || step == ToggleArchive, "the follower is told of a gap: {step:?}");
+        assert!(
+            !has_gap || sets_back(step) || matches!(step, ToggleArchive | ChangeRetention),
+            "the follower is told of a gap: {step:?}"
+        );
         for place in (first..follower.known_events).filter(|place| customers.ledger.0[*place].tenant == STEADY) {
             let is_excused = has_gap || step == ToggleArchive;
             assert!(follower.seen.contains(&place) || is_excused, "the follower lacks e{place}, and knows of no gap");

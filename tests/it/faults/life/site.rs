@@ -23,6 +23,7 @@ pub struct Site {
     pub folder: TempDir,
     pub has_preset: bool,
     pub has_archive: bool,
+    pub retention: &'static str,
     /// The numbers of the encryption keys. The first one encrypts.
     pub keys: Vec<u8>,
     pub ahead_s: i64,
@@ -39,6 +40,7 @@ impl Site {
             folder: tempfile::tempdir().unwrap(),
             has_preset: true,
             has_archive: true,
+            retention: "30d",
             keys: vec![1],
             ahead_s: 0,
         };
@@ -73,6 +75,7 @@ impl Site {
             .with("RECADERO_PRESET", if self.has_preset { "general" } else { "" })
             .with("RECADERO_RECOVERY", if self.has_preset { "1s" } else { "" })
             .with("RECADERO_ARCHIVE_URL", if self.has_archive { &archive } else { "" })
+            .with("RECADERO_ARCHIVE_RETENTION", self.retention)
             .with("RECADERO_ARCHIVE_INTERVAL", "1s")
             .with("RECADERO_TEST_CLOCK_AHEAD", &self.ahead_s.to_string())
     }

@@ -106,6 +106,7 @@ impl Parts {
             JournalOp::Trim(partition, position) => {
                 let Some(part) = self.0.lock().unwrap().get(partition).cloned() else { return String::new() };
                 journal.trim_journal(*partition, &part, *position).await.expect("trim_journal");
+                journal.note_expired(*partition, part.until_ms).await.expect("note_expired");
                 status(store, *partition).await
             }
             JournalOp::Cut(partition) => {

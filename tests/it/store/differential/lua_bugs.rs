@@ -281,6 +281,8 @@ const POSTPONEMENT_BUGS: &[Bug] = &[
 const JOURNAL_BUGS: &[Bug] = &[
     (400, "is_first_part and not workspace.deletes_payloads and body", "is_first_part and body"),
     (407, "records[3] or 0", "0"),
+    (400, " and args.position > position then", " then"),
+    (400, "erased_ms = math.max(erased_ms, stored.until_ms)", ""),
     (400, "if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end", ""),
     (400, "'log_removed') or 0) + position", "'log_removed') and 0 or 0) + position"),
     (400, "batch.followers + 1 and policy.archives == 0 then", "batch.followers + 1 then"),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use recadero_core::ids::WorkspaceId;
-use recadero_core::store::journal::{Erased, Erasure, Gap, Record};
+use recadero_core::store::journal::{Erased, Erasure, Filed, Gap, Record};
 
 /// A journal, with what waits beside it. The fields are those of `JournalPart` and `JournalStatus`.
 #[derive(Default)]
@@ -15,6 +15,8 @@ pub struct Journal {
     pub position: u64,
     pub trims: u64,
     pub cleaned_ms: u64,
+    pub expired_ms: u64,
+    pub filed: Filed,
     pub gap: Option<Gap>,
     pub last_gap: Option<Gap>,
     pub gap_of: Option<WorkspaceId>,

@@ -13,6 +13,7 @@
 -- journal_bytes                            the size of all elements that were added
 -- journal_removed, journal_removed_bytes   the number and size of those that were trimmed or cut
 -- journal_position, journal_trims          as in `JournalPart` and `JournalStatus`, like `journal_cleaned_ms`
+-- journal_expired_ms, journal_filed_*      as in `JournalStatus`; see `trim_journal.lua`
 -- journal_cuts, journal_cut_until          see `cut_journal_of.lua`
 --@include time chunks
 --@constants JOURNAL_TTL_MS

@@ -1,0 +1,160 @@
+//! An answer has all that was recorded, or says that it may not (contract, *When records cannot be read*).
+
+use recadero_core::ids::{Partition, WorkspaceId};
+use serde_json::{Value, json};
+
+use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, ids, names};
+use super::following::Follower;
+use crate::service::{PARTITIONS, StoreKind};
+
+promises! {
+    a_process_with_an_outdated_copy_keeps_the_cursor_and_shows_nothing_that_was_erased,
+    records_in_the_store_are_served_without_the_storage_after_an_erasure_and_a_neighbour_s_cut,
+    a_neighbour_s_large_events_leave_a_workspace_s_log_whole,
+}
+
+/// An endpoint with the events `h0-0` to `h3-0`, each in the file of its hour.
+async fn with_four_files(kind: StoreKind) -> (Archived, String) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for hour in 0..4 {
+        it.deliver_new(&endpoint, names(&format!("h{hour}"), 0..1)).await;
+        it.after(HOUR).await;
+    }
+    (it, endpoint)
+}
+
+/// Another workspace of the same partition, and its endpoint.
+async fn neighbour(it: &Archived) -> (WorkspaceId, String) {
+    let mut workspaces = (0..).map(|number| WorkspaceId::trusted(format!("neighbour-{number}")));
+    let workspace = workspaces.find(|workspace| Partition::of(workspace, PARTITIONS) == it.partition()).unwrap();
+    let path = format!("/v1/workspaces/{workspace}");
+    it.put(&path, r#"{"plan": "advanced"}"#).await;
+    let created = it.post(&format!("{path}/endpoints"), r#"{"url": "https://r.example/", "events": ["*"]}"#).await;
+    (workspace, format!("{path}/endpoints/{}", created.body["id"].as_str().unwrap()))
+}
+
+async fn a_process_with_an_outdated_copy_keeps_the_cursor_and_shows_nothing_that_was_erased(kind: StoreKind) {
+    let (mut it, endpoint) = with_four_files(kind).await;
+    let outdated = it.snapshot();
+    let mut follower = Follower::default();
+    follower.page(&it, 2).await;
+    it.deliver_new(&endpoint, names("moved", 0..1)).await;
+    it.delete("/v1/workspaces/acme/contacts/of-h0-0/data").await;
+    it.after(HOUR).await.deliver_new(&endpoint, names("in-journal", 0..1)).await;
+    let current = it.snapshot();
+
+    it.restart_with_storage(outdated).await;
+    let cursor = follower.cursor.clone();
+    let page = follower.page(&it, 50).await;
+    assert_eq!((&page["incomplete"], &page["gaps"], &follower.cursor), (&json!(true), &Value::Null, &cursor));
+    for id in ["h0-0", "moved-0"] {
+        assert_eq!(it.get(&format!("{EVENTS}/{id}")).await.status, 503, "{id}");
+    }
+    it.restart_with_storage(current).await;
+    assert_eq!(follower.page(&it, 50).await["incomplete"], Value::Null);
+    assert_eq!(follower.seen, ["h0-0", "h1-0", "h2-0", "h3-0", "moved-0", "in-journal-0"]);
+}
+
+#[tokio::test]
+async fn a_deleted_file_is_a_gap_that_outlasts_merges_until_the_file_is_restored() {
+    let (mut it, _) = with_four_files(StoreKind::Memory).await;
+    let (name, content) = it.objects().await.remove(2);
+    it.delete_object(&name).await;
+    for files in [3, 1] {
+        assert_eq!(it.objects().await.len(), files);
+        let page = Follower::default().page(&it, 50).await;
+        assert_eq!(ids(page["data"].as_array().unwrap()), ["h0-0", "h1-0", "h3-0"]);
+        assert_eq!(page["gaps"], json!([{"since": "2026-01-01T01:00:00.000Z", "until": "2026-01-01T02:00:00.000Z"}]));
+        it.after(DAY).await.keep_house().await;
+    }
+    it.put_object(&name, content).await;
+    it.restart().await;
+    for files in [2, 1] {
+        assert_eq!(it.objects().await.len(), files);
+        let page = it.get(EVENTS).await.body;
+        assert_eq!((page["data"].as_array().unwrap().len(), &page["incomplete"]), (4, &Value::Null));
+        it.keep_house().await;
+    }
+}
+
+#[tokio::test]
+async fn a_lost_file_hides_what_its_erasures_may_cover_until_the_operator_accepts_the_loss() {
+    let (mut it, _) = with_four_files(StoreKind::Memory).await;
+    it.delete("/v1/workspaces/acme/contacts/of-h0-0/data").await;
+    let (name, _) = it.objects().await.remove(2);
+    it.delete_object(&name).await;
+    assert_eq!(ids(&it.all(EVENTS).await), ["h3-0"]);
+
+    let failure = it.failures().pop().unwrap();
+    it.put_object(failure.split_once("create the empty file ").unwrap().1, Vec::new()).await;
+    for _ in 0..2 {
+        it.restart().await;
+        let page = it.get(EVENTS).await.body;
+        assert_eq!(ids(page["data"].as_array().unwrap()), ["h3-0", "h1-0"]);
+        assert!(page["gaps"].is_array(), "{page}");
+        it.after(DAY).await.keep_house().await;
+        assert_eq!(it.failures(), [""; 0]);
+    }
+}
+
+#[tokio::test]
+async fn a_longer_retention_does_not_claim_the_days_that_have_expired() {
+    let (mut it, endpoint) = with_four_files(StoreKind::Memory).await;
+    let mut follower = Follower::default();
+    follower.page(&it, 1).await;
+    it.restart_with_retention(2 * DAY).await;
+    it.after(3 * DAY).await.keep_house().await;
+    it.deliver_new(&endpoint, names("new", 0..1)).await;
+    it.restart_with_retention(30 * DAY).await;
+
+    let kept_since = "2026-01-01T03:00:00.001Z";
+    let page = follower.page(it.after(HOUR).await, 50).await;
+    assert_eq!(follower.seen, ["h0-0", "new-0"]);
+    assert_eq!(page["gaps"], json!([{"since": "2026-01-01T00:00:00.000Z", "until": kept_since}]));
+    assert_eq!([&page["kept_since"], &page["cursor_expired"]], [&json!(kept_since), &json!(true)]);
+    assert_eq!(it.get(EVENTS).await.body["incomplete"], Value::Null);
+    assert_eq!(it.get(&format!("{endpoint}/attempts")).await.body["reach"]["archive"]["since"], kept_since);
+    let dry_run = r#"{"archive": true, "dry_run": true, "filter": {"since": "2026-01-01"}}"#;
+    assert!(it.post(&format!("{endpoint}/replay"), dry_run).await.body["gaps"].is_array());
+    assert_eq!(it.failures(), [""; 0]);
+}
+
+async fn records_in_the_store_are_served_without_the_storage_after_an_erasure_and_a_neighbour_s_cut(kind: StoreKind) {
+    let (mut it, endpoint) = with_four_files(kind).await;
+    let (workspace, of_neighbour) = neighbour(&it).await;
+    let mut follower = Follower::default();
+    follower.catch_up(&it).await;
+    it.restart().await;
+    it.set_away(true);
+    it.deliver_new(&endpoint, names("new", 0..2)).await;
+    it.append(&of_neighbour, "cut").await;
+    it.pass(SECOND);
+    assert_eq!(it.delete("/v1/workspaces/acme/contacts/of-new-0/data").await.status, 200);
+    assert_eq!(it.store.journal().unwrap().cut_journal_of(&workspace, 0).await.unwrap(), 1);
+
+    assert_eq!(follower.page(&it, 50).await["incomplete"], Value::Null);
+    assert_eq!(follower.seen[4..], ["new-1"]);
+    assert_eq!(ids(it.get(EVENTS).await.body["data"].as_array().unwrap()), ["new-1"]);
+    assert_eq!(it.get(&format!("{EVENTS}/new-1")).await.status, 200);
+
+    it.deliver_new(&endpoint, names("lost", 0..1)).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.pass(SECOND);
+    it.deliver_new(&endpoint, names("last", 0..1)).await;
+    assert!(follower.page(&it, 50).await["gaps"].is_array());
+    assert_eq!(follower.seen[5..], ["last-0"]);
+}
+
+async fn a_neighbour_s_large_events_leave_a_workspace_s_log_whole(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let (workspace, of_neighbour) = neighbour(&it).await;
+    for id in names("large", 0..400) {
+        it.append_body(&of_neighbour, &id, &format!(r#"{{"text":"{}"}}"#, "x".repeat(200_000))).await;
+    }
+    it.deliver_new(&it.endpoint().await, names("e", 0..1)).await;
+    assert_eq!(it.get(&format!("/v1/workspaces/{workspace}/events")).await.body["incomplete"], true);
+    let page = it.get(EVENTS).await.body;
+    assert_eq!((ids(page["data"].as_array().unwrap()), &page["incomplete"]), (vec!["e-0"], &Value::Null));
+    assert_eq!(it.get(&format!("{EVENTS}/e-0")).await.status, 200);
+}
