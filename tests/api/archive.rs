@@ -6,6 +6,7 @@ mod following;
 mod pages;
 mod privacy;
 mod replays;
+mod states;
 
 use recadero_core::attempts::attempt::{FailureReason, Outcome};
 use recadero_core::attempts::retry::AfterFailure;

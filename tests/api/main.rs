@@ -41,6 +41,7 @@ mod embedding;
 mod endpoints;
 mod erasure;
 mod event_list;
+mod event_states;
 mod event_types;
 mod foreign_names;
 mod general_wording;

@@ -84,9 +84,6 @@ module.exports = (shared) => describe("overview", { concurrency: false }, () => 
         for (const event of ["bad", "good"]) await publish(event);
         await page.getByText("it stops the webhook until you skip it").waitFor();
         await user.checkPage("overview-held");
-        await page.getByRole("link", { name: "Skip this event" }).click();
-        await page.getByRole("button", { name: "Skip" }).click();
-        await waitForMessage("Event skipped.");
         receiver.status = 200;
         await user.open("/console/workspaces/acme");
         assert.equal(await page.locator(".name > bdi").textContent(), DESCRIPTION);
@@ -94,8 +91,11 @@ module.exports = (shared) => describe("overview", { concurrency: false }, () => 
         await page.getByRole("link", { name: "Enable" }).click();
         assert.equal(await page.locator("h1").textContent(), `Enable ${DESCRIPTION}?`);
         await user.checkPage("overview-held-enable");
-        await page.getByRole("button", { name: "Enable" }).click();
-        await waitForMessage("Webhook enabled. 1 event left in Dropped. The first event was delivered.");
+        await user.open(apiPath.replace("/v1", "/console"));
+        await page.getByRole("link", { name: "Skip this event" }).click();
+        await user.checkPage("overview-held-skip");
+        await page.getByRole("button", { name: "Skip and enable" }).click();
+        await waitForMessage("Event skipped. Webhook enabled. 1 event left in Dropped. The first event was delivered.");
         assert.deepEqual(receiver.deliveredIds(), ["later", "lost", "good"]);
     });
 });

@@ -11,11 +11,13 @@ use async_trait::async_trait;
 use recadero::archive::{Archive, Exported, Parts, Selection, Storage};
 use recadero::clock::Clock;
 use recadero::observe::telemetry::Telemetry;
+use recadero::store::QueryStore as _;
 use recadero::store::archive::Archive as _;
 use recadero::store::event_log::EventQuery;
 use recadero::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, JournalPart, JournalSlice, JournalStatus, JournalStore,
 };
+use recadero::store::seek::Seek;
 use recadero::store::{Result, Store};
 use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents};
@@ -125,7 +127,23 @@ impl Simulation {
         for event in self.followed.lock().unwrap().drain(..) {
             self.trace.record(event);
         }
+        self.trace_states(&archive).await;
         self.trace.record(TraceEvent::ArchiveExported);
+    }
+
+    async fn trace_states(&self, archive: &Archive) {
+        for workspace in self.store.memory.workspaces(Seek::First, None, usize::MAX).await.unwrap() {
+            let query = EventQuery { limit: 500, ..EventQuery::default() };
+            for logged in archive.logged_events(&workspace, &query).await.unwrap().events {
+                for delivery in logged.deliveries {
+                    self.trace.record(TraceEvent::StateListed {
+                        endpoint: delivery.endpoint.to_string(),
+                        event: logged.event.id.to_string(),
+                        state: delivery.state.map(|(state, _)| state.as_str()),
+                    });
+                }
+            }
+        }
     }
 }
 

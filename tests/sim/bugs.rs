@@ -655,6 +655,18 @@ const PATCHES: &[Patch] = &[
         wrong: "drop(writer.finish().await)",
     },
     Patch {
+        bug: Bug::CopyNotRecorded,
+        file: "crates/memory/src/store/state/endpoint.rs",
+        correct: "earlier_seq > 0",
+        wrong: "false",
+    },
+    Patch {
+        bug: Bug::HeldLoggedAsDropped,
+        file: "crates/memory/src/store/lease/commit.rs",
+        correct: "Some(Consequence::Held)",
+        wrong: "Some(Consequence::Dropped)",
+    },
+    Patch {
         bug: Bug::ArchivedTwice,
         file: "crates/archive/src/table/scan.rs",
         correct: "key == entry.key",

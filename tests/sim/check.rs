@@ -25,6 +25,7 @@ mod memory;
 mod model;
 mod outage;
 mod quota;
+mod reports;
 mod restoration;
 mod state;
 
@@ -138,6 +139,8 @@ pub enum Invariant {
     /// lacks is counted in its gaps. A follower of the event log gets each of its events once, or is told of a gap.
     /// It has no event that arrived while its workspace was deleted.
     Archive,
+    /// *State of an event*: a row has the consequence that its attempt had, and a delivered event is listed as delivered.
+    Reports,
     /// Section 3, *Egress outages*: among several workspaces, an outage of our own counts no failure, so it drops nothing and
     /// disables nobody. A process that alone is cut off soon claims no lanes.
     EgressOutages,
@@ -170,6 +173,7 @@ pub fn check(settings: Settings, trace: &[Entry]) -> Vec<Violation> {
     at_end::check(&mut model);
     let mut violations = model.violations;
     violations.extend(archive::check(trace));
+    violations.extend(reports::check(trace));
     violations.extend(egress::check(trace));
     if let Some(step) = trace.iter().position(|entry| matches!(entry.event, TraceEvent::StoreClockStepped { .. })) {
         violations.retain(|violation| violation.at < step || !violation.invariant.needs_store_time());

@@ -52,6 +52,7 @@ use recadero_core::process::roles::Census;
 use recadero_core::reporting::audit::AuditEntry;
 use recadero_core::reporting::notice::Channel;
 use recadero_core::routing::route::Routing;
+use recadero_core::store::records::Consequence;
 use tokio::sync::mpsc;
 
 use crate::op_log::{self, ALL, Op, OpLog, format_reply};
@@ -249,6 +250,7 @@ impl SimStore {
             let result = self.memory.commit(std::slice::from_ref(commit)).await?.remove(0);
             if self.newest_log_row(&commit.lane).await > row_before {
                 self.trace_commit(commit, &result, row_before, backlog_before).await;
+                self.check_consequence(commit, &result, row_before).await;
             }
             if let NextStep::Next(lease) = &result.next_step {
                 self.trace_claim(process, lease);
@@ -365,6 +367,24 @@ impl SimStore {
             return None;
         }
         Some(self.memory.endpoint(&lane.workspace, &lane.endpoint).await.unwrap()?.backlog_events)
+    }
+
+    async fn check_consequence(&self, commit: &Commit, result: &CommitResult, row_before: u64) {
+        let LaneId { workspace, endpoint, .. } = &commit.lane;
+        let Some(row) = self.memory.attempts(workspace, endpoint, Some(row_before + 2), 1).await.unwrap().pop() else {
+            return;
+        };
+        let logged = row.consequence();
+        let is_right = match result {
+            CommitResult { dropped: true, .. } => logged == Some(Consequence::Dropped),
+            CommitResult { disabled: true, .. } => logged == Some(Consequence::Held),
+            CommitResult { recovered: true, .. } => logged == Some(Consequence::AutomaticTry),
+            _ => logged != Some(Consequence::Dropped),
+        };
+        if !is_right && row.number > row_before {
+            let event = commit.row.event_id.to_string();
+            self.trace.record(TraceEvent::WrongConsequence { event, logged: logged.map(Consequence::as_str) });
+        }
     }
 
     /// The rows with higher numbers in the attempt log of a lane's endpoint, oldest first.
@@ -771,6 +791,17 @@ impl QueryStore for Connection {
         limit: usize,
     ) -> Result<History> {
         self.memory().history(workspace, endpoint, after, limit).await
+    }
+    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
+        self.memory().waiting_among(workspace, endpoint, numbers).await
+    }
+    async fn drops_of(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Vec<PastEvent>> {
+        self.memory().drops_of(workspace, endpoint, event).await
     }
     async fn retrying(&self, workspace: &WorkspaceId, endpoint: &EndpointId, n: usize) -> Result<Vec<RetryingLane>> {
         self.memory().retrying(workspace, endpoint, n).await

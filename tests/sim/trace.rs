@@ -425,6 +425,17 @@ pub enum TraceEvent {
         endpoint: String,
         event: String,
     },
+    /// What the event log says about an event at an endpoint, if it knows.
+    StateListed {
+        endpoint: String,
+        event: String,
+        state: Option<&'static str>,
+    },
+    /// The row of an attempt names another consequence than its commit had.
+    WrongConsequence {
+        event: String,
+        logged: Option<&'static str>,
+    },
     ArchiveGap {
         records: u64,
     },

@@ -40,6 +40,8 @@ pub struct Details {
     pub token: Option<String>,
     /// Whether nothing was done, for example because the user has to confirm first.
     pub is_void: bool,
+    /// What else was done to the endpoint. It gets an entry of its own.
+    pub further_action: Option<AuditAction>,
 }
 
 /// Adds details to the entry of the current operation.
@@ -147,21 +149,25 @@ struct Pending {
 }
 
 impl Pending {
-    /// The entry with the details of the handler. `None` if nothing was done.
-    fn described(&self) -> Option<AuditEntry> {
+    /// The entries with the details of the handler. There are none if nothing was done.
+    fn described(&self) -> Vec<AuditEntry> {
         let details = self.details.lock().unwrap_or_else(PoisonError::into_inner);
-        let entry = self.entry.clone().filter(|_| !details.is_void)?;
-        Some(AuditEntry {
+        let Some(entry) = self.entry.clone().filter(|_| !details.is_void) else { return Vec::new() };
+        // Its id follows from that of the first, so that the store recognises a repeat.
+        let id = entry.id.chars().rev().collect();
+        let further = details.further_action.map(|action| AuditEntry { id, action, event: None, ..entry.clone() });
+        let first = AuditEntry {
             endpoint: details.endpoint.clone().or(entry.endpoint),
             event: details.event.clone().or(entry.event),
             fields: details.fields.iter().map(|field| (*field).to_owned()).collect(),
             token: details.token.clone(),
             ..entry
-        })
+        };
+        [first].into_iter().chain(further).collect()
     }
 
     async fn finish(mut self) {
-        if let Some(entry) = self.described() {
+        for entry in self.described() {
             self.service.record_audit(self.workspace.as_ref(), &entry).await;
         }
         self.entry = None;
@@ -170,10 +176,11 @@ impl Pending {
 
 impl Drop for Pending {
     fn drop(&mut self) {
-        let Some(entry) = self.described() else { return };
-        let (service, workspace) = (Arc::clone(&self.service), self.workspace.take());
-        // The store ignores the entry if it has it already.
-        self.runtime.spawn(async move { service.record_audit(workspace.as_ref(), &entry).await });
+        for entry in self.described() {
+            let (service, workspace) = (Arc::clone(&self.service), self.workspace.clone());
+            // The store ignores the entry if it has it already.
+            self.runtime.spawn(async move { service.record_audit(workspace.as_ref(), &entry).await });
+        }
     }
 }
 

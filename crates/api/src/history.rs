@@ -8,6 +8,8 @@ pub mod attempts;
 pub mod dropped;
 pub(crate) mod event_log;
 #[doc(hidden)]
+pub mod event_record;
+#[doc(hidden)]
 pub mod events;
 pub(crate) mod queue;
 #[doc(hidden)]

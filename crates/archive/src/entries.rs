@@ -6,13 +6,13 @@
 //! | `<workspace>·c` the contact | an event of that contact, without its payload |
 //! | `<workspace>·e` | an event, then a line feed and its payload |
 //! | `<workspace>·i<event id>·` and the rest of another key | nothing: the id of that event, attempt or queued event |
-//! | `<workspace>·l<event id>·` and the rest of another key | nothing: that event was queued late, by a replay of missed ones |
+//! | `<workspace>·l<event id>·` and the rest of another key | when that event was received, which a replay of missed ones has queued late |
 //! | `<workspace>·m` time | an erasure |
 //! | `<workspace>·p<endpoint>·a` the number of the row, inverted | an attempt |
 //! | `<workspace>·p<endpoint>·c` the contact, and the same number | nothing: that attempt has this contact |
 //! | `<workspace>·p<endpoint>·f` the same number | nothing: that attempt is no delivery with a status of 2xx |
 //! | `<workspace>·p<endpoint>·q` the number of the event | an event was queued for the endpoint |
-//! | `<workspace>·p<endpoint>·s` the number of the event | it was delivered, skipped or dropped |
+//! | `<workspace>·p<endpoint>·s` the number of the event | it was delivered, skipped, dropped or restored, or resent with another number |
 //!
 //! `·` is a zero byte. Numbers have eight bytes, and every key ends with the position of its record. Values are JSON.
 //! The keys with `c` and `f` are the *indexes*, which files of format 5 lack.
@@ -220,6 +220,20 @@ impl Entry {
         Ok(from_json::<StoredEvent>(&self.value)?.late)
     }
 
+    /// When the event was received that such a replay has queued, if that was recorded. An entry that points there says so too.
+    pub fn received_ms(&self) -> Result<Option<u64>> {
+        match Kind::of(&self.key) {
+            Kind::Queued => Ok(from_json::<StoredEvent>(&self.value)?.received_ms),
+            _ if self.value.is_empty() => Ok(None),
+            _ => from_json(&self.value),
+        }
+    }
+
+    /// Whether every copy that follows this drop is recorded under the event's number.
+    pub fn records_copies(&self) -> Result<bool> {
+        Ok(from_json::<StoredEnd>(&self.value)?.records_copies)
+    }
+
     /// An event, whose body is empty if it is not kept.
     pub fn event(&self) -> Result<QueuedEvent> {
         let end = self.value.iter().position(|byte| *byte == b'\n').unwrap_or(self.value.len());
@@ -236,6 +250,7 @@ impl Entry {
         from_json::<StoredAttempt>(&self.value)?.into_attempt(!self.number(), self.at_ms).ok_or(Error::Entry)
     }
 
+    /// The state that an event has reached. If it was resent, this is the waiting copy, with the copy's number.
     pub fn end(&self) -> Result<PastEvent> {
         from_json::<StoredEnd>(&self.value)?.into_event(self.number(), self.at_ms).ok_or(Error::Entry)
     }
@@ -287,24 +302,22 @@ impl Entry {
 
 /// Adds the entries of a record.
 pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
-    let end = |workspace: &WorkspaceId, endpoint: &EndpointId, event: PastEvent| {
-        Entry::new(
-            Key::ends(workspace, endpoint).number(event.seq),
-            position,
-            event.at_ms,
-            to_json(&StoredEnd::from(event)),
-        )
+    let end = |workspace: &WorkspaceId, endpoint: &EndpointId, seq: u64, at_ms: u64, end: StoredEnd| {
+        Entry::new(Key::ends(workspace, endpoint).number(seq), position, at_ms, to_json(&end))
     };
     match record {
-        Record::Routed { workspace, event, is_first_part, recipients } => {
-            let queued = to_json(&StoredEvent { traceparent: None, ..StoredEvent::from(&event) });
+        Record::Routed { workspace, event, is_first_part, recipients, received_ms } => {
+            let queued = to_json(&StoredEvent { traceparent: None, received_ms, ..StoredEvent::from(&event) });
+            let received = Bytes::from(received_ms.map_or_else(Vec::new, |received_ms| to_json(&received_ms)));
             for (endpoint, seq) in recipients {
                 let entry =
                     Entry::new(Key::queued(&workspace, &endpoint).number(seq), position, event.at_ms, queued.clone());
+                let pointer = |start| Entry { value: received.clone(), ..entry.pointer(start) };
                 if event.resend {
-                    entries.push(entry.pointer(Key::late_of(&workspace, &event.id)));
+                    entries.push(pointer(Key::late_of(&workspace, &event.id)));
                 }
-                entries.extend(entry.with_id(&workspace, &event.id));
+                entries.push(pointer(Key::ids(&workspace, &event.id)));
+                entries.push(entry);
             }
             if is_first_part {
                 let value = [&to_json(&StoredEvent::from(&event))[..], b"\n", &event.body].concat();
@@ -314,14 +327,25 @@ pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
         }
         Record::Attempted { workspace, endpoint, attempt } => {
             if let Some(event) = PastEvent::of_attempt(&attempt).filter(|event| event.seq > 0) {
-                entries.push(end(&workspace, &endpoint, event));
+                entries.push(end(&workspace, &endpoint, event.seq, event.at_ms, event.into()));
             }
             let key = Key::attempts(&workspace, &endpoint).number(!attempt.number);
             let id = attempt.row.event_id.clone();
             let entry = Entry::new(key, position, attempt.at_ms, to_json(&StoredAttempt::from(*attempt)));
             entries.extend(entry.with_id(&workspace, &id));
         }
-        Record::Dropped { workspace, endpoint, event } => entries.push(end(&workspace, &endpoint, event)),
+        Record::Dropped { workspace, endpoint, event, records_copies } => {
+            entries.push(end(&workspace, &endpoint, event.seq, event.at_ms, StoredEnd::of_drop(event, records_copies)));
+        }
+        Record::Requeued { workspace, endpoint, event, earlier_seq } => {
+            entries.push(end(
+                &workspace,
+                &endpoint,
+                earlier_seq,
+                event.at_ms,
+                StoredEnd::of_requeued(event, earlier_seq),
+            ));
+        }
         Record::Unreadable | Record::Nothing => {}
     }
 }

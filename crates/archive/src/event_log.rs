@@ -3,13 +3,12 @@
 //! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
 //! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
 
-mod copies;
 mod deliveries;
 
 use std::ops::Range;
 
 use recadero_core::ids::{EventId, WorkspaceId};
-use recadero_core::store::event_log::{EventPage, EventQuery, LISTED_DELIVERIES_MAX, LogCursor, LoggedEvent};
+use recadero_core::store::event_log::{EventPage, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
 use recadero_core::store::queued_event::QueuedEvent;
 
@@ -175,7 +174,7 @@ fn began_ms(view: &View<'_>) -> Result<u64> {
 /// A page without its cursor.
 async fn page(view: &View<'_>, listed: Listed, gaps: Vec<Gap>) -> Result<EventPage> {
     Ok(EventPage {
-        events: with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?,
+        events: with_deliveries(view, listed.events, Breadth::Listed).await?,
         next: None,
         has_more: listed.has_more,
         has_stopped_early: listed.has_stopped_early,

@@ -33,6 +33,7 @@ mod notes;
 mod privacy;
 mod queries;
 mod replays;
+mod states;
 mod storage;
 mod table;
 mod tail;

@@ -9,15 +9,17 @@ use async_trait::async_trait;
 use recadero_core::ids::{EndpointId, EventId, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
 use recadero_core::observe::telemetry::ArchiveWork;
-use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery};
+use recadero_core::store::archive::{self, ArchivedAttempts, ArchivedEvent, AttemptQuery, Counted};
 use recadero_core::store::event_log::{EventPage, EventQuery, LoggedEvent};
-use recadero_core::store::history::PastEvent;
+use recadero_core::store::event_state::per_number;
+use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Gap;
 use recadero_core::store::replays::ReplayFilter;
 use recadero_core::store::{self, StoreError};
 
 use crate::entries::{Key, Kind};
 use crate::error::{Error, Result};
+use crate::states::{Queued, states};
 use crate::view::{Extent, View};
 use crate::{Archive, event_log};
 
@@ -92,7 +94,12 @@ impl archive::Archive for Archive {
         self.answer(workspace, |view| history(view, endpoint, after, limit)).await
     }
 
-    async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> store::Result<u64> {
+    async fn count_replay(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> store::Result<Counted> {
         self.answer(workspace, |view| crate::replays::count(view, endpoint, filter)).await
     }
 
@@ -147,6 +154,9 @@ async fn event(view: View<'_>, endpoint: &EndpointId, id: &EventId) -> Result<Ar
         if Kind::of(key) == Kind::Attempt {
             found.attempts.push(entry.attempt()?);
         } else {
+            let delivery = states(&view, &[Queued::of(&entry, id.clone())]).await?.pop();
+            found.state = delivery.and_then(|delivery| delivery.state).map(|(state, _)| state);
+            found.event_type = Some(entry.event()?.event_type);
             let mut payloads = view.scan_for(&[view.payload_key(&entry)]).await?;
             found.event = view.payload(&entry, &mut payloads).await?;
         }
@@ -161,12 +171,18 @@ async fn history(view: View<'_>, endpoint: &EndpointId, after: u64, limit: usize
     let mut ends = view.scan(Key::ends(view.workspace, endpoint).above(after), 0..u64::MAX).await?;
     let mut events: Vec<PastEvent> = Vec::new();
     while let Some(entry) = ends.next().await? {
-        // A dropped event that was restored ends a second time.
-        events.pop_if(|earlier| earlier.seq == entry.number());
+        let record = entry.end()?;
+        // A resent copy is listed under its own number.
+        if record.seq != entry.number() {
+            continue;
+        }
+        let earlier = events.pop_if(|earlier| earlier.seq == record.seq);
         if events.len() == limit {
             break;
         }
-        events.push(entry.end()?);
+        // Only the store knows whether a restored event still waits.
+        let decided = per_number(earlier.into_iter().chain([record]).collect());
+        events.extend(decided.into_iter().filter(|event| event.state != EventState::Waiting));
     }
     Ok((events, view.passed_over.has_any()))
 }

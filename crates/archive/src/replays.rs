@@ -1,8 +1,9 @@
 //! Replays of the archive. Each step appends some events and records that in one operation, so a crash repeats none.
 
+mod count;
 mod missed;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::ops::Range;
 use std::time::Duration;
 
@@ -10,17 +11,18 @@ use futures_util::{StreamExt, stream};
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::{EndpointId, Partition, WorkspaceId};
 use recadero_core::observe::telemetry::{ArchiveWork, TelemetryEvent};
-use recadero_core::store::history::EventState;
 use recadero_core::store::journal::{ArchivedResend, Gap, replay_room};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Endpoint;
-use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState};
+use recadero_core::store::replays::{Replay, ReplayFilter, ReplayState, ResendableEvent};
 use tokio::time::Instant;
 
+pub use self::count::count;
 use crate::entries::Key;
 use crate::error::{Error, Result};
+use crate::states::{Queued, last_known_states};
 use crate::table::Entry;
-use crate::view::{EXAMINED_EVENTS_MAX, Extent, View};
+use crate::view::{EXAMINED_EVENTS_MAX, Extent, SEARCH_TIME_MAX, View};
 use crate::{Archive, Owner};
 
 /// The events and the bytes that a step appends. It takes at most half of the endpoint's room.
@@ -69,7 +71,8 @@ enum Step {
 struct Selected {
     entries: Vec<Entry>,
     /// The number of the last event that was examined.
-    examined_until: Option<u64>,
+    examined_until: u64,
+    examined: usize,
     has_more: bool,
 }
 
@@ -221,16 +224,23 @@ impl Archive {
         replay: &Replay,
         (events_max, bytes_max): (u64, u64),
     ) -> Result<Batch> {
-        let selected = select(view, &endpoint.id, &replay.filter, replay.after, events_max).await?;
-        let waiting = self.still_waiting(view.workspace, endpoint, &selected.entries).await?;
+        let mut selected = select(view, &endpoint.id, &replay.filter, replay.after, events_max).await?;
+        // Few events may have the wanted state, and a step for each few would take long.
+        let mut examined = selected.examined;
+        while selected.entries.is_empty()
+            && selected.has_more
+            && examined < EXAMINED_EVENTS_MAX
+            && view.began_at.elapsed() < SEARCH_TIME_MAX
+        {
+            let after = selected.examined_until;
+            selected = select(view, &endpoint.id, &replay.filter, after, events_max).await?;
+            examined += selected.examined;
+        }
         let keys: Vec<_> = selected.entries.iter().map(|queued| view.payload_key(queued)).collect();
         let mut payloads = view.scan_for(&keys).await?;
         let mut events: Vec<QueuedEvent> = Vec::new();
         let mut bytes = 0;
         for queued in &selected.entries {
-            if waiting.contains(&queued.number()) {
-                continue;
-            }
             let Some(event) = view.payload(queued, &mut payloads).await? else { continue };
             bytes += event.body.len() as u64;
             if (bytes > bytes_max || view.began_at.elapsed() >= PAYLOADS_TIME_MAX) && !events.is_empty() {
@@ -238,45 +248,8 @@ impl Archive {
             }
             events.push(event);
         }
-        Ok(Batch { events, after: selected.examined_until.unwrap_or(replay.after), has_more: selected.has_more })
+        Ok(Batch { events, after: selected.examined_until, has_more: selected.has_more })
     }
-
-    /// The numbers of those queued events that have not left their lanes. They will be sent anyway.
-    async fn still_waiting(
-        &self,
-        workspace: &WorkspaceId,
-        endpoint: &Endpoint,
-        queued: &[Entry],
-    ) -> Result<BTreeSet<u64>> {
-        const NUMBERS_PER_CALL: usize = 500;
-        let mut waiting = BTreeSet::new();
-        let mut known_until = 0;
-        for entry in queued {
-            let is_recent = endpoint.oldest_ms.is_some_and(|oldest_ms| entry.at_ms >= oldest_ms);
-            if is_recent && entry.number() > known_until {
-                let after = entry.number() - 1;
-                let history = self.parts.store.history(workspace, &endpoint.id, after, NUMBERS_PER_CALL).await?;
-                waiting.extend(history.events.iter().filter(|it| it.state == EventState::Waiting).map(|it| it.seq));
-                known_until = after + NUMBERS_PER_CALL as u64;
-            }
-        }
-        Ok(waiting)
-    }
-}
-
-/// Counts the events of a replay. If there are too many to examine, it assumes that as many of the others match.
-pub async fn count(view: View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
-    if filter.missed {
-        return missed::count(&view, endpoint, filter).await;
-    }
-    let Some(state) = view.archive.parts.store.endpoint(view.workspace, endpoint).await? else { return Ok(0) };
-    let selected = select(&view, endpoint, filter, 0, u64::MAX).await?;
-    let waiting = view.archive.still_waiting(view.workspace, &state, &selected.entries).await?;
-    let is_resent = |queued: &&Entry| view.privacy.keeps_payload(queued.at_ms) && !waiting.contains(&queued.number());
-    let count = selected.entries.iter().filter(is_resent).count() as u64;
-    let Some(after) = selected.examined_until.filter(|_| selected.has_more) else { return Ok(count) };
-    let others = view.estimate(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
-    Ok(count + others * count / EXAMINED_EVENTS_MAX as u64)
 }
 
 /// The parts of these gaps within a period, in order and without overlaps.
@@ -295,7 +268,7 @@ pub fn joined(mut gaps: Vec<Gap>, period: &Range<u64>) -> Vec<Gap> {
     joined
 }
 
-/// Selects at most `limit` events with a number above `after`, in order.
+/// Selects events with a number above `after`, in order. It looks up the states of at most `limit`.
 async fn select(
     view: &View<'_>,
     endpoint: &EndpointId,
@@ -304,38 +277,31 @@ async fn select(
     limit: u64,
 ) -> Result<Selected> {
     let mut queued = view.scan(Key::queued(view.workspace, endpoint).above(after), filter.period()).await?;
-    let ends_key = Key::ends(view.workspace, endpoint);
-    let mut ends = None;
-    if filter.dropped.is_some() || filter.reason.is_some() {
-        ends = Some(view.scan(ends_key.clone().above(after), filter.period().start..u64::MAX).await?);
-    }
-    let mut selected = Selected::default();
-    for _ in 0..EXAMINED_EVENTS_MAX {
-        let Some(entry) = queued.next().await? else { return Ok(selected) };
-        selected.examined_until = Some(entry.number());
+    let any_state = ReplayFilter { dropped: None, reason: None, ..filter.clone() };
+    let mut selected = Selected { examined_until: after, has_more: true, ..Selected::default() };
+    let mut candidates: Vec<(Entry, ResendableEvent)> = Vec::new();
+    while selected.examined < EXAMINED_EVENTS_MAX && (candidates.len() as u64) < limit {
+        let Some(entry) = queued.next().await? else {
+            selected.has_more = false;
+            break;
+        };
+        selected.examined += 1;
+        selected.examined_until = entry.number();
         let Some(entry) = view.privacy.apply(entry)? else { continue };
-        let mut event = entry.queued()?;
-        if let Some(ends) = &mut ends {
-            let start = ends_key.clone().number(event.seq).finish();
-            ends.seek(&start);
-            let mut last = None;
-            while let Some(end) = ends.next_if(|key| key.starts_with(&start)).await? {
-                last = Some(end.end()?);
-            }
-            let Some(last) = last else { continue };
-            if let EventState::Dropped(reason) = last.state {
-                event.dropped = Some((reason, last.at_ms));
-            }
-        }
+        let event = entry.queued()?;
         // A failover can lose an append, and its repetition then has the same number.
         let is_repeat =
-            selected.entries.last().is_some_and(|last| last.number() == event.seq && last.value == entry.value);
-        if filter.matches(&event) && !is_repeat {
-            selected.entries.push(entry);
-        }
-        if selected.entries.len() as u64 >= limit {
-            break;
+            candidates.last().is_some_and(|(last, _)| last.number() == event.seq && last.value == entry.value);
+        if any_state.matches(&event) && !is_repeat {
+            candidates.push((entry, event));
         }
     }
-    Ok(Selected { has_more: true, ..selected })
+    let asked: Vec<_> = candidates.iter().map(|(entry, event)| Queued::of(entry, event.id.clone())).collect();
+    let deliveries = last_known_states(view, &asked).await?;
+    for ((entry, event), delivery) in candidates.into_iter().zip(deliveries) {
+        if filter.matches_in(event, delivery.state) {
+            selected.entries.push(entry);
+        }
+    }
+    Ok(selected)
 }

@@ -321,7 +321,8 @@ impl<'a> View<'a> {
         let mut entry = payloads.get(&key).await?;
         if entry.is_none() {
             // An event for many endpoints is appended in parts, and only the first has the payload. So is one that was missed.
-            let mut keys = self.find(&queued.event()?.id, None, 0..queued.at_ms + 1, usize::MAX).await?;
+            let period = queued.received_ms()?.map_or(0..queued.at_ms + 1, |at_ms| at_ms..at_ms + 1);
+            let mut keys = self.find(&queued.event()?.id, None, period, usize::MAX).await?;
             keys.retain(|earlier| *earlier <= key);
             if let Some(latest) = keys.pop() {
                 entry = self.scan_for(std::slice::from_ref(&latest)).await?.next().await?;
@@ -329,8 +330,7 @@ impl<'a> View<'a> {
         }
         let Some(entry) = entry else { return Ok(None) };
         let Some(entry) = self.privacy.apply(entry)? else { return Ok(None) };
-        let original_seq = if queued.is_late()? { 0 } else { queued.number() };
-        let event = QueuedEvent { original_seq: Some(original_seq), ..entry.event()? };
+        let event = QueuedEvent { original_seq: Some(queued.number()), resend: queued.is_late()?, ..entry.event()? };
         Ok((!event.is_erased()).then_some(event))
     }
 }

@@ -86,6 +86,8 @@ pub mod ephemeral;
 pub mod erasure;
 #[doc(hidden)]
 pub mod event_log;
+#[doc(hidden)]
+pub mod event_state;
 pub mod format;
 pub mod hand_over;
 pub mod history;

@@ -221,6 +221,12 @@ pub enum Bug {
     /// A follower of the event log reads only the journal, although records have moved into a file.
     #[doc(hidden)]
     FollowerSkipsFiles,
+    /// The journal does not record that an event was resent.
+    #[doc(hidden)]
+    CopyNotRecorded,
+    /// The log says that a held event was dropped.
+    #[doc(hidden)]
+    HeldLoggedAsDropped,
 }
 
 #[cfg(feature = "testing")]

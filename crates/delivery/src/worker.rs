@@ -16,7 +16,7 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::StoreError;
 use recadero_core::store::lease::{Commit, Lease, NextStep, Pool};
-use recadero_core::store::records::AppliedLimits;
+use recadero_core::store::records::{Applied, AppliedLimits};
 use recadero_core::webhook::batch::Batch;
 use recadero_core::webhook::{BEGIN_WITHIN, PreparedEndpoints, attempt_row};
 
@@ -266,7 +266,7 @@ fn commit_of(lease: &Lease, handled: &HandledEvent, takes_next: bool, policy: &P
     row.kept_whole = row.is_split() && retry_after.is_some_and(|wait| !wait.is_zero());
     if matches!(handled.outcome, Outcome::Failed(_)) {
         let timeout_ms = millis(lease.config.timeout_under(policy));
-        row.applied = Some(AppliedLimits { timeout_ms, attempts: policy.retry_delays.len() + 1 });
+        row.applied = Applied::of(Some(AppliedLimits { timeout_ms, attempts: policy.retry_delays.len() + 1 }), None);
     }
     let followers = handled.batch.as_ref().map(|batch| batch.followers.clone()).unwrap_or_default();
     Commit { wants_next: takes_next, retry_after, followers, ..Commit::of(lease, row, handled.next) }

@@ -20,7 +20,9 @@ pub(super) fn encode(event: &Append) -> String {
 
 /// The whole metadata of an event from the archive, with the number that it had first.
 pub(super) fn encode_archived(event: &QueuedEvent) -> String {
-    metadata_from(event, "seq")
+    let metadata = metadata_from(event, "seq");
+    // The receiver knows a missed event by the original number 0.
+    if event.resend { format!("{metadata} {ORIGINAL_SEQ_PREFIX}0") } else { metadata }
 }
 
 /// Reads the word with the number that a resent event had first.
@@ -35,7 +37,7 @@ fn metadata_from(event: &QueuedEvent, field: &str) -> String {
         event.traceparent.as_deref().filter(|text| !text.is_empty() && !text.contains(char::is_whitespace));
     let metadata = MetadataText {
         seq: event.original_seq.unwrap_or(0),
-        at_ms: 0,
+        at_ms: event.at_ms,
         bytes: event.body.len() as u64,
         resent: 0,
         contact: &contact,

@@ -2,6 +2,7 @@
 //!
 //! The summary is the record [`RowText`]. For an event of a batch, the word `<id of the batch>:<events>` follows.
 //! Behind it, the word `split` marks a batch that was split for a failure at which not every release splits.
+//! The script that commits a failure can add a last word with its consequence, such as `then=held`.
 
 use std::borrow::Cow;
 use std::fmt::Write as _;
@@ -13,7 +14,7 @@ use recadero_core::attempts::remark::Remark;
 use recadero_core::credentials::signing::SignedBy;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::Result;
-use recadero_core::store::records::{AppliedLimits, Attempt, AttemptRow};
+use recadero_core::store::records::{Applied, AppliedLimits, Attempt, AttemptRow, Consequence};
 use serde::{Deserialize, Deserializer, Serialize};
 
 use crate::encryption::{Encryption, Owner};
@@ -21,6 +22,7 @@ use crate::event::{contact_text, parse_contact};
 use crate::json::to_json;
 use crate::queries::unknown_rows::Row;
 use crate::reply::corrupt;
+use crate::schema::constants::CONSEQUENCE_PREFIX;
 use crate::schema::texts::{NumberedRowText, RowText};
 
 /// The fields that only complete rows have.
@@ -76,6 +78,7 @@ impl LogRows<'_> {
     pub fn decode(&self, number: u64, text: &str) -> Result<Option<Attempt>> {
         let (summary, details) = text.split_once('\n').unwrap_or((text, NO_DETAILS));
         let batch = batch_of(summary);
+        let consequence = consequence_of(summary);
         let is_marked = summary.split(' ').nth(RowText::FORMAT.fields.len() + 1) == Some(SPLIT_MARK);
         let summary = RowText::parse(summary).ok_or_else(|| corrupt("an attempt"))?;
         let (name, reason) = summary.outcome.split_once(':').unzip();
@@ -87,6 +90,7 @@ impl LogRows<'_> {
         };
         let mut attempt = parse(number, &summary, outcome, batch, &details).ok_or_else(|| corrupt("an attempt"))?;
         attempt.row.kept_whole = needs_split_mark(&attempt.row) && !is_marked;
+        attempt.row.applied = Applied::of(attempt.row.limits(), consequence);
         Ok(Some(attempt))
     }
 
@@ -139,6 +143,11 @@ fn batch_of(summary: &str) -> Option<BatchLabel> {
     Some(BatchLabel { id: BatchId::parse(id)?, events: events.parse().ok()? })
 }
 
+fn consequence_of(summary: &str) -> Option<Consequence> {
+    let mut words = summary.split(' ').skip(RowText::FORMAT.fields.len());
+    Consequence::parse(words.find_map(|word| word.strip_prefix(CONSEQUENCE_PREFIX))?)
+}
+
 /// Whether a row is about a split that cannot be told from its outcome alone.
 fn needs_split_mark(row: &AttemptRow) -> bool {
     let is_always_split =
@@ -187,7 +196,7 @@ impl<'a> Details<'a> {
             signed_ms: row.signed_ms,
             signed_by: row.signed_by,
             config_version: row.config_version,
-            applied: row.applied,
+            applied: row.limits(),
         }
     }
 
@@ -225,7 +234,7 @@ fn parse(
         config_version: details.config_version,
         batch,
         kept_whole: false,
-        applied: details.applied,
+        applied: Applied::of(details.applied, None),
     };
     let next_attempt_ms = Some(summary.retry_at_ms).filter(|at_ms| *at_ms > 0);
     Some(Attempt { number, seq: summary.seq, at_ms: summary.ended_ms, next_attempt_ms, row })

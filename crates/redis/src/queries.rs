@@ -15,7 +15,7 @@ use recadero_core::observe::operation::StoreOperation;
 use recadero_core::routing::route::Routing;
 use recadero_core::store::condition_counts::ConditionHour;
 use recadero_core::store::damage::Readable;
-use recadero_core::store::history::{History, LogReach, first_seq};
+use recadero_core::store::history::{History, LogReach, PastEvent, first_seq};
 use recadero_core::store::overview::Overview;
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
@@ -25,10 +25,10 @@ use recadero_core::store::search::{Found, Search};
 use recadero_core::store::seek::Seek;
 use recadero_core::store::{PAGE_ROWS_MAX, QueryStore, Result};
 
-use self::query_replies::{read_attempts, read_dropped_event, read_endpoint, read_past_events, sum_hours};
+use self::query_replies::{read_attempts, read_dropped_event, read_drops, read_endpoint, read_past_events, sum_hours};
 use self::scripts::{
-    EventReply, LocateEvent, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedSpan, ReadEndpoints, ReadHistory,
-    ReadKeptPayloads, ReadLogReach, ReadQuota, ReadRetrying, ReadStats, SpanReply,
+    EventReply, LocateEvent, Page, ReachReply, ReadAttempts, ReadDropped, ReadDroppedSpan, ReadDropsOf, ReadEndpoints,
+    ReadHistory, ReadKeptPayloads, ReadLogReach, ReadQuota, ReadRetrying, ReadStats, ReadWaitingAmong, SpanReply,
 };
 use crate::RedisStore;
 use crate::append::read_routing;
@@ -195,6 +195,26 @@ impl QueryStore for RedisStore {
         let Some(reply) = reply else { return Ok(History::default()) };
         let events = read_past_events(&self.log_rows(workspace, endpoint), &reply)?;
         Ok(History::part(self.known_rows("events", events.into_iter()), after, limit, reply.last_seq))
+    }
+
+    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
+        let read = ReadWaitingAmong { numbers: numbers.to_vec() };
+        let waiting = self.timed(StoreOperation::History, self.run_on_lanes(workspace, endpoint, &read)).await?;
+        Ok(waiting.unwrap_or_default())
+    }
+
+    async fn drops_of(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Vec<PastEvent>> {
+        let call = self.endpoint_call(workspace, endpoint, &ReadDropsOf { event: event.to_string() });
+        let reply = self.timed(StoreOperation::History, self.connections.run(&call)).await?;
+        let mut drops = self.known_rows("events", read_drops(&reply)?.into_iter());
+        drops.sort_by_key(|drop| drop.seq);
+        drops.dedup();
+        Ok(drops)
     }
 
     async fn retrying(

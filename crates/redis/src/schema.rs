@@ -32,7 +32,9 @@ use bytes::Bytes;
 use recadero_core::clock::millis;
 use recadero_core::reporting::drop_warnings::expiry_warning_after_ms;
 use recadero_core::settings::policy::{Policy, QuotaScope};
-use recadero_core::store::format::{FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST, FORMAT_ORIGINAL_SEQUENCES};
+use recadero_core::store::format::{
+    FORMAT_COMPACT, FORMAT_HOLDING, FORMAT_NEWEST, FORMAT_ORIGINAL_SEQUENCES, FORMAT_REQUEUED,
+};
 use recadero_core::store::lease::{LEASE_MARGIN, LEASE_RENEWAL};
 use recadero_core::store::outbox::OUTBOX_ENTRIES_MAX;
 
@@ -164,6 +166,8 @@ record! {
         keeps_original_seq: u8,
         /// 1 if journals are written.
         archives: u8,
+        /// 1 if journals are written, and the format of the store allows them to record resent and restored events.
+        records_copies: u8,
         /// 1 if endpoints that are behind can lose events to memory pressure.
         evict_behind: u8,
         /// How long after a drop the owner is warned that the event expires.
@@ -485,6 +489,7 @@ pub(super) fn policy_argument(policy: &Policy, format: u64, archives: bool) -> B
         may_hold: (format >= FORMAT_HOLDING).into(),
         keeps_original_seq: (format >= FORMAT_ORIGINAL_SEQUENCES).into(),
         archives: archives.into(),
+        records_copies: (archives && format >= FORMAT_REQUEUED).into(),
         evict_behind: policy.evict_behind.into(),
         expiry_warning_after_ms: expiry_warning_after_ms(limits.dropped_retention),
         recovery_waits_ms: policy.recovery.iter().map(|wait| millis(*wait).to_string() + " ").collect(),

@@ -19,7 +19,7 @@ promises! {
     missed_events_are_those_that_fit_today_and_are_kept,
 }
 
-struct SoleOwner;
+pub struct SoleOwner;
 
 impl Owner for SoleOwner {
     fn owns(&self, _: Partition) -> bool {
@@ -34,7 +34,7 @@ async fn replay(it: &Archived, endpoint: &str, filter: Value, backlog_max: usize
     run(it, endpoint, json!({"archive": true, "filter": filter}), backlog_max).await
 }
 
-async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usize) -> Vec<(String, Option<u64>)> {
+pub async fn run(it: &Archived, endpoint: &str, request: Value, backlog_max: usize) -> Vec<(String, Option<u64>)> {
     let started = it.post(&format!("{endpoint}/replay"), &request.to_string()).await;
     assert_eq!(started.body["state"], "running", "{started:?}");
     let mut delivered = Vec::new();
@@ -112,7 +112,7 @@ async fn filters_apply_and_what_waits_or_is_erased_is_left_out(kind: StoreKind) 
     assert_eq!(sent, ["waiting", "e-0", "e-2", "refused", "not-archived-0"]);
 }
 
-fn missed(is_dry_run: bool) -> Value {
+pub fn missed(is_dry_run: bool) -> Value {
     json!({"archive": true, "missed": true, "dry_run": is_dry_run, "filter": {"since": "2026-01-01"}})
 }
 

@@ -316,6 +316,8 @@ impl Model {
             | TraceEvent::DropArchived { .. }
             | TraceEvent::ArchiveGap { .. }
             | TraceEvent::EventFollowed { .. }
+            | TraceEvent::StateListed { .. }
+            | TraceEvent::WrongConsequence { .. }
             | TraceEvent::FollowerToldOfGap
             | TraceEvent::ArchiveExported
             | TraceEvent::EventUnmatched { .. }

@@ -8,6 +8,7 @@ use std::cmp::Reverse;
 use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, Partition, WorkspaceId};
 use recadero_core::store::archive::{Archive, AttemptQuery};
+use recadero_core::store::event_state::per_number;
 use recadero_core::store::history::{History, LogReach};
 use recadero_core::store::journal::{Gap, JournalStatus};
 use recadero_core::store::records::{Attempt, Endpoint};
@@ -131,10 +132,7 @@ impl Service {
         let last_seq = archived.last().map_or(0, |last| last.seq);
         let archived = History::part(archived, after, limit, last_seq);
         history.next = history.next.into_iter().chain(archived.next).min();
-        // The sort is stable, so the store's state wins. It is the later one.
-        history.events.extend(archived.events);
-        history.events.sort_by_key(|event| event.seq);
-        history.events.dedup_by_key(|event| event.seq);
+        history.events = per_number([archived.events, history.events].concat());
         Ok((history, is_incomplete))
     }
 

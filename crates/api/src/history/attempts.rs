@@ -13,7 +13,7 @@ use recadero_core::settings::policy::Policy;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::LogReach;
 use recadero_core::store::journal::Gap;
-use recadero_core::store::records::Attempt;
+use recadero_core::store::records::{Attempt, Consequence};
 use recadero_texts::{Explanation, Locale};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -72,6 +72,9 @@ pub struct AttemptView {
     /// When the next attempt is due. Null if there will be none, and if a smaller batch follows at once.
     #[schema(format = DateTime)]
     pub next_attempt_at: Option<String>,
+    /// What a failure meant for the event at that time: `retry`, `held` or `dropped`. It is `automatic_try` if the attempt
+    /// tested whether a disabled endpoint had recovered. Null for other rows, and if it was not recorded.
+    pub consequence: Option<&'static str>,
     /// Whether the event was resent or recovered.
     pub resend: bool,
     /// Whether this is a test event. It counts neither as a delivery nor as a failure of the endpoint.
@@ -102,10 +105,12 @@ pub struct ExplanationView {
 impl AttemptView {
     /// Shows a row of the log. Its explanation depends on the success rule and the time limit of the policy.
     pub fn new(attempt: Attempt, policy: &Policy) -> Self {
+        let consequence = attempt.consequence().map(Consequence::as_str);
         let (test, row) = (attempt.is_test(), attempt.row);
         let explanation = Explanation::of_row(Locale::En, &row, policy);
         Self {
             test,
+            consequence,
             batch: row.batch.map(|batch| batch.id.to_string()),
             batch_events: row.batch.map(|batch| batch.events),
             split: row.is_split(),

@@ -13,7 +13,8 @@ use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::observe::telemetry::TelemetryEvent;
 use recadero_core::settings::policy::Policy;
-use recadero_core::store::journal::ArchivedResend;
+use recadero_core::store::history::EventState;
+use recadero_core::store::journal::{ArchivedResend, as_resent};
 use recadero_core::store::queue_place::LocatedEvent;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, Config, Endpoint, ResendFrom};
@@ -25,13 +26,10 @@ use utoipa::ToSchema;
 
 use self::queue_place::QueuePlaceView;
 use crate::access::scopes::Scopes;
-use crate::history::archived::merge_attempts;
-use crate::history::attempts::{AttemptView, Filter};
+use crate::history::attempts::AttemptView;
+use crate::history::event_record::EventRecord;
 use crate::request::path::{EndpointPath, EventPath};
 use crate::{Caller, Code, Problem, ProblemReason, Service, audit, problem};
-
-/// The maximum number of attempts that are returned for one event.
-const ATTEMPTS_MAX: usize = 1_000;
 
 /// How often an event is read from the archive for a resend, if erasures in its workspace come in between.
 const READS_PER_RESEND_MAX: usize = 4;
@@ -46,6 +44,10 @@ pub struct EventView {
     /// The type of the event.
     #[schema(value_type = String)]
     event_type: EventType,
+    /// `waiting`, `delivered`, `skipped` or `dropped`, including what became of resent copies. Null if it is unknown.
+    state: Option<&'static str>,
+    /// Why the event was skipped or dropped. Null if it was not.
+    reason: Option<&'static str>,
     /// When the event was received, or last resent. Null if the payload is no longer kept.
     #[schema(format = DateTime)]
     received_at: Option<String>,
@@ -58,8 +60,17 @@ pub struct EventView {
     /// of custom headers are hidden, and so are signatures if the token is read-only. Signatures are missing if they can
     /// no longer be computed. Of a batch with several events, only the first has the headers, without signatures.
     headers: Option<BTreeMap<String, String>>,
+    /// The URL that this attempt was sent to. Null if there was no attempt, or the URL is no longer known.
+    url: Option<String>,
+    /// Present and true if the endpoint has been changed since this attempt. `headers` then lacks the custom headers and
+    /// `authorization`, because they are not recorded.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    settings_changed: bool,
     /// All attempts for the event in the log, newest first.
     attempts: Vec<AttemptView>,
+    /// Present and true if attempts may be missing, because the archive or one of its files cannot be read.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    incomplete: bool,
 }
 
 /// The number of events that were resent.
@@ -115,6 +126,19 @@ pub async fn resend(State(service): State<Arc<Service>>, at: EventPath) -> Resul
     Ok(Json(Resent { resent: 1 }))
 }
 
+/// The URL that an attempt was sent to, if it is still known. A summary does not say which of several it had.
+pub fn url_of<'c>(attempt: &Attempt, config: &'c Config) -> Option<&'c str> {
+    if attempt.row.is_summary() && !config.past_urls.is_empty() {
+        return None;
+    }
+    config.url_in(attempt.row.config_version)
+}
+
+/// Whether an endpoint's settings are known to have changed since an attempt.
+pub fn has_changed_since(attempt: &Attempt, config: &Config) -> bool {
+    !attempt.row.is_summary() && attempt.row.config_version != config.version
+}
+
 /// The headers of an attempt. Signatures are hidden from users who may only read: a valid signature would let them send
 /// the event to the endpoint in Recadero's name.
 pub fn visible_headers(
@@ -127,7 +151,13 @@ pub fn visible_headers(
     config: &Config,
 ) -> HeaderMap {
     let signature = policy.signature.as_deref().zip(workspace);
-    let mut headers = reconstructed_headers::headers_with(signature, endpoint, attempt, event, config);
+    let mut config = config.clone();
+    if has_changed_since(attempt, &config) {
+        // Today's custom headers and credentials may not have been sent.
+        config.headers.clear();
+        config.auth = None;
+    }
+    let mut headers = reconstructed_headers::headers_with(signature, endpoint, attempt, event, &config);
     headers.extend(policy.user_agent.clone().map(|agent| (axum::http::header::USER_AGENT, agent)));
     let custom = signature.map(|(signature, _)| signature.header().name.clone());
     for signature in [X_WEBHOOK_SIGNATURE, WEBHOOK_SIGNATURE].into_iter().chain(custom) {
@@ -142,8 +172,8 @@ impl Service {
     /// What the API shows of an event. Its payload is hidden from callers who may not read it.
     pub(crate) async fn event_view(&self, caller: &Caller, at: EventPath) -> Result<EventView, Problem> {
         let config = self.endpoint(&at.workspace, &at.endpoint).await?.config;
-        let (located, attempts) =
-            self.event(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
+        let EventRecord { event_type, state, located, attempts, is_incomplete } =
+            self.event_record(&at.workspace, &at.endpoint, &at.event).await?.ok_or_else(Problem::no_event)?;
         let (event, place) = located.map_or((None, None), |located| (Some(located.event), located.place));
         let may_read = caller.has(Scopes::PAYLOADS_READ);
         let newest = attempts.iter().find(|row| !row.row.outcome.is_skip());
@@ -162,11 +192,14 @@ impl Service {
                 .map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into()))
                 .collect()
         });
-        let event_type =
-            event.as_ref().map(|event| &event.event_type).or(attempts.first().map(|row| &row.row.event_type));
         let policy = config.policy_under(&self.policy);
         Ok(EventView {
-            event_type: event_type.ok_or_else(Problem::no_event)?.clone(),
+            event_type,
+            state: state.map(EventState::as_str),
+            reason: state.and_then(EventState::reason),
+            url: newest.and_then(|newest| url_of(newest, &config)).map(str::to_owned),
+            settings_changed: newest.is_some_and(|newest| has_changed_since(newest, &config)),
+            incomplete: is_incomplete,
             event_id: at.event,
             received_at: event.as_ref().map(|event| rfc3339(event.at_ms)),
             payload: event.filter(|_| may_read).and_then(|event| serde_json::from_slice(&event.body).ok()),
@@ -184,22 +217,7 @@ impl Service {
         endpoint: &EndpointId,
         event: &EventId,
     ) -> Result<Option<(Option<LocatedEvent>, Vec<Attempt>)>, Problem> {
-        let mut located = self.locate_event(workspace, endpoint, event).await?;
-        let filter = Filter { event_id: Some(event.as_str()), ..Filter::default() };
-        let mut attempts = self.attempts(workspace, endpoint, &filter, None, ATTEMPTS_MAX).await?;
-        if let Some(archive) = self.archive() {
-            match archive.event(workspace, endpoint, event).await {
-                Ok(archived) => {
-                    located = located.or(archived.event.map(|event| LocatedEvent { event, place: None }));
-                    attempts = merge_attempts(attempts, archived.attempts);
-                    attempts.truncate(ATTEMPTS_MAX);
-                }
-                // A waiting event must be within reach while the archive is not.
-                Err(_) if located.is_some() => {}
-                Err(error) => return Err(error.into()),
-            }
-        }
-        Ok((located.is_some() || !attempts.is_empty()).then_some((located, attempts)))
+        Ok(self.event_record(workspace, endpoint, event).await?.map(|record| (record.located, record.attempts)))
     }
 
     /// Returns an event whose payload is kept, with its place in the queue if it waits.
@@ -216,7 +234,7 @@ impl Service {
     pub async fn payload(&self, at: &EventPath) -> Result<QueuedEvent, Problem> {
         let mut event = self.store.payload(&at.workspace, &at.endpoint, &at.event).await?;
         if let (None, Some(archive)) = (&event, self.archive()) {
-            event = archive.event(&at.workspace, &at.endpoint, &at.event).await?.event;
+            event = archive.event(&at.workspace, &at.endpoint, &at.event).await?.event.map(as_resent);
         }
         event.ok_or_else(Problem::no_event)
     }

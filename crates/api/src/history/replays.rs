@@ -10,7 +10,7 @@ use recadero_core::ids::{ContactHash, EndpointId, WorkspaceId};
 use recadero_core::parsing::input::typed;
 use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::PAGE_ROWS_MAX;
-use recadero_core::store::archive::Archive;
+use recadero_core::store::archive::{Archive, Counted};
 use recadero_core::store::ephemeral::EphemeralKey;
 use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
 use recadero_core::store::journal::{Gap, JournalStatus};
@@ -90,6 +90,10 @@ pub struct ReplayView {
     state: Option<ReplayState>,
     /// The number of events that matched the filter at the beginning. With `archive`, it is an estimate until the end.
     matched: u64,
+    /// Present and true if a dry run has examined only a part of the period. `matched` is then an estimate, and can be 0
+    /// although events match.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    partial: bool,
     /// The number of events that were added to their lanes so far.
     resent: u64,
     /// When the replay was requested. Null for a dry run.
@@ -107,6 +111,7 @@ impl From<Replay> for ReplayView {
             id: Some(replay.id),
             state: Some(replay.state),
             matched: replay.matched,
+            partial: false,
             resent: replay.resent,
             created_at: Some(rfc3339(replay.created_ms)),
             gaps: replay.gaps.into_iter().map(GapView::from).collect(),
@@ -167,9 +172,10 @@ pub async fn create(
     }
     if request.dry_run {
         audit::describe_void();
-        let (matched, _) = service.count_resendable(&at.workspace, &at.endpoint, &filter).await?;
+        let Counted { events: matched, is_partial: partial } =
+            service.count_replay(&at.workspace, &at.endpoint, &filter).await?;
         let gaps = service.gaps(&at.workspace, &filter).await?.into_iter().map(GapView::from).collect();
-        return Ok(Json(ReplayView { id: None, state: None, matched, resent: 0, created_at: None, gaps }));
+        return Ok(Json(ReplayView { id: None, state: None, matched, partial, resent: 0, created_at: None, gaps }));
     }
     service.require_plan(&at.workspace).await?;
     Ok(Json(service.start_replay(&at.workspace, &at.endpoint, &key, filter).await?.into()))
@@ -316,11 +322,25 @@ impl Service {
         if !filter.archive {
             return self.count_stored(workspace, endpoint, filter).await;
         }
+        Ok((self.count_replay(workspace, endpoint, filter).await?.events, 0))
+    }
+
+    /// Counts the events that a replay would send.
+    pub async fn count_replay(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<Counted, Problem> {
+        if !filter.archive {
+            let (events, _) = self.count_stored(workspace, endpoint, filter).await?;
+            return Ok(Counted { events, is_partial: false });
+        }
         let (archive, _) = self.require_archive(workspace).await?;
         if filter.missed {
             self.require_format(FORMAT_EVENT_LOG, "missed", "a replay of missed events")?;
         }
-        Ok((archive.count(workspace, endpoint, filter).await?, 0))
+        Ok(archive.count_replay(workspace, endpoint, filter).await?)
     }
 
     async fn gaps(&self, workspace: &WorkspaceId, filter: &ReplayFilter) -> Result<Vec<Gap>, Problem> {

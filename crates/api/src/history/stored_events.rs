@@ -5,18 +5,18 @@
 //! attempts. Its result says how far it has looked.
 
 use std::cmp::Reverse;
-use std::collections::HashMap;
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, future, stream};
 use recadero_core::attempts::batch::BatchId;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
-use recadero_core::reporting::notice::DropReason;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::history::{EventState, PastEvent};
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Attempt, Endpoint};
 
 use crate::history::dropped::DroppedFilter;
+use crate::history::event_record::StoredRecords;
 use crate::{Problem, Service};
 
 /// The number of a workspace's endpoints that are searched, and of the reads at the same time.
@@ -50,7 +50,8 @@ pub struct StoredEvent {
     pub event_type: EventType,
     /// The earliest time at which an endpoint has a record of it, in Unix milliseconds.
     pub at_ms: u64,
-    pub deliveries: Vec<(EndpointId, EventState)>,
+    /// The state is `None` if it is unknown.
+    pub deliveries: Vec<(EndpointId, Option<EventState>)>,
 }
 
 /// The result of a search.
@@ -68,10 +69,9 @@ pub struct StoredEvents {
     pub is_incomplete: bool,
 }
 
-/// What an endpoint has of the wanted events. Of several records of an event, the first one counts.
-#[derive(Default)]
+/// What an endpoint has of the wanted events.
 struct Records {
-    events: Vec<PastEvent>,
+    events: HashMap<EventId, StoredRecords>,
     complete_since_ms: Option<u64>,
 }
 
@@ -112,13 +112,12 @@ impl Service {
                 continue;
             };
             found.complete_since_ms = found.complete_since_ms.max(records.complete_since_ms);
-            for PastEvent { id, event_type, state, at_ms, .. } in records.events {
+            for (id, records) in records.events {
+                let Some((event_type, at_ms)) = records.type_and_time() else { continue };
                 let new = StoredEvent { id: id.clone(), event_type, at_ms, deliveries: Vec::new() };
                 let event = events.entry(id).or_insert(new);
                 event.at_ms = event.at_ms.min(at_ms);
-                if event.deliveries.last().is_none_or(|(last, _)| *last != endpoint) {
-                    event.deliveries.push((endpoint.clone(), state));
-                }
+                event.deliveries.push((endpoint.clone(), records.state()));
             }
         }
         found.events = events.into_values().collect();
@@ -169,63 +168,63 @@ impl Service {
         wanted: &Wanted,
         waiting: Vec<PastEvent>,
     ) -> Result<Records, Problem> {
-        let mut records = Records { events: waiting, complete_since_ms: None };
-        let is_wanted = |id: &EventId| wanted.event.as_ref() == Some(id);
-        if let Some(id) = &wanted.event
-            && let Some(located) = self.locate_event(workspace, &endpoint.id, id).await?
-            && located.place.is_some()
-        {
-            let (event_type, at_ms) = (located.event.event_type, located.event.at_ms);
-            records.events.push(PastEvent { seq: 0, id: id.clone(), event_type, state: EventState::Waiting, at_ms });
+        let mut events: HashMap<EventId, StoredRecords> = HashMap::new();
+        if let Some(id) = &wanted.event {
+            events.entry(id.clone()).or_default().located = self.locate_event(workspace, &endpoint.id, id).await?;
         }
-        if endpoint.dropped.events > 0 {
+        if wanted.contact.is_some() && endpoint.dropped.events > 0 {
             let all =
                 DroppedFilter { reason: None, event_type: None, event_id: None, contact: None, span_ms: 0..u64::MAX };
             for event in self.dropped(workspace, &endpoint.id, &all, 0, usize::MAX).await? {
-                let is_of_contact = wanted.contact.is_some() && event.contact == wanted.contact;
-                if let Some((reason, _)) = event.dropped.filter(|_| is_of_contact || is_wanted(&event.id)) {
-                    let (state, at_ms) = (EventState::Dropped(reason), event.received_ms);
-                    records.events.push(PastEvent {
+                if let Some((reason, _)) = event.dropped
+                    && event.contact == wanted.contact
+                {
+                    let records = events.entry(event.id.clone()).or_default();
+                    let state = EventState::Dropped(reason);
+                    records.others.push(PastEvent {
                         seq: event.seq,
                         id: event.id,
                         event_type: event.event_type,
                         state,
-                        at_ms,
+                        at_ms: event.received_ms,
                     });
+                    records.is_still_dropped = true;
                 }
             }
         }
+        for event in waiting {
+            events.entry(event.id.clone()).or_default().others.push(event);
+        }
+
         let contact = wanted.contact.map(|contact| contact.keyed(endpoint.config.contact_key));
-        // The number and the time of the last row that was read.
-        let mut last: Option<(u64, u64)> = None;
-        // The log is bounded, so the loop ends.
-        loop {
-            let rows =
-                self.store.attempts(workspace, &endpoint.id, last.map(|(number, _)| number), PAGE_ROWS_MAX).await?;
-            for attempt in &rows {
-                let gap = last.filter(|(number, _)| *number != attempt.number + 1);
-                records.complete_since_ms = records.complete_since_ms.or(gap.map(|(_, at_ms)| at_ms));
-                last = Some((attempt.number, attempt.at_ms));
-                let row = &attempt.row;
-                let is_of_contact = contact.is_some() && row.contact == contact && !attempt.is_test();
-                let is_of_batch = row.batch.is_some_and(|batch| wanted.batch == Some(batch.id));
-                if is_of_contact || is_of_batch || is_wanted(&row.event_id) {
-                    let state = match PastEvent::of_attempt(attempt) {
-                        Some(finished) => finished.state,
-                        None if attempt.next_attempt_ms.is_some() || row.is_split() => EventState::Waiting,
-                        None => EventState::Dropped(DropReason::Retries),
-                    };
-                    let (id, event_type) = (row.event_id.clone(), row.event_type.clone());
-                    records.events.push(PastEvent { seq: attempt.seq, id, event_type, state, at_ms: attempt.at_ms });
-                }
-            }
-            if rows.len() < PAGE_ROWS_MAX {
-                break;
+        let is_wanted = |attempt: &Attempt| {
+            let is_of_contact = contact.is_some() && attempt.row.contact == contact && !attempt.is_test();
+            let is_of_batch = attempt.row.batch.is_some_and(|batch| wanted.batch == Some(batch.id));
+            is_of_contact || is_of_batch || wanted.event.as_ref() == Some(&attempt.row.event_id)
+        };
+        // The events of a batch can have further attempts in other batches.
+        let log = self.stored_rows(workspace, &endpoint.id, |row| wanted.batch.is_some() || is_wanted(row)).await?;
+        let ids: HashSet<_> = log.rows.iter().filter(|row| is_wanted(row)).map(|it| it.row.event_id.clone()).collect();
+        for attempt in log.rows.into_iter().filter(|attempt| ids.contains(&attempt.row.event_id)) {
+            let records = events.entry(attempt.row.event_id.clone()).or_default();
+            records.is_still_dropped &= !attempt.row.resend;
+            records.attempts.push(attempt);
+        }
+
+        let attempted: BTreeSet<_> =
+            events.values().filter_map(|records| Some(records.attempts.first()?.seq)).collect();
+        let mut waiting = Vec::new();
+        for numbers in Vec::from_iter(attempted).chunks(PAGE_ROWS_MAX) {
+            waiting.extend(self.store.waiting_among(workspace, &endpoint.id, numbers).await?);
+        }
+        for (id, records) in &mut events {
+            records.missing_until_ms = log.missing_until_ms;
+            records.add_waiting(&waiting);
+            if wanted.event.as_ref() == Some(id) {
+                self.complete_records(workspace, &endpoint.id, id, records).await?;
             }
         }
-        let lost_start = last.filter(|(number, _)| *number > 1);
-        records.complete_since_ms = records.complete_since_ms.or(lost_start.map(|(_, at_ms)| at_ms));
-        Ok(records)
+        Ok(Records { events, complete_since_ms: log.missing_until_ms })
     }
 }
 

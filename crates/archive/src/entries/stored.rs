@@ -13,7 +13,7 @@ use recadero_core::settings::subscription::SkipReason;
 use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::journal::Gap;
 use recadero_core::store::queued_event::QueuedEvent;
-use recadero_core::store::records::{AppliedLimits, Attempt, AttemptRow};
+use recadero_core::store::records::{Applied, AppliedLimits, Attempt, AttemptRow, Consequence};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -51,12 +51,15 @@ pub struct StoredEvent {
     /// Whether a replay of missed events has queued it.
     #[serde(default, skip_serializing_if = "is_default")]
     pub late: bool,
+    /// Then also when it was received. Earlier releases have not recorded this.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub received_ms: Option<u64>,
 }
 
 impl From<&QueuedEvent> for StoredEvent {
     fn from(event: &QueuedEvent) -> Self {
         let QueuedEvent { id, event_type, contact, traceparent, resend, .. } = event.clone();
-        Self { id, event_type, contact, traceparent, late: resend }
+        Self { id, event_type, contact, traceparent, late: resend, received_ms: None }
     }
 }
 
@@ -75,23 +78,45 @@ pub struct StoredEnd {
     state: String,
     #[serde(default, skip_serializing_if = "is_default")]
     reason: String,
+    /// The number of a resent copy, if the entry says that this waits.
+    #[serde(default, skip_serializing_if = "is_default")]
+    copy: Option<u64>,
+    /// For a drop, whether each later copy has such an entry.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub records_copies: bool,
 }
 
 impl From<PastEvent> for StoredEnd {
     fn from(PastEvent { id, event_type, state, .. }: PastEvent) -> Self {
-        Self { id, event_type, state: state.as_str().to_owned(), reason: state.reason().unwrap_or_default().to_owned() }
+        Self {
+            id,
+            event_type,
+            state: state.as_str().to_owned(),
+            reason: state.reason().unwrap_or_default().to_owned(),
+            copy: None,
+            records_copies: false,
+        }
     }
 }
 
 impl StoredEnd {
+    pub fn of_drop(event: PastEvent, records_copies: bool) -> Self {
+        Self { records_copies, ..Self::from(event) }
+    }
+
+    pub fn of_requeued(event: PastEvent, earlier_seq: u64) -> Self {
+        Self { copy: (event.seq != earlier_seq).then_some(event.seq), ..Self::from(event) }
+    }
+
     pub fn into_event(self, seq: u64, at_ms: u64) -> Option<PastEvent> {
         let state = match self.state.as_str() {
+            "waiting" => EventState::Waiting,
             "delivered" => EventState::Delivered,
             "skipped" => EventState::Skipped(SkipReason::ALL.into_iter().find(|it| it.as_str() == self.reason)?),
             "dropped" => EventState::Dropped(DropReason::parse(&self.reason)?),
             _ => return None,
         };
-        Some(PastEvent { seq, id: self.id, event_type: self.event_type, state, at_ms })
+        Some(PastEvent { seq: self.copy.unwrap_or(seq), id: self.id, event_type: self.event_type, state, at_ms })
     }
 }
 
@@ -142,6 +167,8 @@ pub struct StoredAttempt {
     kept_whole: bool,
     #[serde(default, skip_serializing_if = "is_default")]
     applied: Option<AppliedLimits>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    consequence: Option<String>,
 }
 
 fn is_later_remark(remark: &Remark) -> bool {
@@ -181,7 +208,8 @@ impl From<Attempt> for StoredAttempt {
             signed_by: row.signed_by,
             batch: row.batch.map(|batch| (batch.id.0, batch.events)),
             kept_whole: row.kept_whole,
-            applied: row.applied,
+            applied: row.applied.and_then(|applied| applied.limits),
+            consequence: row.applied.and_then(|applied| applied.consequence).map(|it| it.as_str().to_owned()),
         }
     }
 }
@@ -208,7 +236,7 @@ impl StoredAttempt {
             config_version: self.config_version,
             batch: self.batch.map(|(id, events)| BatchLabel { id: BatchId(id), events }),
             kept_whole: self.kept_whole,
-            applied: self.applied,
+            applied: Applied::of(self.applied, self.consequence.as_deref().and_then(Consequence::parse)),
         };
         Some(Attempt { number, seq: self.seq, at_ms, next_attempt_ms: self.next_ms, row })
     }

@@ -2,7 +2,7 @@
 //!
 //! The store records each event that such a replay appends as routed to the endpoint, so the next one leaves it out.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use recadero_core::events::event::Event;
 use recadero_core::ids::{EndpointId, EventId};
@@ -15,33 +15,11 @@ use crate::entries::{Key, position_of};
 use crate::error::Result;
 use crate::event_log::late_recipients;
 use crate::table::{Direction, Entry};
-use crate::view::{EXAMINED_EVENTS_MAX, SEARCH_TIME_MAX, View, Walk, Wanted};
-
-/// The events and the bytes that a count holds at a time.
-const COUNTED_AT_ONCE: (u64, u64) = (2_000, 8 << 20);
+use crate::view::{Lookup, View, Walk, Wanted, in_batches};
 
 /// The parts of an event are looked for during this time, and among so many later events of the endpoint.
 const PARTS_SPAN_MS: u64 = 10 * 60 * 1000;
 const OVERTAKING_EVENTS_MAX: usize = 256;
-
-/// Counts them. If there are too many events to examine, it assumes that as many of the others were missed.
-pub async fn count(view: &View<'_>, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
-    let (mut count, mut examined, mut after) = (0, 0, 0);
-    while examined == 0 || examined < EXAMINED_EVENTS_MAX && view.began_at.elapsed() < SEARCH_TIME_MAX {
-        let (batch, examined_now) = select(view, endpoint, filter, (after, u64::MAX), COUNTED_AT_ONCE).await?;
-        count += batch.events.len() as u64;
-        if !batch.has_more {
-            return Ok(count);
-        }
-        examined += examined_now;
-        after = batch.after;
-    }
-    let keys = match filter.contact {
-        Some(contact) => Key::events_of(view.workspace, contact),
-        None => Key::events(view.workspace),
-    };
-    Ok(count + view.estimate(keys.above(after), filter.period()).await? * count / examined as u64)
-}
 
 /// Reads the next ones behind the position `after`, up to a number and a size, and says how many events it has examined. What
 /// replays have queued from `requested_ms` on is this one's own work.
@@ -90,37 +68,66 @@ pub async fn select(
         batch.after = examined.position;
         batch.has_more = fitting.len() as u64 >= events_max || walk.is_spent();
     }
-    let routed = routed_ids(view, endpoint, &fitting, requested_ms).await?;
-    for (_, event) in fitting {
-        if !routed.contains(&event.id) {
+    let routed = routed_positions(view, endpoint, &fitting, requested_ms).await?;
+    for (position, event) in fitting {
+        if !routed.contains(&position) {
             batch.events.push(QueuedEvent { original_seq: Some(0), ..event });
         }
     }
     Ok((batch, walk.examined))
 }
 
-/// The ids of those events that the endpoint got, when they were published or from an earlier replay.
-async fn routed_ids(
+/// The positions of those events that the endpoint got, when they were published or from an earlier replay.
+async fn routed_positions(
     view: &View<'_>,
     endpoint: &EndpointId,
     events: &[(u64, QueuedEvent)],
     requested_ms: u64,
-) -> Result<BTreeSet<EventId>> {
+) -> Result<BTreeSet<u64>> {
     let mut routed = BTreeSet::new();
     let Some((last_position, _)) = events.last() else { return Ok(routed) };
     let since_ms = events.iter().map(|(_, event)| event.at_ms).fold(u64::MAX, u64::min);
     let until_ms = events.iter().map(|(_, event)| event.at_ms).fold(0, u64::max) + PARTS_SPAN_MS;
     let mut queued = view.scan(Key::queued(view.workspace, endpoint).range(), since_ms..until_ms).await?;
+    let mut queued_at: BTreeMap<EventId, BTreeSet<u64>> = BTreeMap::new();
     let mut later = 0;
     while later < OVERTAKING_EVENTS_MAX
         && let Some(entry) = queued.next().await?
     {
         later += usize::from(position_of(&entry.key) > *last_position);
-        routed.insert(entry.event()?.id);
+        if entry.received_ms()?.is_none() {
+            queued_at.entry(entry.event()?.id).or_default().insert(position_of(&entry.key));
+        }
     }
-    for (id, pointers) in late_recipients(view, events, requested_ms.saturating_add(1)).await? {
-        if pointers.into_iter().any(|it| Entry { key: it.target(), ..it }.endpoint() == endpoint.as_str()) {
-            routed.insert(id);
+
+    let late = late_recipients(view, events, requested_ms.saturating_add(1)).await?;
+    let mut in_doubt = Vec::new();
+    for (position, event) in events {
+        for pointer in late.get(&event.id).into_iter().flatten() {
+            // Earlier releases have not recorded which event with the id they queued.
+            let is_own = pointer.received_ms()?.map_or(pointer.at_ms >= event.at_ms, |at_ms| at_ms == event.at_ms);
+            let target = Entry { key: pointer.target(), ..pointer.clone() };
+            if is_own && target.endpoint() == endpoint.as_str() {
+                routed.insert(*position);
+            }
+        }
+        let Some(&next) = queued_at.get(&event.id).and_then(|positions| positions.range(position..).next()) else {
+            continue;
+        };
+        if next == *position {
+            routed.insert(next);
+        } else {
+            in_doubt.push((*position, next, Key::id(view.workspace, &event.id, None).range()));
+        }
+    }
+
+    // What was queued behind an event is a further part of it, unless another event with its id has come in between.
+    let lookups =
+        in_doubt.iter().map(|(_, _, keys)| Lookup { keys: keys.clone(), period: since_ms..until_ms }).collect();
+    let with_ids = view.look_up(in_batches(lookups)).await?;
+    for (position, next, keys) in in_doubt {
+        if !with_ids.range(keys).any(|(key, _)| (position + 1..=next).contains(&position_of(key))) {
+            routed.insert(position);
         }
     }
     Ok(routed)

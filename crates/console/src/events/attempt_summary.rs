@@ -2,10 +2,13 @@
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_api::Service;
+use recadero_api::history::event_record::StoredRecords;
 use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{ContactHash, EventId};
-use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
+use recadero_core::store::history::EventState;
+use recadero_core::store::records::{Attempt, AttemptRow, Consequence, Endpoint};
 
+use super::event::event_state::Wait;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration_ms};
 use crate::widgets::{event_names, result};
@@ -27,6 +30,10 @@ pub struct AttemptSummary {
     pub result: String,
     pub duration: String,
     pub next: Option<Next>,
+    /// In a list of events, whether this one is held at present.
+    pub is_held: bool,
+    /// When a retry was planned. It is shown only while the event waits for it.
+    retry_ms: Option<u64>,
 }
 
 /// What follows a failed attempt.
@@ -36,32 +43,32 @@ pub struct Next {
 }
 
 impl Next {
-    pub fn of(service: &Service, texts: &Texts, attempt: &Attempt) -> Option<Self> {
+    /// What was recorded with the attempt.
+    fn of(texts: &Texts, attempt: &Attempt) -> Option<Self> {
         if attempt.is_test() || !matches!(attempt.row.outcome, Outcome::Failed(_)) {
             return None;
         }
-        Some(match attempt.next_attempt_ms {
-            Some(at_ms) => Self { text: texts.log.retry_at, at: Some(Timestamp(at_ms)) },
-            None if attempt.row.is_split() => Self { text: texts.batches.after_split, at: None },
-            None if attempt.row.attempt as usize >= attempts_max(service, &attempt.row) => {
-                Self { text: texts.log.dropped, at: None }
-            }
-            // The failure has disabled the webhook, and the event stays in the queue.
-            None => Self { text: texts.log.on_hold, at: None },
-        })
+        let text = match attempt.consequence()? {
+            Consequence::Retry if attempt.row.is_split() => texts.batches.after_split,
+            Consequence::Retry => return None,
+            Consequence::Held | Consequence::AutomaticTry => texts.log.held,
+            Consequence::Dropped => texts.log.dropped,
+        };
+        Some(Self { text, at: None })
     }
 }
 
 /// How many attempts an event got at the time of a row.
-pub fn attempts_max(service: &Service, row: &AttemptRow) -> usize {
-    let attempts = row.applied.map_or(service.policy.retry_delays.len() + 1, |applied| applied.attempts);
+fn attempts_max(service: &Service, row: &AttemptRow) -> usize {
+    let attempts = row.limits().map_or(service.policy.retry_delays.len() + 1, |applied| applied.attempts);
     attempts.max(row.attempt as usize)
 }
 
 impl AttemptSummary {
     /// `endpoint_path` is the path of the endpoint's page.
     pub fn new(service: &Service, texts: &Texts, endpoint: &Endpoint, endpoint_path: &str, attempt: Attempt) -> Self {
-        let next = Next::of(service, texts, &attempt);
+        let next = Next::of(texts, &attempt);
+        let is_automatic = attempt.consequence() == Some(Consequence::AutomaticTry);
         let (is_test, row) = (attempt.is_test(), attempt.row);
         let of_all =
             || format!("{} {}", texts.log.attempt, (texts.log.attempt_of)(row.attempt, attempts_max(service, &row)));
@@ -72,6 +79,7 @@ impl AttemptSummary {
             path: format!("{endpoint_path}/events/{}?attempt={}", path_segment(&row.event_id), attempt.number),
             contact: row.contact,
             attempt: match row.outcome {
+                _ if is_automatic => texts.log.automatic_try.to_owned(),
                 Outcome::Failed(_) if row.is_split() => texts.batches.split.to_owned(),
                 Outcome::Failed(_) if !is_test => of_all(),
                 Outcome::Delivered if row.attempt > 1 => (texts.event_list.later_attempt)(row.attempt),
@@ -84,16 +92,35 @@ impl AttemptSummary {
             result: result::label(texts, &row, endpoint.config.timeout_under(&service.policy)),
             duration: duration_ms(row.duration_ms),
             next,
+            is_held: false,
+            retry_ms: if is_automatic { None } else { attempt.next_attempt_ms },
             event_id: row.event_id,
         }
     }
 
-    /// Corrects the last attempt of an event that is in the queue. Its row does not say that the event was held or restored,
-    /// or that the endpoint has stopped since.
-    pub fn still_waits(&mut self, texts: &Texts, endpoint: &Endpoint) {
+    /// Adds the time of the retry to the latest attempt of an event, if the event still waits for it.
+    pub fn add_retry(&mut self, texts: &Texts, wait: Option<Wait>) {
+        let is_planned = wait == Some(Wait::Retry) || wait == Some(Wait::Queued) && self.is_split;
+        if is_planned && let Some(at_ms) = self.retry_ms {
+            self.next = Some(Next { text: texts.log.retry_at, at: Some(Timestamp(at_ms)) });
+        }
+    }
+
+    /// For a row that stands for its event, replaces what followed the attempt by what the event does at present.
+    pub fn show_present(&mut self, texts: &Texts, endpoint: &Endpoint, records: &StoredRecords) {
+        let wait = Wait::of(endpoint, records.located.as_ref(), records.attempts.first());
         let is_stopped = endpoint.paused || endpoint.disabled.is_some();
-        if let Some(next) = self.next.as_mut().filter(|next| is_stopped || next.at.is_none() && !self.is_split) {
-            *next = Next { text: texts.log.on_hold, at: None };
+        let text = records.state().map(|state| match state {
+            EventState::Waiting if self.is_split && !is_stopped => texts.batches.after_split,
+            EventState::Waiting => texts.log.on_hold,
+            EventState::Dropped(_) => texts.log.dropped,
+            EventState::Delivered => texts.log.delivered_earlier,
+            EventState::Skipped(_) => texts.event.skipped,
+        });
+        self.next = text.map(|text| Next { text, at: None });
+        self.is_held = wait == Some(Wait::Held);
+        if !is_stopped {
+            self.add_retry(texts, wait);
         }
     }
 }

@@ -60,26 +60,34 @@ pub async fn of_events(
     Ok(events.into_iter().filter_map(|found| Some((found.event.id.clone(), name(&found.event)?))).collect())
 }
 
-/// Completes rows of the log from the stored events: the contact, and whether an event still waits after its last attempt.
+/// Completes rows of the log from the stored events: the contact, and the state of an event whose latest attempt has failed.
 pub async fn complete(
     service: &Service,
     page: &Page,
     (at, endpoint): (&EndpointPath, &Endpoint),
     rows: &mut [LoggedEvent],
 ) -> Result<(), Problem> {
-    let failed = rows.iter().filter(|row| row.latest.next.is_some()).map(|row| row.latest.event_id.clone());
-    let failed = locate(service, at, failed.collect()).await?;
-    for row in rows.iter_mut() {
-        if failed.iter().any(|found| found.event.id == row.latest.event_id && found.place.is_some()) {
-            row.latest.still_waits(page.texts, endpoint);
-        }
+    let deadline = service.clock.monotonic() + LOOKUP_TIME_MAX;
+    let mut lookups = Vec::new();
+    for row in rows.iter_mut().filter(|row| !row.undecided.is_empty()) {
+        lookups.push(async move {
+            if service.clock.monotonic() >= deadline {
+                return Ok::<_, Problem>(None);
+            }
+            let attempts = std::mem::take(&mut row.undecided);
+            let id = &row.latest.event_id;
+            let records = service.records_with(&at.workspace, &at.endpoint, id, attempts, row.missing_until_ms).await?;
+            row.latest.show_present(page.texts, endpoint, &records);
+            Ok(records.located)
+        });
     }
+    let failed: Vec<_> = stream::iter(lookups).buffered(CONCURRENT_READS).try_collect().await?;
     if !page.may_read_payloads() || rows.iter().all(|row| row.latest.contact.is_none()) {
         return Ok(());
     }
     let kept = service.kept_payloads(at, KEPT_PAYLOADS_PER_ROW * rows.len()).await?;
     let mut names: HashMap<ContactHash, Option<String>> = HashMap::new();
-    for event in failed.iter().map(|found| &found.event).chain(&kept) {
+    for event in failed.iter().flatten().map(|found| &found.event).chain(&kept) {
         if let Some(contact) = event.contact {
             names.entry(contact.keyed(endpoint.config.contact_key)).or_insert_with(|| name(event));
         }

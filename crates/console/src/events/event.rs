@@ -9,19 +9,22 @@ use axum::extract::State;
 use axum::http::{HeaderValue, header};
 use axum::response::{IntoResponse, Response};
 use axum::routing::{get, post};
+use recadero_api::history::event_record::EventRecord;
+use recadero_api::history::events::unblock::holds_events;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Code, Problem, ProblemReason, Service, audit};
 use recadero_core::ids::EventId;
+use recadero_core::store::history::EventState;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 use recadero_core::webhook::batch::body_of_one;
 
 use self::elsewhere::Elsewhere;
-use self::event_state::EventState;
+use self::event_state::{Badge, Wait, detailed_badge};
 use self::exchange::{AttemptDetails, Body};
 use self::place::QueuePlaceView;
-use self::unblock::event_path;
+use self::unblock::{event_path, skip_label};
 use super::{contacts, workspace_event};
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page, show};
@@ -57,12 +60,15 @@ struct EventPage {
     /// When it entered the queue, with the name of that time.
     received: Option<(Text, Timestamp)>,
     is_test: bool,
-    /// The class and the label of the state.
-    state: (&'static str, Text),
+    state: Badge,
+    /// The state of a resent copy that waits, although the event was delivered.
+    copy_state: Option<Badge>,
+    is_incomplete: bool,
     can_resend: bool,
     can_retry: bool,
     /// Whether it has failed and is first in its lane, and the user may skip it.
     can_skip: bool,
+    skip_label: Text,
     is_expired: bool,
     /// `None` if it is no longer stored, or the user may not read it.
     body: Option<Body>,
@@ -102,26 +108,24 @@ async fn event(
         audit::describe_void();
     }
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
-    let event = service.event(&at.workspace, &at.endpoint, &at.event).await?;
-    let (located, mut attempts) = event.ok_or_else(|| not_found(&service))?;
+    let record = service.event_record(&at.workspace, &at.endpoint, &at.event).await?;
+    let record = record.ok_or_else(|| not_found(&service))?;
+    let wait = Wait::of(&endpoint, record.located.as_ref(), record.attempts.first());
+    let badge = detailed_badge(texts, &record, wait);
+    let EventRecord { event_type, state, located, mut attempts, is_incomplete } = record;
     if located.is_none() {
         audit::describe_void();
     }
-    let state = EventState::of(&endpoint, located.as_ref(), attempts.first());
-    let place = located.as_ref().and_then(|located| located.place.as_ref()).filter(|_| state.is_waiting());
+    let place = located.as_ref().and_then(|located| located.place.as_ref());
     let is_first = place.is_some_and(|place| place.events_ahead == 0);
     let place = place.map(|place| QueuePlaceView::new(&service, texts, &endpoint, place));
     let stored = located.map(|located| located.event);
     let page = page.in_workspace(&service, &at.workspace).await?;
-    let event_type = stored.as_ref().map(|event| &event.event_type).or(attempts.first().map(|it| &it.row.event_type));
-    let name =
-        event_type.map(|event_type| event_names::name(texts, &service.event_types, event_type)).unwrap_or_default();
+    let name = event_names::name(texts, &service.event_types, &event_type);
     let is_test = attempts.first().is_some_and(Attempt::is_test);
     let received = stored.as_ref().map(|event| received(texts, event, &attempts));
-    let elsewhere = match event_type.filter(|_| !is_test) {
-        Some(event_type) => elsewhere::find(&service, &page, &at, event_type).await?,
-        None => Elsewhere::default(),
-    };
+    let elsewhere =
+        if is_test { Elsewhere::default() } else { elsewhere::find(&service, &page, &at, &event_type).await? };
     // The attempt that a link names, or the most recent one.
     let number = params.get("attempt").and_then(|number| number.parse().ok());
     let selected = attempts.iter().position(|attempt| Some(attempt.number) == number).unwrap_or(0);
@@ -141,8 +145,8 @@ async fn event(
         AttemptDetails::new(&service, &page, &parent_path, &endpoint, readable, attempt, is_open)
     };
     let mut attempts: Vec<_> = attempts.into_iter().map(details).collect();
-    if let Some(last) = attempts.first_mut().filter(|_| state.is_waiting()) {
-        last.summary.still_waits(texts, &endpoint);
+    if let Some(last) = attempts.first_mut() {
+        last.summary.add_retry(texts, wait);
     }
     if let Some(open) = attempts.iter_mut().find(|it| it.is_open && it.is_summary && it.shares_request)
         && let Some(batch) = &mut open.batch
@@ -162,10 +166,14 @@ async fn event(
         contact: readable.and_then(contacts::name),
         received,
         is_test,
-        state: (state.class(), state.label(texts)),
-        can_resend: may_act && stored.is_some() && state.can_be_resent(),
-        can_retry: may_act && (state == EventState::Retrying || is_first && endpoint.is_in_pause(service.now_ms())),
-        can_skip: may_act && (state == EventState::Retrying || state == EventState::OnHold && is_first),
+        state: badge,
+        copy_state: if state == Some(EventState::Delivered) { wait.map(|wait| wait.badge(texts)) } else { None },
+        is_incomplete,
+        // An event that is in the queue is sent anyway, and one that was skipped would be skipped again.
+        can_resend: may_act && stored.is_some() && wait.is_none() && !matches!(state, Some(EventState::Skipped(_))),
+        can_retry: may_act && (wait == Some(Wait::Retry) || is_first && endpoint.is_in_pause(service.now_ms())),
+        can_skip: may_act && (wait == Some(Wait::Retry) || wait == Some(Wait::Held) && holds_events(&endpoint)),
+        skip_label: skip_label(texts, &endpoint),
         is_expired: stored.is_none(),
         body,
         shows_failure: attempts.iter().any(|attempt| attempt.is_open && attempt.explanation.is_some()),

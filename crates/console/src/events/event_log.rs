@@ -13,12 +13,13 @@ use std::collections::HashMap;
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Problem, Service};
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::EventId;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, Endpoint};
 use recadero_core::store::seek::Seek;
 
-use super::attempt_summary::{AttemptSummary, Next};
+use super::attempt_summary::AttemptSummary;
 use crate::texts::Texts;
 use crate::widgets::list_page::ListPage;
 use crate::widgets::sort;
@@ -36,6 +37,10 @@ pub struct LoggedEvent {
     pub earlier: Vec<AttemptSummary>,
     /// Whether only earlier attempts match the filter, and have to be seen.
     pub is_open: bool,
+    /// All of its attempts if the latest has failed, so that its state can be looked up. Otherwise none.
+    pub undecided: Vec<Attempt>,
+    /// The time up to which attempts may be missing from these.
+    pub missing_until_ms: Option<u64>,
 }
 
 impl LoggedEvent {
@@ -100,7 +105,7 @@ pub struct EventLog {
     pub totals: Totals,
     /// Older attempts may have numbers below this one.
     pub older: Option<u64>,
-    /// Whether only attempts that match were read, so that it is unknown what followed them.
+    /// Whether only some attempts were read, so that it is unknown what followed them.
     is_selection: bool,
     /// Whether the archive could not be read.
     pub is_incomplete: bool,
@@ -154,8 +159,12 @@ impl EventLog {
         before: Option<u64>,
     ) -> Result<Self, Problem> {
         let part = service.log_part(&at.workspace, &at.endpoint, filter, before, PART_ATTEMPTS).await?;
-        let is_selection =
-            filter.outcome.is_some() || filter.status.is_some() || filter.reason.is_some() || filter.batch.is_some();
+        let is_selection = filter.outcome.is_some()
+            || filter.status.is_some()
+            || filter.reason.is_some()
+            || filter.batch.is_some()
+            || filter.until_ms.is_some()
+            || before.is_some();
         let log = Self::new(part.rows, filter);
         Ok(Self { complete_from: 0, older: part.next, is_selection, is_incomplete: part.is_incomplete, ..log })
     }
@@ -213,21 +222,25 @@ impl EventLog {
         let page = ListPage::new(seek, events, limit, position)?;
         let show = |event: Event| {
             let is_open = event.matching != event.attempts.first().map(|attempt| attempt.number);
+            let last = event.attempts.first()?;
+            let has_failed = matches!(last.row.outcome, Outcome::Failed(_)) && !last.is_test();
+            let undecided = if has_failed { event.attempts.clone() } else { Vec::new() };
+            let may_lack_later = self.is_selection || last.number < self.complete_from;
+            let missing_until_ms = if may_lack_later { Some(u64::MAX) } else { self.totals.since_ms };
             let mut summaries = event
                 .attempts
                 .into_iter()
                 .map(|attempt| AttemptSummary::new(service, texts, endpoint, endpoint_path, attempt));
             let mut latest = summaries.next()?;
-            if latest.number < self.complete_from
-                && latest.next.as_ref().is_some_and(|next| next.at.is_some() || latest.is_split)
-            {
-                // With an archive, the event's own page still has what followed.
-                latest.next = (!service.has_archive()).then_some(Next { text: texts.log.later_gone, at: None });
-            }
-            if self.is_selection {
-                latest.next = None;
-            }
-            Some(LoggedEvent { latest, contact: None, earlier: summaries.collect(), is_open })
+            latest.next = None;
+            Some(LoggedEvent {
+                latest,
+                contact: None,
+                earlier: summaries.collect(),
+                is_open,
+                undecided,
+                missing_until_ms,
+            })
         };
         Some(page.filter_map(show))
     }
@@ -240,7 +253,7 @@ fn matches(filter: &Filter<'_>, attempt: &Attempt) -> bool {
 
 #[cfg(test)]
 mod tests {
-    use recadero_core::attempts::attempt::{ConnectTimes, FailureReason, Outcome};
+    use recadero_core::attempts::attempt::{ConnectTimes, FailureReason};
     use recadero_core::credentials::signing::SignedBy;
     use recadero_core::ids::EventType;
     use recadero_core::store::records::AttemptRow;

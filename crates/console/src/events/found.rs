@@ -12,7 +12,7 @@ use recadero_core::clock::millis;
 use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
 use recadero_core::store::history;
 
-use super::event::event_state::EventState;
+use super::event::event_state::badge;
 use super::workspace_event;
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
@@ -164,7 +164,7 @@ impl Event {
             id: event.id,
             event_type: event.event_type,
             at_ms: event.at_ms,
-            deliveries: event.deliveries.into_iter().map(|(endpoint, state)| (endpoint, Some(state))).collect(),
+            deliveries: event.deliveries,
             has_more_deliveries: false,
         });
         events.collect()
@@ -197,15 +197,6 @@ impl Reach {
             self.notes.push((own.unwanted_not_kept.to_owned(), None));
         }
         self.is_incomplete |= stored.is_incomplete;
-    }
-}
-
-/// The class and the label of a state in a history.
-pub fn badge(texts: &Texts, state: Option<history::EventState>) -> (&'static str, Text) {
-    match state.map(EventState::of_history) {
-        Some(EventState::Queued) => ("warn", texts.event_list.waiting),
-        Some(state) => (state.class(), state.label(texts)),
-        None => ("", texts.workspace_events.unknown),
     }
 }
 

@@ -8,6 +8,7 @@ use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
 use futures_util::{StreamExt, stream};
+use recadero_api::history::events::url_of;
 use recadero_api::history::stored_events::Wanted;
 use recadero_api::request::path::WorkspaceEventPath;
 use recadero_api::{Problem, Service, audit};
@@ -19,11 +20,11 @@ use recadero_core::store::records::Endpoint;
 
 use super::attempt_summary::{AttemptSummary, path_segment};
 use super::contacts;
-use super::event::event_state::EventState;
+use super::event::event_state::{Wait, badge, detailed_badge};
 use super::event::exchange::Body;
 use super::event::not_found;
 use super::event::place::QueuePlaceView;
-use super::found::{Event, Reach, badge, logged};
+use super::found::{Event, Reach, logged};
 use crate::frame::page::{Breadcrumb, Page, show};
 use crate::texts::{Text, Texts};
 use crate::widgets::event_names;
@@ -68,6 +69,8 @@ struct Recipient {
     webhook: Option<(WebhookName, String)>,
     /// The class and the label of the state.
     state: (&'static str, Text),
+    /// Where its latest attempt went, if that may not be the webhook's current URL.
+    earlier_url: Option<String>,
     place: Option<QueuePlaceView>,
     attempts: Vec<AttemptSummary>,
     has_more_attempts: bool,
@@ -182,7 +185,15 @@ impl Recipient {
             (WebhookName::of(&endpoint.config), path)
         });
         let state = badge(page.texts, state);
-        Self { webhook, state, place: None, attempts: Vec::new(), has_more_attempts: false, payload: None }
+        Self {
+            webhook,
+            state,
+            earlier_url: None,
+            place: None,
+            attempts: Vec::new(),
+            has_more_attempts: false,
+            payload: None,
+        }
     }
 
     /// Adds the attempts, and what a waiting event waits for.
@@ -194,22 +205,24 @@ impl Recipient {
         endpoint: &Endpoint,
         event: &EventId,
     ) -> Result<(), Problem> {
-        let Some((located, mut attempts)) = service.event(workspace, &endpoint.id, event).await? else { return Ok(()) };
+        let Some(record) = service.event_record(workspace, &endpoint.id, event).await? else { return Ok(()) };
         let texts = page.texts;
-        let state = EventState::of(endpoint, located.as_ref(), attempts.first());
-        self.state = match state {
-            EventState::Queued => badge(texts, Some(history::EventState::Waiting)),
-            _ => (state.class(), state.label(texts)),
-        };
-        let place = located.as_ref().and_then(|located| located.place.as_ref()).filter(|_| state.is_waiting());
+        let wait = Wait::of(endpoint, record.located.as_ref(), record.attempts.first());
+        self.state = detailed_badge(texts, &record, wait.filter(|wait| *wait != Wait::Queued));
+        let (located, mut attempts) = (record.located, record.attempts);
+        if let Some(sent) = attempts.iter().find(|attempt| !attempt.row.outcome.is_skip()) {
+            let url = url_of(sent, &endpoint.config).unwrap_or(texts.event.unknown_url);
+            self.earlier_url = (url != endpoint.config.url).then(|| url.to_owned());
+        }
+        let place = located.as_ref().and_then(|located| located.place.as_ref());
         self.place = place.map(|place| QueuePlaceView::new(service, texts, endpoint, place));
         self.has_more_attempts = attempts.len() > ATTEMPTS_MAX;
         attempts.truncate(ATTEMPTS_MAX);
         let path = format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id);
         self.attempts =
             attempts.into_iter().map(|it| AttemptSummary::new(service, texts, endpoint, &path, it)).collect();
-        if let Some(last) = self.attempts.first_mut().filter(|_| state.is_waiting()) {
-            last.still_waits(texts, endpoint);
+        if let Some(last) = self.attempts.first_mut() {
+            last.add_retry(texts, wait);
         }
         self.payload = located.map(|located| located.event);
         Ok(())

@@ -16,6 +16,7 @@ use recadero_api::request::page::Params;
 use recadero_api::request::path::EndpointPath;
 use recadero_api::{Code, Problem, Service, audit};
 use recadero_core::attempts::attempt::Outcome;
+use recadero_core::reporting::audit::AuditAction;
 use recadero_core::store::PAGE_ROWS_MAX;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
 use tokio::time::{Instant, sleep};
@@ -142,7 +143,27 @@ async fn enable(
         Some(_) => await_first_event(&service, &at, &before).await.unwrap_or(FirstEvent::Pending),
         None => FirstEvent::None,
     };
-    Ok(summary(&service, page.texts, &before, &enabled, &first).redirect(&page, &back))
+    Ok(summary(&service, page.texts, page.texts.enable.enabled, &before, &enabled, &first).redirect(&page, &back))
+}
+
+/// Enables an endpoint whose held event has just been skipped, with the choice that loses least. Returns the message.
+pub async fn after_skip(service: &Service, texts: &Texts, at: &EndpointPath, before: &Endpoint) -> Flash {
+    let result = service.enable_endpoint_with(&at.workspace, &at.endpoint, Backlog::All).await;
+    // The skip has happened, even if enabling has failed or changed nothing.
+    audit::describe(|details| {
+        let is_enabled = result.is_ok() && !details.is_void;
+        details.further_action = is_enabled.then_some(AuditAction::EndpointEnabled);
+        details.is_void = false;
+    });
+    match result {
+        Ok(enabled) => {
+            let first = await_first_event(service, at, before).await.unwrap_or(FirstEvent::Pending);
+            summary(service, texts, texts.event.skipped_and_enabled, before, &enabled, &first)
+        }
+        Err(problem) => {
+            Flash::failure(format!("{} {}", texts.event_list.skipped_while_disabled, explain(texts, &problem).text))
+        }
+    }
 }
 
 /// Waits for the first attempt that the endpoint did not have `before`. A split batch is none: its first event is sent again.
@@ -171,7 +192,14 @@ async fn await_first_event(service: &Service, at: &EndpointPath, before: &Endpoi
 }
 
 /// The message about the result. It is a success only if nothing has failed and no event was left out.
-fn summary(service: &Service, all_texts: &Texts, endpoint: &Endpoint, enabled: &Enabled, first: &FirstEvent) -> Flash {
+fn summary(
+    service: &Service,
+    all_texts: &Texts,
+    done: &str,
+    endpoint: &Endpoint,
+    enabled: &Enabled,
+    first: &FirstEvent,
+) -> Flash {
     let texts = &all_texts.enable;
     let (first, is_well) = match first {
         FirstEvent::None => (None, true),
@@ -191,6 +219,6 @@ fn summary(service: &Service, all_texts: &Texts, endpoint: &Endpoint, enabled: &
         (enabled.gone, texts.gone),
     ];
     let counts = counts.into_iter().filter(|(count, _)| *count > 0).map(|(count, sentence)| sentence(count));
-    let text = [texts.enabled.to_owned()].into_iter().chain(counts).chain(first).collect::<Vec<_>>().join(" ");
+    let text = [done.to_owned()].into_iter().chain(counts).chain(first).collect::<Vec<_>>().join(" ");
     if is_well && enabled.left + enabled.gone == 0 { Flash::success(text) } else { Flash::warning(text) }
 }

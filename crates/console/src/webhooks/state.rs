@@ -10,7 +10,7 @@ use recadero_core::attempts::attempt::Outcome;
 use recadero_core::attempts::endpoint_status::EndpointStatus;
 use recadero_core::ids::WorkspaceId;
 use recadero_core::reporting::notice::DisableReason;
-use recadero_core::store::records::Endpoint;
+use recadero_core::store::records::{Consequence, Endpoint};
 
 use crate::texts::{Text, Texts};
 use crate::widgets::result;
@@ -89,7 +89,10 @@ impl State {
             _ if endpoint.health.probe.is_some() => Self::Failing,
             (_, None, None) => Self::New,
             (_, None, Some(last)) if last.row.outcome == Outcome::Delivered => Self::Healthy,
-            (_, None, Some(last)) if last.next_attempt_ms.is_some() || last.row.is_split() => Self::Retrying,
+            // The event may have been skipped since.
+            (_, None, Some(last)) if last.consequence() == Some(Consequence::Retry) && endpoint.backlog_events > 0 => {
+                Self::Retrying
+            }
             (_, None, Some(_)) => Self::Failing,
         }
     }
@@ -149,7 +152,7 @@ impl StateWithCause {
         let failure =
             || last_failure.map(|last| result::label(texts, &last.row, endpoint.config.timeout_under(&service.policy)));
         let next_ms = endpoint.next_probe_ms.or(last_failure.and_then(|last| last.next_attempt_ms));
-        let next_ms = next_ms.filter(|at_ms| *at_ms > service.now_ms());
+        let next_ms = next_ms.filter(|at_ms| *at_ms > service.now_ms() && endpoint.backlog_events > 0);
         let next = next_ms.map(|at_ms| (texts.terms.next_attempt, Timestamp(at_ms)));
         let since = endpoint.disabled.map(|disabled| (texts.terms.since, Timestamp(disabled.at_ms)));
         let (cause, time) = match state {

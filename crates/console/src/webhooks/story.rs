@@ -9,13 +9,13 @@ use recadero_core::ids::{EventId, WorkspaceId};
 use recadero_core::reporting::audit::{AuditAction, AuditEntry};
 use recadero_core::reporting::notice::DisableReason;
 use recadero_core::settings::policy::QuotaScope;
-use recadero_core::store::records::{Disabled, Endpoint};
+use recadero_core::store::records::{Consequence, Disabled, Endpoint};
 use recadero_core::store::seek::Seek;
 use recadero_texts::Explanation;
 
 use super::failures_by_webhook;
 use super::state::State;
-use crate::events::attempt_summary::{attempts_max, path_segment};
+use crate::events::attempt_summary::path_segment;
 use crate::frame::page::Page;
 use crate::texts::{Text, Texts};
 use crate::widgets::timestamp::{Timestamp, duration};
@@ -121,7 +121,7 @@ impl Story {
             State::Postponed => (texts.postponed, Some(texts.postponed_next)),
             State::Retrying => (texts.retrying, None),
             State::Failing if endpoint.health.probe.is_some() => (texts.unavailable, Some(texts.unavailable_next)),
-            State::Failing if was_last_attempt(service, endpoint) => (texts.dropped, None),
+            State::Failing if has_dropped_last(endpoint) => (texts.dropped, None),
             State::Failing => (texts.failed, None),
             State::DisabledAutomatically | State::DisabledManually | State::Unverified => {
                 (texts.disabled_manually, None)
@@ -136,7 +136,8 @@ impl Story {
                 self.times.push((page.texts.state.last_delivery, Timestamp(last.at_ms)));
             }
             (Some(last), State::Retrying | State::Failing) => {
-                self.add_next_attempt(service, endpoint.next_probe_ms.or(last.next_attempt_ms));
+                let retry_ms = last.next_attempt_ms.filter(|_| endpoint.backlog_events > 0);
+                self.add_next_attempt(service, endpoint.next_probe_ms.or(retry_ms));
             }
             _ => {}
         }
@@ -276,7 +277,7 @@ fn endpoint_path(page: &Page, workspace: &WorkspaceId, endpoint: &Endpoint) -> S
     format!("{}/workspaces/{workspace}/endpoints/{}", page.base(), endpoint.id)
 }
 
-/// Whether the last attempt was the last one of its event.
-fn was_last_attempt(service: &Service, endpoint: &Endpoint) -> bool {
-    endpoint.last_attempt.as_ref().is_some_and(|last| last.row.attempt as usize >= attempts_max(service, &last.row))
+/// Whether the last attempt has dropped its event.
+fn has_dropped_last(endpoint: &Endpoint) -> bool {
+    endpoint.last_attempt.as_ref().is_some_and(|last| last.consequence() == Some(Consequence::Dropped))
 }

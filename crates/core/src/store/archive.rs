@@ -9,12 +9,12 @@ use async_trait::async_trait;
 
 use super::Result;
 use super::event_log::{EventPage, EventQuery, LoggedEvent};
-use super::history::PastEvent;
+use super::history::{EventState, PastEvent};
 use super::journal::Gap;
 use super::queued_event::QueuedEvent;
 use super::records::Attempt;
 use super::replays::ReplayFilter;
-use crate::ids::{ContactHash, EndpointId, EventId, WorkspaceId};
+use crate::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceId};
 
 /// Erased data has left the files this long after its erasure.
 pub const ERASURE_DEADLINE: Duration = Duration::from_secs(7 * 24 * 60 * 60);
@@ -53,17 +53,39 @@ pub trait Archive: Send + Sync {
         limit: usize,
     ) -> Result<(Vec<PastEvent>, bool)>;
 
-    /// Counts the events that a replay would resend. A large number is an estimate.
-    async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64>;
+    /// Counts the events that a replay would resend. It examines a bounded number.
+    async fn count_replay(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        filter: &ReplayFilter,
+    ) -> Result<Counted>;
+
+    /// Only the number of these events, which may be an estimate.
+    async fn count(&self, workspace: &WorkspaceId, endpoint: &EndpointId, filter: &ReplayFilter) -> Result<u64> {
+        Ok(self.count_replay(workspace, endpoint, filter).await?.events)
+    }
 
     /// Returns the gaps of a period that may concern a workspace, in order.
     async fn gaps(&self, workspace: &WorkspaceId, period: Range<u64>) -> Result<Vec<Gap>>;
 }
 
+/// How many events a replay would resend.
+#[derive(Clone, Copy, PartialEq, Eq, Default, Debug)]
+pub struct Counted {
+    pub events: u64,
+    /// Whether only a part of the period was examined. The number then assumes that the rest is like that part.
+    pub is_partial: bool,
+}
+
 /// What the archive has about an event at an endpoint.
 #[derive(Clone, Default, Debug)]
 pub struct ArchivedEvent {
-    /// The event with its `original_seq`, if its payload is kept.
+    /// Its type, if the archive knows that it was routed to the endpoint.
+    pub event_type: Option<EventType>,
+    /// What became of it, if that is known.
+    pub state: Option<EventState>,
+    /// The event as an [`ArchivedResend`](super::journal::ArchivedResend) needs it, if its payload is kept.
     pub event: Option<QueuedEvent>,
     /// Its attempts, newest first.
     pub attempts: Vec<Attempt>,

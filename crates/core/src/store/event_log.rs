@@ -95,6 +95,21 @@ pub struct LoggedEvent {
     pub has_more_deliveries: bool,
 }
 
+impl LoggedEvent {
+    /// Leaves as many deliveries as a list has. Those that have succeeded go first, so that none hides a failure.
+    pub fn shorten(&mut self) {
+        self.has_more_deliveries |= self.deliveries.len() > LISTED_DELIVERIES_MAX;
+        self.deliveries.sort_by_key(|delivery| match delivery.state {
+            Some((EventState::Dropped(_), _)) => 0,
+            Some((EventState::Waiting, _)) => 1,
+            Some((EventState::Skipped(_), _)) | None => 2,
+            Some((EventState::Delivered, _)) => 3,
+        });
+        self.deliveries.truncate(LISTED_DELIVERIES_MAX);
+        self.deliveries.sort_by(|one, other| one.endpoint.cmp(&other.endpoint));
+    }
+}
+
 /// An event at one endpoint.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Delivery {

@@ -59,3 +59,8 @@ pub const FORMAT_WORKSPACE_CUTS: u64 = 6;
 /// of format 5 would leave erased contacts in the indexes, and replay other events.
 #[doc(hidden)]
 pub const FORMAT_EVENT_LOG: u64 = 6;
+
+/// The first format whose journals record that an event was resent or restored. A release of format 6 would take such a
+/// record for damage.
+#[doc(hidden)]
+pub const FORMAT_REQUEUED: u64 = 7;

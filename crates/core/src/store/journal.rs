@@ -105,7 +105,9 @@ pub trait JournalStore: Send + Sync {
     async fn waiting_erasures(&self, workspace: &WorkspaceId) -> Result<(Vec<Erasure>, u64)>;
 
     /// Appends events from the archive as [`resend`](super::AdminStore::resend) does, all of them or none. They leave the
-    /// dropped list. A replay of missed events also records each as [routed](Record::Routed) to the endpoint. Returns the lanes
+    /// dropped list, but other events with their ids stay there.
+    ///
+    /// A replay of missed events also records each as [routed](Record::Routed) to the endpoint. Returns the lanes
     /// that became ready, or `None` if the request is refused.
     async fn resend_archived(
         &self,
@@ -128,11 +130,27 @@ pub enum Record {
         is_first_part: bool,
         /// The endpoints, each with the number that the event has there.
         recipients: Vec<(EndpointId, u64)>,
+        /// For a missed event, when it was received. This tells it from other events with its id.
+        received_ms: Option<u64>,
     },
     /// A row was added to an attempts log.
     Attempted { workspace: WorkspaceId, endpoint: EndpointId, attempt: Box<Attempt> },
     /// An event was dropped.
-    Dropped { workspace: WorkspaceId, endpoint: EndpointId, event: PastEvent },
+    Dropped {
+        workspace: WorkspaceId,
+        endpoint: EndpointId,
+        event: PastEvent,
+        /// Whether the store's format allowed [`Record::Requeued`], so that no later copy can lack one.
+        records_copies: bool,
+    },
+    /// An event waits again: a resent copy with a new number, or a restored event with its own.
+    Requeued {
+        workspace: WorkspaceId,
+        endpoint: EndpointId,
+        event: PastEvent,
+        /// The number that a resent event had first. If that is 0, it is the number of the copy that was resent.
+        earlier_seq: u64,
+    },
     /// A record that is damaged.
     Unreadable,
     /// Lets a gap or an erasure reach the archive.
@@ -143,9 +161,10 @@ impl Record {
     /// The workspace that it belongs to.
     pub fn workspace(&self) -> Option<&WorkspaceId> {
         match self {
-            Self::Routed { workspace, .. } | Self::Attempted { workspace, .. } | Self::Dropped { workspace, .. } => {
-                Some(workspace)
-            }
+            Self::Routed { workspace, .. }
+            | Self::Attempted { workspace, .. }
+            | Self::Dropped { workspace, .. }
+            | Self::Requeued { workspace, .. } => Some(workspace),
             Self::Unreadable | Self::Nothing => None,
         }
     }
@@ -155,7 +174,7 @@ impl Record {
         let texts = match self {
             Self::Routed { event, recipients, .. } => event.body.len() + 256 * recipients.len(),
             Self::Attempted { attempt, .. } => attempt.row.excerpt.len() + attempt.row.response_headers.len(),
-            Self::Dropped { .. } | Self::Unreadable => 0,
+            Self::Dropped { .. } | Self::Requeued { .. } | Self::Unreadable => 0,
             Self::Nothing => return 16,
         };
         256 + texts
@@ -339,11 +358,18 @@ pub struct JournalEnd {
 #[derive(Clone, Debug)]
 pub struct ArchivedResend {
     /// The events, each with its `original_seq`. Without a replay, one is left out while a resent copy of it waits.
+    ///
+    /// `resend` is set if a replay of missed events gave the event that number; see [`as_resent`].
     pub events: Vec<QueuedEvent>,
     /// The time of the workspace's last erasure before the events were read.
     pub erased_ms: u64,
     /// The record of the replay after this step, which is stored with the events.
     pub replay: Option<Replay>,
+}
+
+/// An event from the archive with the original number that its receiver sees. That is 0 for an event that was missed at first.
+pub fn as_resent(event: QueuedEvent) -> QueuedEvent {
+    if event.resend { QueuedEvent { original_seq: Some(0), resend: false, ..event } } else { event }
 }
 
 /// The number and the bytes of waiting events up to which a replay fills an endpoint. New events need the rest.

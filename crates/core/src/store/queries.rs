@@ -6,7 +6,7 @@ use async_trait::async_trait;
 
 use super::condition_counts::ConditionHour;
 use super::damage::Readable;
-use super::history::{History, LogReach};
+use super::history::{EventState, History, LogReach, PastEvent};
 use super::overview::Overview;
 use super::queue_place::LocatedEvent;
 use super::queued_event::QueuedEvent;
@@ -130,6 +130,32 @@ pub trait QueryStore: Send + Sync {
         after: u64,
         limit: usize,
     ) -> Result<History>;
+
+    /// Returns those of some ascending numbers whose events are in a lane. Callers pass at most
+    /// [`PAGE_ROWS_MAX`](super::PAGE_ROWS_MAX). The default reads the history of each.
+    #[doc(hidden)]
+    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
+        let mut waiting = Vec::new();
+        for seq in numbers {
+            let events = self.history(workspace, endpoint, seq.saturating_sub(1), 1).await?.events;
+            if events.iter().any(|event| event.seq == *seq && event.state == EventState::Waiting) {
+                waiting.push(*seq);
+            }
+        }
+        Ok(waiting)
+    }
+
+    /// Returns the drops of the events with an id, in the order of their numbers: those that [`Self::history`] knows, and the
+    /// one in the dropped list. The default knows none.
+    #[doc(hidden)]
+    async fn drops_of(
+        &self,
+        _workspace: &WorkspaceId,
+        _endpoint: &EndpointId,
+        _event: &EventId,
+    ) -> Result<Vec<PastEvent>> {
+        Ok(Vec::new())
+    }
 
     /// Returns the statistics of the last 24 hours, oldest first. Hours without attempts are left out.
     async fn stats(&self, workspace: &WorkspaceId, endpoint: &EndpointId) -> Result<Vec<HourStats>>;

@@ -388,9 +388,55 @@ pub struct AttemptRow {
     /// Whether the batch was not split although its [verdict](BatchVerdict::of) says so: the receiver asked to wait, or the
     /// release that sent it split fewer failures.
     pub kept_whole: bool,
-    /// What applied to a failed attempt. `None` for other rows, summaries, and the rows of earlier releases.
+    /// The rules that were applied to a failed attempt or an automatic try. `None` for other rows.
     #[doc(hidden)]
-    pub applied: Option<AppliedLimits>,
+    pub applied: Option<Applied>,
+}
+
+/// The rules that were applied to an attempt.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub struct Applied {
+    /// The worker records these. A summary lacks them.
+    pub limits: Option<AppliedLimits>,
+    /// The store records this, unless the row shows a retry anyway. [`Attempt::consequence`] covers both.
+    pub consequence: Option<Consequence>,
+}
+
+impl Applied {
+    /// `None` if neither is known.
+    pub fn of(limits: Option<AppliedLimits>, consequence: Option<Consequence>) -> Option<Self> {
+        (limits.is_some() || consequence.is_some()).then_some(Self { limits, consequence })
+    }
+}
+
+/// What an attempt meant for its event, at that moment.
+#[doc(hidden)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Consequence {
+    /// Another attempt was planned.
+    Retry,
+    /// The event stayed in its lane, and the endpoint was disabled.
+    Held,
+    Dropped,
+    /// The attempt tested whether a disabled endpoint had recovered, and used none of the event's attempts.
+    AutomaticTry,
+}
+
+impl Consequence {
+    /// The name in the store and on the wire.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Retry => "retry",
+            Self::Held => "held",
+            Self::Dropped => "dropped",
+            Self::AutomaticTry => "automatic_try",
+        }
+    }
+
+    pub fn parse(name: &str) -> Option<Self> {
+        [Self::Retry, Self::Held, Self::Dropped, Self::AutomaticTry].into_iter().find(|it| it.as_str() == name)
+    }
 }
 
 /// The limits under which an attempt was made. The settings can change afterwards.
@@ -418,15 +464,21 @@ impl AttemptRow {
             signed_ms: 0,
             signed_by: SignedBy::default(),
             config_version: 0,
-            applied: None,
+            applied: Applied::of(None, self.applied.and_then(|applied| applied.consequence)),
             ..*self
         }
+    }
+
+    /// The limits of the attempt, if the row has them.
+    #[doc(hidden)]
+    pub fn limits(&self) -> Option<AppliedLimits> {
+        self.applied?.limits
     }
 
     /// The timeout of the attempt, if the row has it.
     #[doc(hidden)]
     pub fn timeout(&self) -> Option<Duration> {
-        match (self.applied, self.remarks.first()) {
+        match (self.limits(), self.remarks.first()) {
             (Some(applied), _) => Some(Duration::from_millis(applied.timeout_ms)),
             (None, Some(Remark::StatusTimeout { ms })) => Some(Duration::from_millis(*ms)),
             (None, _) => None,
@@ -487,6 +539,13 @@ impl Attempt {
     /// Whether a person has asked for it, with a test event.
     pub fn is_test(&self) -> bool {
         self.seq == 0
+    }
+
+    /// What it meant for its event. `None` for a usual delivery, and if an earlier release has not recorded it.
+    #[doc(hidden)]
+    pub fn consequence(&self) -> Option<Consequence> {
+        let shows_retry = self.next_attempt_ms.is_some() || self.row.is_split();
+        self.row.applied.and_then(|applied| applied.consequence).or(shows_retry.then_some(Consequence::Retry))
     }
 }
 

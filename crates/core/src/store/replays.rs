@@ -9,6 +9,7 @@ use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
 use super::Result;
+use super::history::EventState;
 use super::journal::Gap;
 use crate::ids::{ContactHash, EndpointId, EventId, EventType, Partition, WorkspaceId};
 use crate::reporting::notice::DropReason;
@@ -119,6 +120,19 @@ impl ReplayFilter {
     /// When the events were received, in Unix milliseconds.
     pub fn period(&self) -> Range<u64> {
         self.since_ms.unwrap_or(0)..self.until_ms.unwrap_or(u64::MAX)
+    }
+
+    /// Whether an event with a [decided](super::event_state::decide) state is selected. One that waits is sent anyway, and
+    /// one whose state is unknown matches no condition on the state.
+    #[doc(hidden)]
+    pub fn matches_in(&self, event: ResendableEvent, state: Option<(EventState, u64)>) -> bool {
+        let dropped = match state {
+            Some((EventState::Waiting, _)) => return false,
+            None if self.dropped.is_some() => return false,
+            Some((EventState::Dropped(reason), at_ms)) => Some((reason, at_ms)),
+            Some((EventState::Delivered | EventState::Skipped(_), _)) | None => None,
+        };
+        self.matches(&ResendableEvent { dropped, ..event })
     }
 
     /// Whether an event is selected.

@@ -219,7 +219,7 @@ impl AdminStore for MemoryStore {
         events: &[EventId],
     ) -> Result<ResendResult> {
         let mut state = self.lock();
-        let Some((endpoint, operation)) = state.change_endpoint(workspace, endpoint) else {
+        let Some((endpoint, mut operation)) = state.change_endpoint(workspace, endpoint) else {
             return Ok(ResendResult { done: vec![false; events.len()], ready: Vec::new() });
         };
         let mut result = ResendResult::default();
@@ -234,7 +234,7 @@ impl AdminStore for MemoryStore {
             };
             result.done.push(event.is_some());
             let Some((seq, event)) = event else { continue };
-            result.ready.extend(endpoint.append_again(seq, &event, operation.now_ms));
+            result.ready.extend(endpoint.append_again(seq, &event, &mut operation));
         }
         Ok(result)
     }

@@ -169,7 +169,13 @@ fn append_event(
         if !is_first_part || workspace.record.as_ref().is_some_and(|record| record.retention.deletes_payloads) {
             routed.body.clear();
         }
-        let record = || Record::Routed { workspace: event.workspace.clone(), event: routed, is_first_part, recipients };
+        let record = || Record::Routed {
+            workspace: event.workspace.clone(),
+            event: routed,
+            is_first_part,
+            recipients,
+            received_ms: None,
+        };
         operation.write_journal(&event.workspace, record);
     }
     match event.part {

@@ -7,7 +7,7 @@ use recadero_core::ids::{EndpointId, LaneId, Partition, WorkspaceId};
 use recadero_core::store::Result;
 use recadero_core::store::journal::{
     ArchiveLink, ArchivedResend, Erasure, Gap, JournalEnd, JournalPart, JournalSlice, JournalStart, JournalStatus,
-    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, replay_room,
+    JournalStore, PART_BYTES_MAX, PART_SPAN_MS_MAX, Record, SAMPLED_RECORDS, as_resent, replay_room,
 };
 use recadero_core::store::queued_event::QueuedEvent;
 
@@ -209,17 +209,27 @@ impl JournalStore for MemoryStore {
             endpoint.replay = Some(replay.clone());
         }
         let mut ready = Vec::new();
-        for event in &request.events {
+        let were_missed = request.replay.as_ref().is_some_and(|replay| replay.filter.missed);
+        for archived in &request.events {
+            let event = as_resent(archived.clone());
             if request.replay.is_some() || !endpoint.has_resent_event(&event.id) {
-                endpoint.dropped_list.take(&event.id);
-                ready.extend(endpoint.append_again(event.original_seq.unwrap_or(0), event, operation.now_ms));
+                if !were_missed && endpoint.dropped_list.original_seq(&event.id) == event.original_seq {
+                    endpoint.dropped_list.take(&event.id);
+                }
+                ready.extend(endpoint.append_again(archived.original_seq.unwrap_or(0), &event, &mut operation));
             }
-            if request.replay.as_ref().is_some_and(|replay| replay.filter.missed) {
-                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event.clone() };
+            if were_missed {
+                let received_ms = Some(event.at_ms);
+                let mut event = QueuedEvent { at_ms: operation.now_ms, resend: true, ..event };
                 event.body.clear();
                 let recipients = vec![(endpoint.id.clone(), endpoint.last_seq)];
-                let record =
-                    || Record::Routed { workspace: workspace.clone(), event, is_first_part: false, recipients };
+                let record = || Record::Routed {
+                    workspace: workspace.clone(),
+                    event,
+                    is_first_part: false,
+                    recipients,
+                    received_ms,
+                };
                 operation.write_journal(workspace, record);
             }
         }

@@ -187,6 +187,30 @@ impl QueryStore for MemoryStore {
         Ok(History::part(events, after, limit.min(PAGE_ROWS_MAX), endpoint.last_seq))
     }
 
+    async fn waiting_among(&self, workspace: &WorkspaceId, endpoint: &EndpointId, numbers: &[u64]) -> Result<Vec<u64>> {
+        let state = self.lock();
+        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Vec::new()) };
+        let has = |lane: &Lane, seq: &u64| {
+            lane.queue.contains_key(seq) || lane.current.as_ref().is_some_and(|current| current.seq == *seq)
+        };
+        Ok(numbers.iter().copied().filter(|seq| endpoint.lanes.values().any(|lane| has(lane, seq))).collect())
+    }
+
+    async fn drops_of(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        event: &EventId,
+    ) -> Result<Vec<PastEvent>> {
+        let state = self.lock();
+        let Some(endpoint) = state.endpoint(workspace, endpoint) else { return Ok(Vec::new()) };
+        let mut drops: Vec<_> = endpoint.drops.iter().filter(|drop| drop.id == *event).cloned().collect();
+        drops.extend(endpoint.dropped_list.drop_of(event));
+        drops.sort_by_key(|drop| drop.seq);
+        drops.dedup();
+        Ok(drops)
+    }
+
     async fn retrying(
         &self,
         workspace: &WorkspaceId,

@@ -1,6 +1,6 @@
 -- Appends events to the ends of their lanes again.
 --
---@keys partition key due_healthy due_suspect body_uses visits
+--@keys partition key due_healthy due_suspect body_uses visits journal
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept

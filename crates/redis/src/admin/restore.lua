@@ -2,7 +2,7 @@
 -- rules.
 --
 --@flags allow-oom
---@keys partition key due_healthy due_suspect bodies body_uses visits
+--@keys partition key due_healthy due_suspect bodies body_uses visits journal
 --@keys workspace key
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time drops resent
 --@keys lane queue kept
@@ -83,6 +83,7 @@ local restored, restored_bytes, by_lane = 0, 0, {}
 local function take(entry, event)
   event.metadata, event.body = remove_from_dropped(endpoint, event.id)
   call('LREM', endpoint.drops, -1, make_drop(event.seq, entry.dropped_ms, entry.reason, event.event_type, event.id))
+  record_requeued(endpoint, event.seq, event.seq, event)
   local lane = target_of(event)
   by_lane[lane] = by_lane[lane] or {}
   table.insert(by_lane[lane], event)

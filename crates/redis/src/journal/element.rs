@@ -8,7 +8,8 @@ use recadero_core::store::journal::Record;
 use crate::RedisStore;
 use crate::event::StoredEvent;
 use crate::maintenance::split_path;
-use crate::schema::texts::DropText;
+use crate::schema::constants::{RECEIVED_PREFIX, RECORDS_COPIES_MARK};
+use crate::schema::texts::{DropText, MetadataText, RequeuedText};
 
 impl RedisStore {
     /// Returns the time and the record of an element. One without a time gets `previous_ms`.
@@ -21,6 +22,7 @@ impl RedisStore {
             [b'p', b' ', rest @ ..] => self.read_routed(at_ms, rest, false),
             [b'a', b' ', rest @ ..] => self.read_attempted(rest),
             [b'd', b' ', rest @ ..] => read_dropped(rest),
+            [b'r', b' ', rest @ ..] => read_requeued(at_ms, rest),
             _ => None,
         };
         (at_ms, record.unwrap_or(Record::Unreadable))
@@ -31,12 +33,14 @@ impl RedisStore {
         let (metadata, rest) = split_text(rest, b'\n')?;
         let (recipients, body) = split_text(rest, b'\n')?;
         let workspace = WorkspaceId::trusted(workspace);
-        let stored = StoredEvent::decode(format!("0 {at_ms} {metadata}").as_bytes(), body.to_vec()).ok()?;
+        let metadata = format!("0 {at_ms} {metadata}");
+        let stored = StoredEvent::decode(metadata.as_bytes(), body.to_vec()).ok()?;
         let recipient = |text: &str| {
             let (endpoint, seq) = text.rsplit_once(':')?;
             Some((EndpointId::trusted(endpoint), seq.parse().ok()?))
         };
         Some(Record::Routed {
+            received_ms: if is_first_part { None } else { received_ms(&metadata) },
             event: self.published_event(&workspace, stored).ok()?,
             workspace,
             is_first_part,
@@ -61,6 +65,7 @@ pub(super) fn time_and_workspace(element: &[u8]) -> Option<(u64, WorkspaceId)> {
 
 fn read_dropped(element: &[u8]) -> Option<Record> {
     let (workspace, endpoint, drop) = split_endpoint(element)?;
+    let records_copies = drop.split(' ').skip(DropText::FORMAT.fields.len()).any(|word| word == RECORDS_COPIES_MARK);
     let drop = DropText::parse(drop)?;
     let event = PastEvent {
         seq: drop.seq,
@@ -69,7 +74,25 @@ fn read_dropped(element: &[u8]) -> Option<Record> {
         state: EventState::Dropped(DropReason::parse(drop.reason)?),
         at_ms: drop.dropped_ms,
     };
-    Some(Record::Dropped { workspace, endpoint, event })
+    Some(Record::Dropped { workspace, endpoint, event, records_copies })
+}
+
+fn read_requeued(at_ms: u64, element: &[u8]) -> Option<Record> {
+    let (workspace, endpoint, requeued) = split_endpoint(element)?;
+    let RequeuedText { earlier_seq, seq, event_type, id } = RequeuedText::parse(requeued)?;
+    let event = PastEvent {
+        seq,
+        id: EventId::trusted(id),
+        event_type: EventType::trusted(event_type),
+        state: EventState::Waiting,
+        at_ms,
+    };
+    Some(Record::Requeued { workspace, endpoint, event, earlier_seq })
+}
+
+/// When a missed event was received.
+fn received_ms(metadata: &str) -> Option<u64> {
+    MetadataText::parse(metadata)?.unknown?.split(' ').find_map(|word| word.strip_prefix(RECEIVED_PREFIX)?.parse().ok())
 }
 
 fn split_endpoint(element: &[u8]) -> Option<(WorkspaceId, EndpointId, &str)> {

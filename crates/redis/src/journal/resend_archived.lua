@@ -5,6 +5,7 @@
 --@keys endpoint key dropped dropped_bodies dropped_by_number dropped_by_time resent
 --@keys lane queue kept
 --@include resending replay numbering all_lanes journal
+--@constants RECEIVED_PREFIX
 local endpoint, partition, count = endpoints[1], partitions[1], #args.events
 if (call('HGET', endpoint.workspace.key, 'erased_ms') or '0') ~= args.erased_ms then return archived_reply{} end
 local refusal = check_appends(partition, args.expectation)
@@ -26,9 +27,16 @@ local function forget_delivered_copies()
 end
 
 -- Adds the endpoint to the recipients of the event that it has just got, as a further part would.
-local function record_as_routed(metadata)
+local function record_as_routed(pushed, received_ms)
+  local metadata = pushed .. ' ' .. RECEIVED_PREFIX .. decimal(received_ms)
   local recipient = endpoint_id(endpoint) .. ':' .. decimal(endpoint.last_seq)
   write_journal(partition, {now_text .. ' p ' .. workspace_id(endpoint.workspace) .. ' ' .. metadata .. '\n' .. recipient .. ' \n'})
+end
+
+-- Whether the dropped list has this event, and not another one with its id.
+local function is_in_dropped_list(event)
+  local entry = not args.were_missed and call('HGET', endpoint.dropped, event.id)
+  return entry and original_seq_of(read_metadata(metadata_of_dropped(entry))) == original_seq_of(event)
 end
 
 if args.replay then
@@ -38,11 +46,12 @@ if args.replay then
 end
 local targets = newest_lanes(endpoint)
 for _, event in ipairs(args.events) do
-  local id = read_metadata(event.metadata).id
+  local archived = read_metadata(event.metadata)
+  local id = archived.id
   if args.replay or #waiting_copies(endpoint, id) == 0 then
-    delete_dropped(endpoint, id)
+    if is_in_dropped_list(archived) then delete_dropped(endpoint, id) end
     local metadata = push_again(targets, event.metadata, event.body)
-    if args.were_missed and policy.archives == 1 then record_as_routed(metadata) end
+    if args.were_missed and policy.archives == 1 then record_as_routed(metadata, archived.at_ms) end
   end
 end
 save_and_release()

@@ -6,13 +6,34 @@
 --@keys endpoint key log failures dropped dropped_bodies dropped_by_number dropped_by_time drops
 --@keys lane queue kept
 --@include commit failures
+--@constants CONSEQUENCE_PREFIX
+
+local function consequence_of_try() return 'automatic_try' end
+
+-- Returns nil for a retry with a time, which the row shows anyway.
+local function consequence_of_failure(lane, effect)
+  if effect.is_dropped then return 'dropped' end
+  if lane.endpoint.is_enabled == 0 then return 'held' end
+  if not effect.retry_at_ms then return 'retry' end
+end
+
+-- Extends the function of a class, so that it also adds the attempt's consequence to the summary of its row.
+local function with_consequence(record_class, consequence_of)
+  return function(lane, request)
+    local effect = record_class(lane, request)
+    local consequence = consequence_of(lane, effect)
+    if consequence then request.row = string.gsub(request.row, '^[^\n]*', '%0 ' .. CONSEQUENCE_PREFIX .. consequence) end
+    return effect
+  end
+end
+
 return commit_all({
   delivery = record_delivery,
   skip = record_skip,
-  recovery = record_recovery,
-  failed_recovery = record_failed_recovery,
+  recovery = with_consequence(record_recovery, consequence_of_try),
+  failed_recovery = with_consequence(record_failed_recovery, consequence_of_try),
   split = record_split,
-  late_failure = record_late_failure,
+  late_failure = with_consequence(record_late_failure, consequence_of_failure),
   excused_failure = record_excused_failure,
-  failure = record_failure,
+  failure = with_consequence(record_failure, consequence_of_failure),
 })

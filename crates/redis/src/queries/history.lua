@@ -1,4 +1,4 @@
--- Finds out what became of the events with the next numbers.
+-- Finds the records of the events with the next numbers.
 --
 --@flags allow-oom
 --@keys partition key
@@ -7,6 +7,7 @@
 --@keys lane queue
 --@include queue old_rows all_lanes
 --@constants ROW_SEQ DROP_SEQ
+local ELEMENTS_PER_STEP = 100
 local endpoint, after, limit = endpoints[1], args.after, args.limit
 local wanted = math.min(limit, endpoint.last_seq - after)
 local found = 0
@@ -32,33 +33,44 @@ local function find_waiting()
   return waiting
 end
 
--- Searches a list from its end until all events are found. `seq_in` returns the number of the event in an element.
-local function search(list, seq_in)
-  local selected, first_behind, first_seq = {}, nil, math.huge
-  local last = call('LLEN', list) - 1
-  while last >= 0 and found < wanted do
-    local elements = call('LRANGE', list, math.max(0, last - 499), last)
-    for i = #elements, 1, -1 do
-      local seq = seq_in(elements[i])
-      local ends_event = seq > after and not is_failure(elements[i])
-      if ends_event and seq <= after + limit then
-        selected[#selected + 1], found = elements[i], found + 1
-      elseif ends_event and seq < first_seq then
-        first_behind, first_seq = elements[i], seq
-      end
+-- Begins the search of a list from its end. `seq_in` returns the number of the event in an element.
+local function new_search(list, seq_in)
+  return {list = list, seq_in = seq_in, left = call('LLEN', list), selected = {}, first_seq = math.huge}
+end
+
+-- Examines the next elements, unless all events are found. Returns whether it did.
+local function advance(search)
+  if search.left == 0 or found >= wanted then return false end
+  local elements = call('LRANGE', search.list, math.max(0, search.left - ELEMENTS_PER_STEP), search.left - 1)
+  for i = #elements, 1, -1 do
+    local seq = search.seq_in(elements[i])
+    local ends_event = seq > after and not is_failure(elements[i])
+    if ends_event and seq <= after + limit then
+      search.selected[#search.selected + 1], found = elements[i], found + 1
+    elseif ends_event and seq < search.first_seq then
+      search.first_behind, search.first_seq = elements[i], seq
     end
-    last = last - #elements
   end
-  selected[#selected + 1] = first_behind
-  return selected
+  search.left = search.left - #elements
+  return true
+end
+
+local function results_of(search)
+  search.selected[#search.selected + 1] = search.first_behind
+  return search.selected
 end
 
 move_old_rows(endpoint)
 local waiting = find_waiting()
-local recent = search(endpoint.log, function(row) return tonumber(string.match(row, ROW_SEQ)) end)
-local summaries = search(endpoint.log_summaries, row_seq)
-local drops = search(endpoint.drops, function(drop) return tonumber(string.match(drop, DROP_SEQ)) end)
+local recent = new_search(endpoint.log, function(row) return tonumber(string.match(row, ROW_SEQ)) end)
+local summaries = new_search(endpoint.log_summaries, row_seq)
+local drops = new_search(endpoint.drops, function(drop) return tonumber(string.match(drop, DROP_SEQ)) end)
+-- Drops and rows are searched side by side, so that finding a drop does not take reading all later deliveries.
+repeat
+  local has_drops = advance(drops)
+  local has_rows = advance(recent) or advance(summaries)
+until not has_drops and not has_rows
 return history_reply{
-  last_seq = endpoint.last_seq, waiting = waiting, recent = recent, summaries = summaries, drops = drops,
-  event_types = log_types(endpoint),
+  last_seq = endpoint.last_seq, waiting = waiting, recent = results_of(recent), summaries = results_of(summaries),
+  drops = results_of(drops), event_types = log_types(endpoint),
 }

@@ -160,10 +160,13 @@ pub(crate) fn read_past_events(rows: &LogRows<'_>, reply: &HistoryReply) -> Resu
             None => events.push(None),
         }
     }
-    for drop in drops {
-        events.push(read_drop(DropText::parse(drop).ok_or_else(|| corrupt("a dropped event"))?));
-    }
+    events.extend(read_drops(drops)?);
     Ok(events)
+}
+
+/// Reads records `drop`. Those with an unknown reason are `None`.
+pub(crate) fn read_drops(drops: &[String]) -> Result<Vec<Option<PastEvent>>> {
+    drops.iter().map(|drop| DropText::parse(drop).map(read_drop).ok_or_else(|| corrupt("a dropped event"))).collect()
 }
 
 fn read_drop(DropText { seq, dropped_ms, reason, event_type, id }: DropText<'_>) -> Option<PastEvent> {

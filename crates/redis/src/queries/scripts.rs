@@ -29,6 +29,16 @@ declare_scripts! {
         limit: usize,
     } -> OnLanes<HistoryReply>;
 
+    /// Returns the numbers of the events that wait, in order.
+    ReadWaitingAmong = "waiting_among" {
+        numbers: Vec<u64>,
+    } -> OnLanes<Vec<u64>>;
+
+    /// Returns records `drop`, in any order. One can be there twice.
+    ReadDropsOf = "drops_of" {
+        event: String,
+    } -> Vec<String>;
+
     ReadRetrying = "retrying" {
         limit: usize,
     } -> OnLanes<Vec<RetryReply>>;

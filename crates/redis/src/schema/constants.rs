@@ -58,6 +58,12 @@ pub const EXTERNAL_ID_PREFIX: &str = "external_id:";
 
 /// The word of an event's metadata that has its original number begins with this.
 pub const ORIGINAL_SEQ_PREFIX: &str = "o";
+/// In a journal, the word of a missed event's metadata that says when it was received begins with this.
+pub const RECEIVED_PREFIX: &str = "r";
+/// In a journal, this word follows a drop if later copies of the event are recorded.
+pub const RECORDS_COPIES_MARK: &str = "copies";
+/// The word of a row that has the consequence of its attempt begins with this.
+pub const CONSEQUENCE_PREFIX: &str = "then=";
 
 /// A journal expires if no process with an archive looks at it for this long, as when the archive was turned off.
 const JOURNAL_TTL_MS: u64 = 7 * 24 * HOUR_MS;
@@ -240,6 +246,9 @@ fn names() -> Vec<(&'static str, String)> {
         ("NOTICE_URL_PREFIX", lua_string(NOTICE_URL_PREFIX)),
         ("EXTERNAL_ID_PREFIX", lua_string(EXTERNAL_ID_PREFIX)),
         ("ORIGINAL_SEQ_PREFIX", lua_string(ORIGINAL_SEQ_PREFIX)),
+        ("RECEIVED_PREFIX", lua_string(RECEIVED_PREFIX)),
+        ("RECORDS_COPIES_MARK", lua_string(RECORDS_COPIES_MARK)),
+        ("CONSEQUENCE_PREFIX", lua_string(CONSEQUENCE_PREFIX)),
         ("ERASED_WORKSPACE", lua_string(&serde_json::json!(Erased::Workspace).to_string())),
         ("PROCESS_PREFIX", lua_string(PROCESS_PREFIX)),
         ("UNKNOWN_IDENTITY", lua_string(&UNKNOWN_IDENTITY.to_string())),

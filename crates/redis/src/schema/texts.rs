@@ -57,6 +57,16 @@ text_record! {
 }
 
 text_record! {
+    /// In a journal, an event that was resent or restored.
+    struct RequeuedText<'a> as "requeued" separated by ' ', extensible {
+        earlier_seq: u64,
+        seq: u64,
+        event_type: &'a str,
+        id: &'a str,
+    }
+}
+
+text_record! {
     /// The summary of an attempt, which is the first line of a row of the attempts log. Rust writes it from `seq` on.
     /// `log_row` describes the second line.
     struct RowText<'a> as "row" separated by ' ', extensible {
@@ -271,6 +281,7 @@ pub(super) const FORMATS: &[TextFormat] = &[
     MetadataText::FORMAT,
     DroppedEventText::FORMAT,
     DropText::FORMAT,
+    RequeuedText::FORMAT,
     NumberedRowText::FORMAT,
     FailureText::FORMAT,
     NoticeText::FORMAT,

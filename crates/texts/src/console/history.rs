@@ -150,8 +150,10 @@ texts! {
         retry_at { en: "Retry at", es: "Reintento a las" }
         dropped { en: "Dropped", es: "Descartado" }
         on_hold { en: "Waiting", es: "En espera" }
-        /// In place of what followed an attempt, if the log no longer has it.
-        later_gone { en: "No longer in the log", es: "Ya no está en el registro" }
+        held { en: "Held", es: "Retenido" }
+        automatic_try { en: "Automatic try", es: "Intento automático" }
+        /// Beside the failure of a resent copy.
+        delivered_earlier { en: "Delivered earlier", es: "Ya se había entregado" }
         events(count: usize) { en: En.events(count as u64), es: Es.events(count as u64) }
         /// The same, if the log has older ones that were not read.
         events_in_part(count: usize) {
@@ -224,7 +226,7 @@ texts! {
         delivered { en: "Delivered", es: "Entregado" }
         retrying { en: "Waiting for a retry", es: "A la espera de un reintento" }
         dropped { en: "Dropped", es: "Descartado" }
-        on_hold { en: "Waiting: webhook disabled", es: "En espera: webhook deshabilitado" }
+        on_hold { en: "Held: webhook disabled", es: "Retenido: webhook deshabilitado" }
         queued { en: "Queued", es: "En cola" }
         skipped { en: "Skipped", es: "Omitido" }
         expired {
@@ -256,13 +258,23 @@ texts! {
         }
         retry { en: "Retry now", es: "Reintentar ahora" }
         retried { en: "The event is being retried.", es: "El evento se está reintentando." }
-        skip { en: "Skip", es: "Saltar" }
-        skip_question(event: &str) { en: format!("Skip event {event}?"), es: format!("¿Saltar el evento {event}?") }
-        skip_effect(retention: &str) {
-            en: format!("The events behind it are sent. You find it in Dropped and can resend it within {retention}."),
-            es: format!("Se envían los eventos posteriores. Lo encontrarás en Descartados y podrás reenviarlo durante \
-                         {retention}."),
+        skip { en: "Skip", es: "Omitir" }
+        skip_and_enable { en: "Skip and enable", es: "Omitir y habilitar" }
+        skip_question(event: &str) { en: format!("Skip event {event}?"), es: format!("¿Omitir el evento {event}?") }
+        skip_sends { en: "The events behind it are sent.", es: "Se envían los eventos posteriores." }
+        skip_enables {
+            en: "The webhook is enabled, and gets the other events that are kept for it, in order.",
+            es: "El webhook se habilita y recibe, en orden, los demás eventos que se conservan.",
         }
+        skip_sends_nothing {
+            en: "The webhook stays disabled. Later events wait until you enable it.",
+            es: "El webhook sigue deshabilitado. Los eventos posteriores esperan hasta que lo habilites.",
+        }
+        skip_effect(retention: &str) {
+            en: format!("You find the skipped event in Dropped, and can resend it within {retention}."),
+            es: format!("Encontrarás el evento omitido en Descartados y podrás reenviarlo durante {retention}."),
+        }
+        skipped_and_enabled { en: "Event skipped. Webhook enabled.", es: "Evento omitido. Webhook habilitado." }
         was_skipped {
             en: "Event skipped. Later events are being sent.",
             es: "Evento descartado. Se envían los eventos posteriores.",
@@ -281,6 +293,16 @@ texts! {
         error { en: "Error", es: "Error" }
         request { en: "Request", es: "Solicitud" }
         /// In place of the URL, if it was changed too often since.
+        url_changed {
+            en: "The webhook's URL has changed, and the current one is shown above. This event was sent to:",
+            es: "La URL del webhook ha cambiado y arriba se muestra la actual. Este evento se envió a:",
+        }
+        settings_changed {
+            en: "The webhook's settings have changed since this attempt. Any custom headers and credentials that it had \
+                 are not shown.",
+            es: "La configuración del webhook ha cambiado desde este intento. No se muestran los encabezados \
+                 personalizados ni las credenciales que tuviera entonces.",
+        }
         unknown_url { en: "(URL no longer stored)", es: "(la URL ya no se conserva)" }
         response { en: "Response", es: "Respuesta" }
         headers { en: "Headers", es: "Encabezados" }

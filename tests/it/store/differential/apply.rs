@@ -413,6 +413,12 @@ impl Subject {
                 for event in history.iter().flat_map(|history| &history.events) {
                     parts.push(text(store.locate_event(workspace, &endpoint, &event.id).await));
                 }
+                let events = history.iter().flat_map(|history| &history.events);
+                let numbers: Vec<_> = events.clone().map(|event| event.seq).filter(|seq| seq % 5 > 1).collect();
+                parts.push(text(store.waiting_among(workspace, &endpoint, &numbers).await));
+                for event in events.step_by(3) {
+                    parts.push(text(store.drops_of(workspace, &endpoint, &event.id).await));
+                }
                 parts.push(text(history));
                 parts.push(text(store.history(workspace, &endpoint, 10, 3).await));
                 parts.push(text(store.resendable(workspace, &endpoint, 5, ALL).await));
@@ -420,6 +426,7 @@ impl Subject {
                 let of_endpoint = |it: &&(WorkspaceId, EndpointId, EventId)| it.0 == *workspace && it.1 == endpoint;
                 for (_, _, event) in generator.leased_events().iter().filter(of_endpoint) {
                     parts.push(text(store.locate_event(workspace, &endpoint, event).await));
+                    parts.push(text(store.drops_of(workspace, &endpoint, event).await));
                 }
             }
         }

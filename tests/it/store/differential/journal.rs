@@ -53,13 +53,13 @@ pub fn generate(random: &mut StdRng, workspace: WorkspaceId, endpoint: EndpointI
         18 => JournalOp::Link(random.random(), random.random()),
         _ => {
             let (knows_erasures, replay) = (random.random_range(0..6) > 0, random.random_range(0..6));
-            let event = |id| QueuedEvent {
+            let event = |id: EventId| QueuedEvent {
+                resend: id.as_str().ends_with(['0', '5']),
                 id,
                 event_type: EventType::trusted("message.sent"),
                 contact: Some(ContactHash(random.random_range(0..6))),
                 traceparent: None,
                 at_ms: 1,
-                resend: false,
                 original_seq: Some(random.random_range(1..9)),
                 body: vec![b'7'; random.random_range(1..400)].into(),
             };

@@ -124,7 +124,7 @@ fn event_in_the_way<'a>(endpoint: &Endpoint, place: &QueuePlace, retrying: &'a [
 }
 
 /// Whether the endpoint can have an event that has failed and waits for no retry, only for its owner.
-fn holds_events(endpoint: &Endpoint) -> bool {
+pub fn holds_events(endpoint: &Endpoint) -> bool {
     let holds = |reason| reason == DisableReason::Exhausted || endpoint.on_exhausted == OnExhausted::Hold;
     endpoint.disabled.is_some_and(|disabled| holds(disabled.reason))
 }

@@ -1,6 +1,6 @@
 //! The other webhooks of the workspace to which an event was sent, with its latest attempt at each.
 //!
-//! Only logs are read, which are bounded, and only those of webhooks that are subscribed to the event's type.
+//! Only the logs of webhooks that are subscribed to the event's type are searched. They are bounded.
 
 use std::collections::HashMap;
 
@@ -8,6 +8,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use recadero_api::history::attempts::Filter;
 use recadero_api::request::path::EventPath;
 use recadero_api::{Problem, Service};
+use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{EndpointId, EventType};
 use recadero_core::store::records::Endpoint;
 
@@ -44,15 +45,26 @@ pub async fn find(
     others.truncate(ENDPOINTS_MAX);
     let filter = Filter { event_id: Some(at.event.as_str()), ..Filter::default() };
     let find = async |endpoint: EndpointId| {
-        let latest = service.attempts(&at.workspace, &endpoint, &filter, None, 1).await?.pop();
-        Ok::<_, Problem>(latest.map(|latest| (endpoint, latest)))
+        let Some(latest) = service.attempts(&at.workspace, &endpoint, &filter, None, 1).await?.pop() else {
+            return Ok::<_, Problem>(None);
+        };
+        let mut records = None;
+        if matches!(latest.row.outcome, Outcome::Failed(_)) {
+            let attempts = vec![latest.clone()];
+            records = Some(service.records_with(&at.workspace, &endpoint, &at.event, attempts, Some(u64::MAX)).await?);
+        }
+        Ok(Some((endpoint, (latest, records))))
     };
     let found: Vec<_> = stream::iter(others).map(find).buffered(CONCURRENT_READS).try_collect().await?;
     let mut latest: HashMap<_, _> = found.into_iter().flatten().collect();
     let ids: Vec<_> = latest.keys().cloned().collect();
     let delivery = |endpoint: Endpoint| {
         let path = format!("{}/workspaces/{}/endpoints/{}", page.base(), at.workspace, endpoint.id);
-        let latest = AttemptSummary::new(service, page.texts, &endpoint, &path, latest.remove(&endpoint.id)?);
+        let (attempt, records) = latest.remove(&endpoint.id)?;
+        let mut latest = AttemptSummary::new(service, page.texts, &endpoint, &path, attempt);
+        if let Some(records) = records {
+            latest.show_present(page.texts, &endpoint, &records);
+        }
         Some(Delivery { webhook: WebhookName::of(&endpoint.config), latest })
     };
     let mut deliveries: Vec<_> =

@@ -1,82 +1,71 @@
-//! What has become of an event at an endpoint.
+//! The words for the state of an event at an endpoint. The service decides that state; a waiting event also says why it waits.
 
+use recadero_api::history::event_record::EventRecord;
 use recadero_core::attempts::attempt::Outcome;
-use recadero_core::store::history;
+use recadero_core::store::history::EventState;
 use recadero_core::store::queue_place::LocatedEvent;
-use recadero_core::store::records::{Attempt, Endpoint};
+use recadero_core::store::records::{Attempt, Consequence, Endpoint};
 
 use crate::texts::{Text, Texts};
 
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub enum EventState {
-    Delivered,
-    Retrying,
-    Dropped,
-    /// It has failed, and waits for the endpoint to be enabled.
-    OnHold,
-    Queued,
-    Skipped,
-    /// A test event that has failed.
-    FailedTest,
+/// The class and the label of a state.
+pub type Badge = (&'static str, Text);
+
+pub fn badge(texts: &Texts, state: Option<EventState>) -> Badge {
+    match state {
+        Some(EventState::Waiting) => ("warn", texts.event_list.waiting),
+        Some(EventState::Delivered) => ("healthy", texts.event.delivered),
+        Some(EventState::Skipped(_)) => ("new", texts.event.skipped),
+        Some(EventState::Dropped(_)) => ("failing", texts.event.dropped),
+        None => ("", texts.workspace_events.unknown),
+    }
 }
 
-impl EventState {
-    /// `stored` is the event if its body is still stored, and `last` its most recent attempt.
-    pub fn of(endpoint: &Endpoint, stored: Option<&LocatedEvent>, last: Option<&Attempt>) -> Self {
-        let queued_ms = stored.filter(|stored| stored.place.is_some()).map(|stored| stored.event.at_ms);
-        // An event that was resent after its last attempt is in the queue again.
-        let last = last.filter(|last| queued_ms.is_none_or(|queued_ms| queued_ms <= last.at_ms));
-        // A split uses no attempt, so an event that had none before has not failed.
-        let last = last.filter(|last| !last.row.is_split() || last.row.attempt > 1);
-        match (last.map(|last| last.row.outcome), queued_ms) {
-            (Some(Outcome::Delivered), _) => Self::Delivered,
-            (Some(Outcome::Skipped(_)), _) => Self::Skipped,
-            (_, None) if last.is_some_and(Attempt::is_test) => Self::FailedTest,
-            (_, None) => Self::Dropped,
-            (None, Some(_)) => Self::Queued,
-            (Some(Outcome::Failed(_)), Some(_)) if endpoint.disabled.is_some() || endpoint.paused => Self::OnHold,
-            (Some(Outcome::Failed(_)), Some(_)) => Self::Retrying,
-        }
+/// The same with the reason of a wait, and for a test event that has failed.
+pub fn detailed_badge(texts: &Texts, record: &EventRecord, wait: Option<Wait>) -> Badge {
+    match (record.state, wait) {
+        (Some(EventState::Waiting), Some(wait)) => wait.badge(texts),
+        (None, _) if record.attempts.first().is_some_and(Attempt::is_test) => ("failing", texts.outcome.failed),
+        (state, _) => badge(texts, state),
+    }
+}
+
+/// What an event in a lane waits for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Wait {
+    /// It has not failed since it was queued.
+    Queued,
+    Retry,
+    /// It has failed, and nothing is sent to its endpoint.
+    Held,
+}
+
+impl Wait {
+    /// `None` unless the event or a copy is in a lane. `last` is its most recent attempt.
+    pub fn of(endpoint: &Endpoint, located: Option<&LocatedEvent>, last: Option<&Attempt>) -> Option<Self> {
+        let LocatedEvent { event, place } = located?;
+        let place = place.as_ref()?;
+        let has_failed = |last: &Attempt| {
+            // After a drop, it was resent or restored. A split uses no attempt.
+            matches!(last.row.outcome, Outcome::Failed(_))
+                && last.at_ms >= event.at_ms
+                && last.consequence() != Some(Consequence::Dropped)
+                && (!last.row.is_split() || last.row.attempt > 1)
+        };
+        Some(if place.events_ahead > 0 || !last.is_some_and(has_failed) {
+            Self::Queued
+        } else if endpoint.disabled.is_some() || endpoint.paused {
+            Self::Held
+        } else {
+            Self::Retry
+        })
     }
 
-    /// The state as far as a history knows it.
-    pub fn of_history(state: history::EventState) -> Self {
-        match state {
-            history::EventState::Waiting => Self::Queued,
-            history::EventState::Delivered => Self::Delivered,
-            history::EventState::Skipped(_) => Self::Skipped,
-            history::EventState::Dropped(_) => Self::Dropped,
-        }
-    }
-
-    pub fn is_waiting(self) -> bool {
-        matches!(self, Self::Queued | Self::Retrying | Self::OnHold)
-    }
-
-    /// Whether *Resend* can work. An event that is in the queue is sent anyway, and one that was skipped would be skipped
-    /// again.
-    pub fn can_be_resent(self) -> bool {
-        matches!(self, Self::Delivered | Self::Dropped)
-    }
-
-    pub fn class(self) -> &'static str {
+    pub fn badge(self, texts: &Texts) -> Badge {
         match self {
-            Self::Delivered => "healthy",
-            Self::Dropped | Self::FailedTest => "failing",
-            Self::Retrying | Self::OnHold => "retrying",
-            Self::Queued | Self::Skipped => "new",
-        }
-    }
-
-    pub fn label(self, texts: &Texts) -> Text {
-        match self {
-            Self::Delivered => texts.event.delivered,
-            Self::Retrying => texts.event.retrying,
-            Self::Dropped => texts.event.dropped,
-            Self::OnHold => texts.event.on_hold,
-            Self::Queued => texts.event.queued,
-            Self::Skipped => texts.event.skipped,
-            Self::FailedTest => texts.outcome.failed,
+            Self::Queued => ("new", texts.event.queued),
+            Self::Retry => ("retrying", texts.event.retrying),
+            Self::Held => ("retrying", texts.event.on_hold),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! An event's body, and the request and the response of an attempt.
 
 use recadero_api::Service;
-use recadero_api::history::events::visible_headers;
+use recadero_api::history::events::{has_changed_since, url_of, visible_headers};
 use recadero_core::parsing::text::is_invisible;
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{Attempt, AttemptRow, Endpoint};
@@ -42,6 +42,8 @@ pub struct AttemptDetails {
     pub error: String,
     /// The request's headers, one per line. Empty if the event was skipped.
     pub headers: String,
+    /// Whether the webhook has been changed since, so that its own headers are left out.
+    pub has_other_settings: bool,
     /// The command that repeats the request, and whether it needs the downloaded body.
     pub curl: Option<(String, bool)>,
     pub status: Option<u16>,
@@ -79,7 +81,8 @@ impl AttemptDetails {
         is_open: bool,
     ) -> Self {
         let texts = page.texts;
-        let url = endpoint.config.url_in(attempt.row.config_version).unwrap_or(texts.event.unknown_url).to_owned();
+        let url = url_of(&attempt, &endpoint.config).unwrap_or(texts.event.unknown_url).to_owned();
+        let has_other_settings = has_changed_since(&attempt, &endpoint.config);
         let is_summary = attempt.row.is_summary();
         let was_sent = !attempt.row.outcome.is_skip() && !is_summary;
         let workspace = page.workspace.as_ref().map(|workspace| &workspace.id);
@@ -113,6 +116,7 @@ impl AttemptDetails {
             response: response(&row.excerpt, is_open),
             phases: phases(texts, &row),
             response_headers: row.response_headers,
+            has_other_settings,
             was_sent,
             is_summary,
         }

@@ -8,11 +8,15 @@ use axum::response::Response;
 use axum::routing::{get, post};
 use recadero_api::request::path::{EndpointPath, EventPath};
 use recadero_api::{Problem, Service};
-use recadero_core::store::records::Unblock;
+use recadero_core::reporting::notice::DisableReason;
+use recadero_core::store::records::{Endpoint, Unblock};
 
+use crate::access::form::FormData;
 use crate::events::attempt_summary::path_segment;
 use crate::frame::flash::Flash;
 use crate::frame::page::{Breadcrumb, Page};
+use crate::texts::{Text, Texts};
+use crate::webhooks::enable;
 use crate::webhooks::questions::endpoint_path;
 use crate::widgets::confirm::Question;
 use crate::widgets::timestamp::duration;
@@ -37,10 +41,17 @@ async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>
     let name = WebhookName::of(&endpoint.config).text();
     let parent = EndpointPath { workspace: at.workspace.clone(), endpoint: at.endpoint.clone() };
     let breadcrumbs = page.breadcrumbs(vec![Breadcrumb { name, path: Some(endpoint_path(&parent)) }]);
+    let enables = is_disabled_by_failures(&endpoint);
+    let later_events = match endpoint.disabled {
+        None => texts.skip_sends,
+        Some(_) if enables => texts.skip_enables,
+        Some(_) => texts.skip_sends_nothing,
+    };
     let question = Question {
         title: (texts.skip_question)(at.event.as_str()),
-        effects: vec![(texts.skip_effect)(&duration(service.policy.limits.dropped_retention))],
-        button: texts.skip.to_owned(),
+        effects: vec![later_events.to_owned(), (texts.skip_effect)(&duration(service.policy.limits.dropped_retention))],
+        fields: if enables { vec![("enable", "true".to_owned())] } else { Vec::new() },
+        button: skip_label(page.texts, &endpoint).to_owned(),
         action: format!("{}/skip", event_path(&at)),
         cancel: event_path(&at),
         ..Question::default()
@@ -48,16 +59,33 @@ async fn ask_skip(page: Page, at: EventPath, State(service): State<Arc<Service>>
     Ok(question.show(page, breadcrumbs))
 }
 
-async fn skip(page: Page, at: EventPath, State(service): State<Arc<Service>>) -> Result<Response, Problem> {
+async fn skip(
+    page: Page,
+    at: EventPath,
+    State(service): State<Arc<Service>>,
+    form: FormData,
+) -> Result<Response, Problem> {
     service.unblock(&at, Unblock::Skip).await?;
-    // The next step is to enable the endpoint, which its first page offers.
-    if service.endpoint(&at.workspace, &at.endpoint).await?.disabled.is_some() {
+    let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
+    if endpoint.disabled.is_some() {
         let parent = EndpointPath { workspace: at.workspace, endpoint: at.endpoint };
-        return Ok(
-            Flash::success(page.texts.event_list.skipped_while_disabled).redirect(&page, &endpoint_path(&parent))
-        );
+        let flash = if form.get("enable") == "true" && is_disabled_by_failures(&endpoint) {
+            enable::after_skip(&service, page.texts, &parent, &endpoint).await
+        } else {
+            Flash::success(page.texts.event_list.skipped_while_disabled)
+        };
+        return Ok(flash.redirect(&page, &endpoint_path(&parent)));
     }
     Ok(Flash::success(page.texts.event.was_skipped).redirect(&page, &event_path(&at)))
+}
+
+/// Skipping also enables such an endpoint. One that a person has disabled stays so.
+fn is_disabled_by_failures(endpoint: &Endpoint) -> bool {
+    endpoint.disabled.is_some_and(|disabled| matches!(disabled.reason, DisableReason::Exhausted | DisableReason::Quota))
+}
+
+pub fn skip_label(texts: &Texts, endpoint: &Endpoint) -> Text {
+    if is_disabled_by_failures(endpoint) { texts.event.skip_and_enable } else { texts.event.skip }
 }
 
 /// The path of the event's page, below the console's.

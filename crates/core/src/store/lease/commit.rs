@@ -27,8 +27,8 @@ use crate::store::records::{AttemptRow, Config};
 ///
 /// # What a commit does
 ///
-/// All of this is one atomic step. The row is always added to the attempts log. Unless the event is skipped, the
-/// attempt is also counted in the statistics of the hour. The rest depends on the outcome:
+/// All of this is one atomic step. The row is always added to the attempts log, with its consequence. Unless the event is
+/// skipped, the attempt is also counted in the statistics of the hour. The rest depends on the outcome:
 ///
 /// - **Delivered.** The event moves to the kept payloads, and the lane continues with its next event. This happens even
 ///   if the endpoint was disabled or enabled in the meantime.

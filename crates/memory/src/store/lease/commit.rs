@@ -5,9 +5,9 @@ use std::time::Duration;
 use recadero_core::attempts::health::Turn;
 use recadero_core::clock::millis;
 use recadero_core::store::lease::{Commit, CommitResult, LEASE_RENEWAL, NextStep, Token};
-use recadero_core::store::records::{Attempt, AttemptRow};
+use recadero_core::store::records::{Applied, Attempt, AttemptRow, Consequence};
 
-use super::classes::{Class, Recorder, classify};
+use super::classes::{Class, Effect, Recorder, classify};
 use super::followers;
 use crate::store::state::{Admission, EndpointState, ErrorQuota, Lane, LastCommit, Operation, WorkspaceState, number};
 
@@ -81,7 +81,7 @@ fn record(
     let ended_ms = operation.now_ms.saturating_sub(millis(commit.ended_ago));
     let is_before_erasure = lane.may_have_missed_erasure();
     let lease = lane.lease.take();
-    let rows = rows_of(lane, commit, is_before_erasure);
+    let mut rows = rows_of(lane, commit, is_before_erasure);
     let previous_pool = lane.pool;
     lane.pool = commit.pool_after(previous_pool);
     if let Some(batch) = commit.sent_batch() {
@@ -100,6 +100,8 @@ fn record(
         Class::Failure => recorder.record_failure(),
     };
 
+    let (_, row) = &mut rows[0];
+    row.applied = Applied::of(row.limits(), consequence_of(class, &effect, endpoint));
     let next_attempt_ms = if effect.is_unwanted { None } else { effect.retry_at_ms };
     let next_step = match next_attempt_ms {
         Some(at_ms) => await_retry(endpoint, lane, at_ms, operation.now_ms),
@@ -120,6 +122,18 @@ fn record(
         dropped: effect.is_dropped,
         recovered: class == Class::Recovery,
         excused: class == Class::ExcusedFailure,
+    }
+}
+
+/// The consequence of an attempt, unless its row shows that anyway.
+fn consequence_of(class: Class, effect: &Effect, endpoint: &EndpointState) -> Option<Consequence> {
+    match class {
+        Class::Delivery | Class::Skip | Class::Split => None,
+        Class::Recovery | Class::FailedRecovery => Some(Consequence::AutomaticTry),
+        _ if effect.is_dropped => Some(Consequence::Dropped),
+        _ if endpoint.disabled.is_some() => Some(Consequence::Held),
+        Class::LateFailure => Some(Consequence::Retry),
+        Class::ExcusedFailure | Class::Failure => None,
     }
 }
 

@@ -7,6 +7,7 @@ use std::time::Duration;
 use recadero_core::ids::{ContactHash, EventId};
 use recadero_core::reporting::drop_warnings::DropWarnings;
 use recadero_core::reporting::notice::DropReason;
+use recadero_core::store::history::{EventState, PastEvent};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::{self, DroppedSummary};
 use recadero_core::store::seek::Seek;
@@ -81,6 +82,19 @@ impl DroppedList {
     pub fn get(&self, id: &EventId) -> Option<&Arc<QueuedEvent>> {
         let seq = self.seqs.get(id)?;
         self.by_seq.get(seq).map(|dropped| &dropped.event)
+    }
+
+    /// The number that the event with this id had first.
+    pub fn original_seq(&self, id: &EventId) -> Option<u64> {
+        self.get(id)?.original_seq.or(self.seqs.get(id).copied())
+    }
+
+    /// When and why the event with this id was dropped.
+    pub fn drop_of(&self, id: &EventId) -> Option<PastEvent> {
+        let seq = *self.seqs.get(id)?;
+        let DroppedEvent { dropped_ms, reason, event } = self.by_seq.get(&seq)?;
+        let state = EventState::Dropped(*reason);
+        Some(PastEvent { seq, id: id.clone(), event_type: event.event_type.clone(), state, at_ms: *dropped_ms })
     }
 
     /// Removes an event from the list, and returns it with its number.

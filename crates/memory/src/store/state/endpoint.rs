@@ -163,11 +163,28 @@ impl EndpointState {
     }
 
     /// Appends an event again that had the number `seq`. Returns its lane if that became ready.
-    pub fn append_again(&mut self, seq: u64, event: &QueuedEvent, now_ms: u64) -> Option<LaneId> {
+    pub fn append_again(&mut self, seq: u64, event: &QueuedEvent, operation: &mut Operation<'_>) -> Option<LaneId> {
+        let now_ms = operation.now_ms;
+        let earlier_seq = event.original_seq.filter(|original| *original > 0).unwrap_or(seq);
+        if earlier_seq > 0 {
+            self.record_requeued(earlier_seq, self.last_seq + 1, event, operation);
+        }
         let lane = self.route().lane(&self.workspace, event.contact);
         let original_seq = event.original_seq.or(Some(seq));
         let event = QueuedEvent { at_ms: now_ms, resend: true, original_seq, ..event.clone() };
         self.append(&lane, event, now_ms).then_some(lane)
+    }
+
+    /// Records in the journal that an event waits again, with the number `seq`.
+    pub fn record_requeued(&self, earlier_seq: u64, seq: u64, event: &QueuedEvent, operation: &mut Operation<'_>) {
+        let QueuedEvent { id, event_type, .. } = event.clone();
+        let event = PastEvent { seq, id, event_type, state: EventState::Waiting, at_ms: operation.now_ms };
+        operation.write_journal(&self.workspace, || Record::Requeued {
+            workspace: self.workspace.clone(),
+            endpoint: self.id.clone(),
+            event,
+            earlier_seq,
+        });
     }
 
     /// Adds a row to the attempts log and to the journal, and returns its number. `attempt.number` is ignored.
@@ -221,6 +238,7 @@ impl EndpointState {
             workspace: self.workspace.clone(),
             endpoint: self.id.clone(),
             event: past.clone(),
+            records_copies: true,
         });
         push_bounded(&mut self.drops, past, operation.policy.limits.log_events);
         let is_kept = reason != DropReason::BacklogBytes && !event.is_erased();

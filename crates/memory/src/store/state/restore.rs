@@ -39,6 +39,7 @@ impl EndpointState {
                 next = None;
                 break;
             }
+            self.record_requeued(seq, seq, &event, operation);
             self.restore_event(seq, event, now_ms);
             (restored, restored_bytes) = (restored + 1, restored_bytes + bytes);
             if restored_bytes >= RESTORE_STEP_BYTES {

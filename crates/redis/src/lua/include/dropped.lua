@@ -5,7 +5,8 @@
 --
 -- The list `drops` has the record `drop` for the last dropped events, also for those that are no longer in the dropped list.
 --@include queue outbox dropped_list drop_warnings journal
---@records drop
+--@records drop requeued
+--@constants RECORDS_COPIES_MARK
 
 -- Takes an event out of the dropped list. Returns its metadata and body, or nil.
 local function remove_from_dropped(endpoint, id)
@@ -96,6 +97,7 @@ local function drop_event(lane, is_head, reason, keep)
   end
   local drop = make_drop(event.seq, now, reason, event.event_type, event.id)
   if call('RPUSH', endpoint.drops, drop) > policy.log_events then call('LPOP', endpoint.drops) end
+  if policy.records_copies == 1 then drop = drop .. ' ' .. RECORDS_COPIES_MARK end
   if policy.archives == 1 then journal_of_endpoint(endpoint, 'd ', drop) end
   if keep and not is_erased(event) then
     add_dropped(endpoint, event, dropped[1], dropped[2], reason)
@@ -103,6 +105,12 @@ local function drop_event(lane, is_head, reason, keep)
     release_body(endpoint.workspace.partition, event.body_id)
   end
   return event
+end
+
+-- Records in the journal that an event waits again, with the number `seq`.
+local function record_requeued(endpoint, earlier_seq, seq, event)
+  if policy.records_copies == 0 then return end
+  journal_of_endpoint(endpoint, 'r ', make_requeued(earlier_seq, seq, event.event_type, event.id))
 end
 
 -- Returns the first event of a lane that can be dropped, or nil. Events that were leased are passed over, unless

@@ -5,7 +5,8 @@
 -- e  <workspace> <metadata from `bytes` on>, a line with `<endpoint>:<seq> ` for each recipient, and the body
 -- p  the same for a further part of the event, without the body
 -- a  <workspace>/<endpoint> and the record `numbered_row`
--- d  <workspace>/<endpoint> and the record `drop`
+-- d  <workspace>/<endpoint> and the record `drop`, which `RECORDS_COPIES_MARK` may follow
+-- r  <workspace>/<endpoint> and the record `requeued`
 -- n  nothing
 --
 -- The partition's hash has its state. The first three fields count from the beginning, and never fall:

@@ -8,6 +8,11 @@ local function newest_lanes(endpoint)
   return lanes_by_generation(endpoint)[generations[#generations].number]
 end
 
+-- Returns the number that an event had first.
+local function original_seq_of(event)
+  return tonumber(string.match(' ' .. event.unknown, ' ' .. ORIGINAL_SEQ_PREFIX .. '(%d+)')) or event.seq
+end
+
 -- Appends an event with a new number, and marks it as resent. It keeps the number that it had first. Returns its metadata
 -- from `bytes` on.
 local function push_again(targets, metadata, body)
@@ -20,6 +25,9 @@ local function push_again(targets, metadata, body)
   local pushed = string.match(pack_metadata(event), METADATA_FROM_BYTES)
   push_event(lane, event.bytes, pushed, body)
   record_copy(lane, event.id, lane.endpoint.last_seq)
+  local earlier_seq = original_seq_of(event)
+  if earlier_seq == 0 then earlier_seq = event.seq end
+  if earlier_seq > 0 then record_requeued(lane.endpoint, earlier_seq, lane.endpoint.last_seq, event) end
   request_visit(lane.endpoint)
   if lane.state == IDLE then
     if is_oldest(lane) then make_ready(lane) else set_state(lane, HELD) end

@@ -1,0 +1,203 @@
+//! All that is recorded about one event at one endpoint, and the state that follows from it.
+//!
+//! The archive knows an event's copies by their numbers, so its answer comes first. The store finds them by the event's id.
+
+use recadero_core::ids::{EndpointId, EventId, EventType, WorkspaceId};
+use recadero_core::store::PAGE_ROWS_MAX;
+use recadero_core::store::event_state::{Fact, decide};
+use recadero_core::store::history::{EventState, PastEvent};
+use recadero_core::store::journal::as_resent;
+use recadero_core::store::queue_place::LocatedEvent;
+use recadero_core::store::records::Attempt;
+
+use crate::history::archived::merge_attempts;
+use crate::{Problem, Service};
+
+/// The maximum number of attempts that are returned for one event.
+const ATTEMPTS_MAX: usize = 1_000;
+
+/// An event at an endpoint.
+pub struct EventRecord {
+    pub event_type: EventType,
+    /// `None` if it is unknown.
+    pub state: Option<EventState>,
+    /// The event if its payload is kept. A delivered event has a place while a resent copy waits.
+    pub located: Option<LocatedEvent>,
+    /// Newest first.
+    pub attempts: Vec<Attempt>,
+    /// Whether attempts may be missing, because the archive or a part of it cannot be read.
+    pub is_incomplete: bool,
+}
+
+/// What the store has about the events with one id.
+#[derive(Default)]
+pub struct StoredRecords {
+    /// Newest first.
+    pub attempts: Vec<Attempt>,
+    /// The time up to which the log lacks rows, if it lacks any.
+    pub missing_until_ms: Option<u64>,
+    pub located: Option<LocatedEvent>,
+    /// Drops, and after them events that wait.
+    pub(crate) others: Vec<PastEvent>,
+    /// Whether the dropped list has the event itself, which shows that it was never resent.
+    pub(crate) is_still_dropped: bool,
+}
+
+impl StoredRecords {
+    /// The state of the latest event with the id.
+    pub fn state(&self) -> Option<EventState> {
+        let attempts = self.attempts.iter().rev().map(Fact::from);
+        let mut facts: Vec<_> = attempts.chain(self.others.iter().map(Fact::from)).collect();
+        let originals = self.attempts.iter().filter(|attempt| !attempt.row.resend);
+        let first_seq = originals.map(|attempt| attempt.seq).max().unwrap_or(0);
+        let mut is_final = self.is_still_dropped;
+        if let Some(LocatedEvent { event, place }) = &self.located {
+            if let Some(seq) = event.original_seq.filter(|seq| *seq > 0) {
+                facts.insert(0, Fact { seq, state: None, at_ms: event.at_ms });
+            }
+            if place.is_some() {
+                // An event that waits for the first time has nothing to do with earlier records of its id.
+                if !event.resend {
+                    facts.clear();
+                }
+                facts.push(Fact { seq: u64::MAX, state: Some(EventState::Waiting), at_ms: event.at_ms });
+            }
+            // A resend takes the payload out of the dropped list, and a restore deletes the record of the drop.
+            is_final |= !event.resend && !self.others.is_empty();
+        }
+        facts.retain(|fact| fact.seq >= first_seq);
+        decide(facts, if is_final { None } else { self.missing_until_ms })?.state
+    }
+
+    /// The event's type and the time of its first record. `None` if there is no record.
+    pub(crate) fn type_and_time(&self) -> Option<(EventType, u64)> {
+        let located = self.located.iter().map(|located| (&located.event.event_type, located.event.at_ms));
+        let attempts = self.attempts.iter().map(|attempt| (&attempt.row.event_type, attempt.at_ms));
+        let all = located.chain(attempts).chain(self.others.iter().map(|other| (&other.event_type, other.at_ms)));
+        Some((all.clone().next()?.0.clone(), all.map(|(_, at_ms)| at_ms).min()?))
+    }
+
+    /// Records that the latest attempt's event waits, if its number is among these.
+    pub(crate) fn add_waiting(&mut self, waiting: &[u64]) {
+        if let Some(Attempt { seq, at_ms, row, .. }) = self.attempts.first().filter(|last| waiting.contains(&last.seq))
+        {
+            let (id, event_type) = (row.event_id.clone(), row.event_type.clone());
+            self.others.push(PastEvent { seq: *seq, id, event_type, state: EventState::Waiting, at_ms: *at_ms });
+        }
+    }
+}
+
+/// Some rows of the log that the store has.
+#[derive(Default)]
+pub(crate) struct StoredRows {
+    /// Newest first.
+    pub rows: Vec<Attempt>,
+    /// The time up to which the log lacks rows, if it lacks any.
+    pub missing_until_ms: Option<u64>,
+}
+
+impl Service {
+    /// Returns what is recorded about the latest event with an id. `None` if that is nothing.
+    pub async fn event_record(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+    ) -> Result<Option<EventRecord>, Problem> {
+        // The queue comes first: an event that leaves it meanwhile is then in the log.
+        let located = self.locate_event(workspace, endpoint, id).await?;
+        let log = self.stored_rows(workspace, endpoint, |attempt| attempt.row.event_id == *id).await?;
+        let mut is_incomplete = false;
+        let archived = match self.archive() {
+            None => Default::default(),
+            Some(archive) => match archive.event(workspace, endpoint, id).await {
+                Ok(archived) => archived,
+                // A waiting event must be within reach while the archive is not.
+                Err(_) if located.is_some() => {
+                    is_incomplete = true;
+                    Default::default()
+                }
+                Err(error) => return Err(error.into()),
+            },
+        };
+        let stored_rows = log.rows.len();
+        let attempts = merge_attempts(log.rows, archived.attempts);
+        // The archive's rows alone do not show that nothing has followed them.
+        let missing_until_ms = if attempts.len() > stored_rows { Some(u64::MAX) } else { log.missing_until_ms };
+        let mut stored = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
+        if archived.state.is_none() {
+            self.complete_records(workspace, endpoint, id, &mut stored).await?;
+        }
+        let state = archived.state.or_else(|| stored.state());
+        let Some(event_type) = archived.event_type.or(stored.type_and_time().map(|(event_type, _)| event_type)) else {
+            return Ok(None);
+        };
+        stored.attempts.truncate(ATTEMPTS_MAX);
+        let located =
+            stored.located.or(archived.event.map(|event| LocatedEvent { event: as_resent(event), place: None }));
+        Ok(Some(EventRecord { event_type, state, located, attempts: stored.attempts, is_incomplete }))
+    }
+
+    /// Completes some attempts of an event, newest first, with what else the store has. The log lacks rows up to
+    /// `missing_until_ms`.
+    pub async fn records_with(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+        attempts: Vec<Attempt>,
+        missing_until_ms: Option<u64>,
+    ) -> Result<StoredRecords, Problem> {
+        let located = self.locate_event(workspace, endpoint, id).await?;
+        let mut records = StoredRecords { attempts, missing_until_ms, located, ..StoredRecords::default() };
+        self.complete_records(workspace, endpoint, id, &mut records).await?;
+        Ok(records)
+    }
+
+    /// Adds what the store has besides attempts and the payload, unless these already decide the state.
+    pub(crate) async fn complete_records(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        id: &EventId,
+        records: &mut StoredRecords,
+    ) -> Result<(), Problem> {
+        if records.state().is_some() {
+            return Ok(());
+        }
+        records.others.extend(self.store.drops_of(workspace, endpoint, id).await?);
+        if let Some(seq) = records.attempts.first().map(|last| last.seq) {
+            records.add_waiting(&self.store.waiting_among(workspace, endpoint, &[seq]).await?);
+        }
+        Ok(())
+    }
+
+    /// Reads the whole log that the store has, and keeps the wanted rows.
+    pub(crate) async fn stored_rows(
+        &self,
+        workspace: &WorkspaceId,
+        endpoint: &EndpointId,
+        is_wanted: impl Fn(&Attempt) -> bool,
+    ) -> Result<StoredRows, Problem> {
+        let mut log = StoredRows::default();
+        // The number and the time of the last row that was read.
+        let mut last: Option<(u64, u64)> = None;
+        let mut has_more = true;
+        // The log is bounded, so the loop ends.
+        while has_more {
+            let rows = self.store.attempts(workspace, endpoint, last.map(|(number, _)| number), PAGE_ROWS_MAX).await?;
+            has_more = rows.len() == PAGE_ROWS_MAX;
+            for attempt in rows {
+                let gap = last.filter(|(number, _)| *number != attempt.number + 1);
+                log.missing_until_ms = log.missing_until_ms.or(gap.map(|(_, at_ms)| at_ms));
+                last = Some((attempt.number, attempt.at_ms));
+                if is_wanted(&attempt) {
+                    log.rows.push(attempt);
+                }
+            }
+        }
+        let lost_start = last.filter(|(number, _)| *number > 1);
+        log.missing_until_ms = log.missing_until_ms.or(lost_start.map(|(_, at_ms)| at_ms));
+        Ok(log)
+    }
+}

@@ -1,0 +1,263 @@
+//! Lists, single events and replays agree on what became of an event (contract, *State of an event*).
+
+use std::time::Duration;
+
+use recadero_core::attempts::retry::AfterFailure;
+use recadero_core::store::lease::{Claim, ClaimRequest, Token};
+use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
+
+use super::FAILED;
+use super::fixture::{Archived, DAY, EVENTS, HOUR, SECOND, names};
+use super::replays::{SoleOwner, missed, run};
+use crate::service::{StoreKind, lane};
+
+promises! {
+    recovered_events_are_delivered_in_lists_and_no_replay_of_dropped_ones_sends_them,
+    a_restored_event_waits_again,
+    a_drop_before_a_gap_is_unknown_and_can_still_be_replayed,
+    events_with_the_same_id_are_each_replayed_with_their_own_payload,
+    a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list,
+    a_missed_event_has_the_state_of_its_copies,
+    a_list_s_twenty_deliveries_include_the_one_that_has_failed,
+}
+
+fn of_dropped(is_dry_run: bool) -> Value {
+    json!({"archive": true, "dry_run": is_dry_run, "filter": {"since": "2026-01-01", "state": "dropped"}})
+}
+
+fn state_at(event: &Value, endpoint: &str) -> Value {
+    let mut deliveries = event["deliveries"].as_array().unwrap().iter();
+    let delivery = deliveries.find(|it| endpoint.ends_with(it["endpoint"].as_str().unwrap()));
+    delivery.map_or(json!("not routed"), |it| it["state"].clone())
+}
+
+/// The state of an event, on which the list and both of its own routes have to agree.
+async fn state(it: &Archived, endpoint: &str, id: &str) -> Value {
+    let listed = state_at(it.all(EVENTS).await.iter().find(|event| event["event_id"] == id).unwrap(), endpoint);
+    assert_eq!(state_at(&it.get(&format!("{EVENTS}/{id}")).await.body, endpoint), listed);
+    assert_eq!(it.get(&format!("{endpoint}/events/{id}")).await.body["state"], listed);
+    listed
+}
+
+async fn count(it: &Archived, endpoint: &str, request: Value) -> Value {
+    it.post(&format!("{endpoint}/replay"), &request.to_string()).await.body["matched"].clone()
+}
+
+async fn resend(it: &Archived, endpoint: &str, id: &str) {
+    assert_eq!(it.post(&format!("{endpoint}/events/{id}/resend"), "").await.status, 200);
+}
+
+/// Drops all waiting events.
+async fn discard(it: &Archived, endpoint: &str) {
+    it.post(&format!("{endpoint}/disable"), "").await;
+    assert_eq!(it.post(&format!("{endpoint}/enable"), r#"{"backlog": "discard"}"#).await.status, 200);
+}
+
+/// Runs a replay to its end, and leaves its events waiting.
+async fn queue(it: &Archived, endpoint: &str, request: Value) {
+    it.post(&format!("{endpoint}/replay"), &request.to_string()).await;
+    let stop = CancellationToken::new();
+    let watch = async {
+        while it.get(&format!("{endpoint}/replay")).await.body["state"] != "done" {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        stop.cancel();
+    };
+    tokio::join!(it.archive.run(Some(&SoleOwner), &stop), watch);
+}
+
+/// Delivers the waiting events, and returns their bodies.
+async fn bodies(it: &Archived, endpoint: &str) -> Vec<String> {
+    let request = [ClaimRequest::new(lane(endpoint, 0), Token(7), None)];
+    let mut bodies = Vec::new();
+    while let Claim::Leased(lease) = it.store.claim(&request).await.unwrap().remove(0) {
+        bodies.push(String::from_utf8(lease.event.body.to_vec()).unwrap());
+        it.deliver(endpoint).await;
+    }
+    bodies
+}
+
+async fn recovered_events_are_delivered_in_lists_and_no_replay_of_dropped_ones_sends_them(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    for id in ["recovered", "left"] {
+        it.drop_event(&endpoint, id).await;
+    }
+    resend(it.after(HOUR).await, &endpoint, "recovered").await;
+    assert_eq!(state(&it, &endpoint, "recovered").await, "waiting", "before the copy's first attempt");
+    assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 1);
+    it.deliver(&endpoint).await;
+    it.after(8 * DAY).await;
+    assert_eq!(state(&it, &endpoint, "recovered").await, "delivered");
+    assert_eq!(state(&it, &endpoint, "left").await, "dropped");
+    let sequence = it.all(&format!("{endpoint}/sequence")).await;
+    assert_eq!(Vec::from_iter(sequence.iter().map(|entry| &entry["state"])), ["dropped", "dropped", "delivered"]);
+
+    assert_eq!(run(&it, &endpoint, of_dropped(false), 9).await, [("left".to_owned(), Some(2))]);
+    assert_eq!(run(&it, &endpoint, of_dropped(false), 9).await, []);
+    assert_eq!(it.all(&format!("{endpoint}/attempts?outcome=failed")).await[0]["consequence"], "dropped");
+}
+
+async fn a_restored_event_waits_again(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.drop_event(&endpoint, "e").await;
+    it.after(HOUR).await.post(&format!("{endpoint}/disable"), "").await;
+    it.post(&format!("{endpoint}/enable"), r#"{"backlog": "all"}"#).await;
+    assert_eq!(state(&it, &endpoint, "e").await, "waiting");
+    assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 0);
+    it.deliver(&endpoint).await;
+    assert_eq!(state(it.after(8 * DAY).await, &endpoint, "e").await, "delivered");
+}
+
+async fn a_drop_before_a_gap_is_unknown_and_can_still_be_replayed(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.drop_event(&endpoint, "e").await;
+    resend(it.after(HOUR).await, &endpoint, "e").await;
+    it.deliver(&endpoint).await;
+    it.store.journal().unwrap().cut_journal(it.partition(), 0).await.unwrap();
+    it.after(HOUR).await.deliver_new(&endpoint, names("later", 0..9)).await;
+    assert_eq!(state(it.after(8 * DAY).await, &endpoint, "e").await, Value::Null);
+    assert_eq!(count(&it, &endpoint, of_dropped(true)).await, 1);
+}
+
+async fn events_with_the_same_id_are_each_replayed_with_their_own_payload(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let (other, endpoint) = (it.endpoint().await, it.endpoint().await);
+    for (recipient, body) in [(&other, "[1]"), (&endpoint, "[2]"), (&other, "[3]")] {
+        it.append_body(recipient, "same", body).await;
+        it.deliver(recipient).await;
+        it.after(3 * DAY).await;
+    }
+    let listed = async || Vec::from_iter(it.all(EVENTS).await.iter().rev().map(|event| state_at(event, &endpoint)));
+    let first_day = json!({"since": "2026-01-01", "until": "2026-01-02"});
+    assert_eq!(count(&it, &endpoint, missed(true)).await, 2);
+    queue(&it, &endpoint, json!({"archive": true, "missed": true, "filter": first_day})).await;
+    assert_eq!(listed().await, ["waiting", "delivered", "not routed"]);
+    queue(it.after(SECOND).await, &endpoint, missed(false)).await;
+    assert_eq!(bodies(&it, &endpoint).await, ["[1]", "[3]"]);
+    assert_eq!(listed().await, ["delivered"; 3]);
+    queue(it.after(SECOND).await, &endpoint, json!({"archive": true, "filter": {"since": "2026-01-01"}})).await;
+    assert_eq!(bodies(&it, &endpoint).await, ["[2]", "[1]", "[3]"]);
+}
+
+async fn a_replay_leaves_another_event_with_the_same_id_in_the_dropped_list(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let endpoint = it.endpoint().await;
+    it.deliver_new(&endpoint, vec!["same".to_owned()]).await;
+    it.after(3 * DAY).await.drop_event(&endpoint, "same").await;
+    let first_day = json!({"archive": true, "filter": {"since": "2026-01-01", "until": "2026-01-02"}});
+    assert_eq!(run(&it, &endpoint, first_day, 9).await.len(), 1);
+    assert_eq!(state(&it, &endpoint, "same").await, "dropped");
+    assert_eq!(it.all(&format!("{endpoint}/dropped")).await.len(), 1);
+    run(&it, &endpoint, of_dropped(false), 9).await;
+    assert_eq!(it.all(&format!("{endpoint}/dropped")).await.len(), 0);
+}
+
+async fn a_missed_event_has_the_state_of_its_copies(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    it.deliver_new(&it.endpoint().await, vec!["e".to_owned()]).await;
+    let endpoint = it.after(HOUR).await.endpoint().await;
+    queue(&it, &endpoint, missed(false)).await;
+    for _ in 0..2 {
+        discard(&it, &endpoint).await;
+        assert_eq!(state(&it, &endpoint, "e").await, "dropped");
+        resend(&it, &endpoint, "e").await;
+        assert_eq!(state(&it, &endpoint, "e").await, "waiting");
+    }
+    discard(&it, &endpoint).await;
+    assert_eq!(run(&it, &endpoint, of_dropped(false), 9).await, [("e".to_owned(), Some(0))]);
+    assert_eq!(state(&it, &endpoint, "e").await, "delivered");
+}
+
+async fn a_list_s_twenty_deliveries_include_the_one_that_has_failed(kind: StoreKind) {
+    let it = Archived::start(kind).await;
+    let mut endpoints = Vec::new();
+    for _ in 0..23 {
+        endpoints.push(it.endpoint().await);
+    }
+    endpoints.sort();
+    it.append_to_all(&Vec::from_iter(endpoints.iter().map(String::as_str)), "e").await;
+    let last = endpoints.pop().unwrap();
+    for endpoint in &endpoints {
+        it.deliver(endpoint).await;
+    }
+    it.attempt(&last, FAILED, AfterFailure::Drop).await;
+    assert_eq!(state(&it, &last, "e").await, "dropped");
+}
+
+/// Drops 500 events at several endpoints, recovers them, and reads one page with all of them.
+async fn assert_a_page_shows_recovered_events(it: &mut Archived, endpoints: usize) {
+    let mut paths = Vec::new();
+    for _ in 0..endpoints {
+        paths.push(it.endpoint().await);
+    }
+    for id in names("e", 0..500) {
+        it.append_to_all(&Vec::from_iter(paths.iter().map(String::as_str)), &id).await;
+    }
+    for endpoint in &paths {
+        discard(it, endpoint).await;
+        queue(it.after(HOUR).await, endpoint, of_dropped(false)).await;
+        for _ in 0..500 {
+            it.deliver(endpoint).await;
+        }
+    }
+    it.after(8 * DAY).await;
+    it.restart().await;
+    it.take_requests();
+    let events = it.all(&format!("{EVENTS}?limit=500")).await;
+    let requests = it.take_requests();
+    assert!(requests < 500, "{requests} requests");
+    for endpoint in &paths {
+        assert_eq!(events.iter().filter(|event| state_at(event, endpoint) == "delivered").count(), 500);
+        assert_eq!(count(it, endpoint, of_dropped(true)).await, 0);
+    }
+}
+
+#[tokio::test]
+async fn a_full_page_of_recovered_events_is_delivered_at_every_endpoint() {
+    assert_a_page_shows_recovered_events(&mut Archived::start(StoreKind::Memory).await, 8).await;
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn copies_that_the_previous_format_does_not_record_are_found_by_their_attempts() {
+    let mut it = Archived::start(StoreKind::Redis).await;
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    redis::cmd("HSET").arg("t:meta").arg("schema").arg(6).exec(&mut redis).unwrap();
+    it.store.heartbeat(None).await.unwrap();
+    assert_a_page_shows_recovered_events(&mut it, 2).await;
+    assert!(!it.has_text("waiting").await, "the previous release would refuse such an entry");
+}
+
+#[tokio::test]
+async fn a_dry_run_counts_what_follows_many_other_events_or_says_that_it_is_partial() {
+    let it = Archived::start(StoreKind::Memory).await;
+    let (endpoint, other) = (it.endpoint().await, it.endpoint().await);
+    for (number, id) in names("e", 0..23_000).iter().enumerate() {
+        it.append(if number < 21_000 { &endpoint } else { &other }, id).await;
+    }
+    let counted = it.after(HOUR).await.post(&format!("{endpoint}/replay"), &missed(true).to_string()).await.body;
+    assert!(counted["matched"] == 2_000 || counted["partial"] == true, "{counted}");
+}
+
+#[cfg_attr(not(feature = "testing"), ignore = "needs servers: run tests/run")]
+#[tokio::test]
+async fn reading_a_dropped_event_costs_redis_no_more_than_a_delivered_one() {
+    let it = Archived::start(StoreKind::Redis).await;
+    let endpoint = it.endpoint().await;
+    it.drop_event(&endpoint, "dropped").await;
+    it.deliver_new(&endpoint, names("later", 0..9)).await;
+    it.after(HOUR).await.get(EVENTS).await;
+    let mut redis = redis::Client::open(it.redis_url()).unwrap().get_connection().unwrap();
+    let mut commands = Vec::new();
+    for id in ["later-0", "dropped"] {
+        redis::cmd("CONFIG").arg("RESETSTAT").exec(&mut redis).unwrap();
+        assert_eq!(it.get(&format!("{EVENTS}/{id}")).await.status, 200);
+        let stats: redis::InfoDict = redis::cmd("INFO").arg("stats").query(&mut redis).unwrap();
+        commands.push(stats.get::<u64>("total_commands_processed").unwrap());
+    }
+    assert!(commands[1] <= commands[0], "{commands:?}");
+}
