@@ -3,13 +3,12 @@
 //! A cursor has the position of a record, which is the same in the journal, in every file and to every process. A follower
 //! thus needs no state here. While all that it lacks is in the journal, the storage is not asked.
 
-mod copies;
 mod deliveries;
 
 use std::ops::Range;
 
 use recadero_core::ids::{EventId, WorkspaceId};
-use recadero_core::store::event_log::{EventPage, EventQuery, LISTED_DELIVERIES_MAX, LogCursor, LoggedEvent};
+use recadero_core::store::event_log::{EventPage, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
 use recadero_core::store::queued_event::QueuedEvent;
 
@@ -196,7 +195,7 @@ async fn list(view: &View<'_>, query: &EventQuery, positions: Range<u64>) -> Res
 
 /// A page without its cursor. `passed` is the period that it has examined.
 async fn page(view: &View<'_>, listed: Listed, passed: Range<u64>) -> Result<EventPage> {
-    let events = with_deliveries(view, listed.events, Breadth::First(LISTED_DELIVERIES_MAX)).await?;
+    let events = with_deliveries(view, listed.events, Breadth::Listed).await?;
     let Completeness { gaps, kept_since_ms } = view.completeness(&passed).await?;
     Ok(EventPage {
         next: None,
