@@ -42,7 +42,7 @@ pub struct Hole {
 }
 
 /// What a partition lacks at one moment.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Coverage {
     /// The time of the oldest record that has neither exceeded the retention nor expired under a shorter one.
     pub kept_since_ms: u64,

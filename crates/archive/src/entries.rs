@@ -7,6 +7,8 @@
 //! | `<workspace>·c` the contact | an event of that contact, without its payload |
 //! | `<workspace>·e` | an event, then a line feed and its payload |
 //! | `<workspace>·i<event id>·` and the rest of another key | nothing: the id of that event, attempt or queued event |
+//! | `<workspace>·j<event id>·` | nothing: this record is a further part of that event |
+//! | `<workspace>·k<time in hexadecimal><event id>·` and the rest of another key | the same as `l`, which it replaces from format 7 on |
 //! | `<workspace>·l<event id>·` and the rest of another key | when that event was received, which a replay of missed ones has queued late |
 //! | `<workspace>·m` time | an erasure |
 //! | `<workspace>·p<endpoint>·a` the number of the row, inverted | an attempt |
@@ -14,24 +16,26 @@
 //! | `<workspace>·p<endpoint>·f` the same number | nothing: that attempt is no delivery with a status of 2xx |
 //! | `<workspace>·p<endpoint>·q` the number of the event | an event was queued for the endpoint |
 //! | `<workspace>·p<endpoint>·s` the number of the event | it was delivered, skipped, dropped or restored, or resent with another number |
+//! | `<workspace>·r` | the endpoints that got the first part of an event, each with its number there |
 //!
 //! `·` is a zero byte. Numbers have eight bytes, and every key ends with the position of its record. Values are JSON.
-//! The keys with `c` and `f` are the *indexes*, which files of format 5 lack.
+//! The keys with `c` and `f` are the *indexes*, which files of format 5 lack. Those with `j`, `k` and `r` begin with format 7.
 
+mod records;
 mod stored;
 
 use std::ops::Range;
 
 use bytes::Bytes;
-use recadero_core::attempts::attempt::Outcome;
 use recadero_core::ids::{ContactHash, EndpointId, EventId, WorkspaceId};
 use recadero_core::store::archive::AttemptIndex;
 use recadero_core::store::history::PastEvent;
-use recadero_core::store::journal::{Erasure, Gap, Record};
+use recadero_core::store::journal::{Erasure, Gap};
 use recadero_core::store::queued_event::QueuedEvent;
 use recadero_core::store::records::Attempt;
 use recadero_core::store::replays::ResendableEvent;
 
+pub use self::records::{add_record, is_revision};
 use self::stored::{StoredAttempt, StoredEnd, StoredEvent, StoredGap, from_json, to_json};
 use crate::coverage::Content;
 use crate::error::{Error, Result};
@@ -67,13 +71,22 @@ impl Key {
         Self::workspace(workspace).bytes(b"c").number(contact.0)
     }
 
-    /// The events that were queued late.
-    pub fn late(workspace: &WorkspaceId) -> Self {
-        Self::workspace(workspace).bytes(b"l")
+    /// The entries that point to where an event was queued late.
+    pub fn late_of(workspace: &WorkspaceId, event: &EventId) -> Self {
+        Self::workspace(workspace).bytes(b"l").text(event.as_str())
     }
 
-    pub fn late_of(workspace: &WorkspaceId, event: &EventId) -> Self {
-        Self::late(workspace).text(event.as_str())
+    /// The same as [`Self::late_of`], in the order in which the events were received.
+    pub fn late_by_time(workspace: &WorkspaceId, received_ms: u64, event: &EventId) -> Self {
+        Self::workspace(workspace).text(&format!("k{received_ms:016x}{event}"))
+    }
+
+    pub fn further_parts(workspace: &WorkspaceId, event: &EventId) -> Self {
+        Self::workspace(workspace).bytes(b"j").text(event.as_str())
+    }
+
+    pub fn recipients(workspace: &WorkspaceId) -> Self {
+        Self::workspace(workspace).bytes(b"r")
     }
 
     pub fn erasures(workspace: &WorkspaceId) -> Self {
@@ -162,7 +175,7 @@ pub enum Kind {
     Hole,
     Event,
     EventOfContact,
-    /// It only points to another entry.
+    /// It only points to other entries.
     Id,
     Erasure,
     Attempt,
@@ -180,7 +193,7 @@ impl Kind {
             [b'h', ..] => Self::Hole,
             [b'e', ..] => Self::Event,
             [b'c', ..] => Self::EventOfContact,
-            [b'i' | b'l', ..] => Self::Id,
+            [b'i'..=b'l' | b'r', ..] => Self::Id,
             [b'm', ..] => Self::Erasure,
             [b'p', rest @ ..] => match split_text(rest).1 {
                 [b'a', ..] => Self::Attempt,
@@ -257,6 +270,10 @@ impl Entry {
         Ok(ResendableEvent { seq: self.number(), id, event_type, contact, received_ms: self.at_ms, dropped: None })
     }
 
+    pub fn recipients(&self) -> Result<Vec<(EndpointId, u64)>> {
+        from_json(&self.value)
+    }
+
     pub fn attempt(&self) -> Result<Attempt> {
         from_json::<StoredAttempt>(&self.value)?.into_attempt(!self.number(), self.at_ms).ok_or(Error::Entry)
     }
@@ -316,81 +333,6 @@ impl Entry {
     /// An entry whose [target](Self::target) is this one.
     fn pointer(&self, start: Key) -> Self {
         Self { key: start.bytes(split_text(&self.key).1).finish(), at_ms: self.at_ms, value: Bytes::new() }
-    }
-}
-
-/// Adds the entries of a record.
-pub fn add_record(entries: &mut Vec<Entry>, record: Record, position: u64) {
-    let end = |workspace: &WorkspaceId, endpoint: &EndpointId, seq: u64, at_ms: u64, end: StoredEnd| {
-        Entry::new(Key::ends(workspace, endpoint).number(seq), position, at_ms, to_json(&end))
-    };
-    match record {
-        Record::Routed { workspace, event, is_first_part, recipients, received_ms } => {
-            let queued = to_json(&StoredEvent { traceparent: None, received_ms, ..StoredEvent::from(&event) });
-            let received = Bytes::from(received_ms.map_or_else(Vec::new, |received_ms| to_json(&received_ms)));
-            for (endpoint, seq) in recipients {
-                let entry =
-                    Entry::new(Key::queued(&workspace, &endpoint).number(seq), position, event.at_ms, queued.clone());
-                let pointer = |start| Entry { value: received.clone(), ..entry.pointer(start) };
-                if event.resend {
-                    entries.push(pointer(Key::late_of(&workspace, &event.id)));
-                }
-                entries.push(pointer(Key::ids(&workspace, &event.id)));
-                entries.push(entry);
-            }
-            if is_first_part {
-                let value = [&to_json(&StoredEvent::from(&event))[..], b"\n", &event.body].concat();
-                let entry = Entry::new(Key::events(&workspace), position, event.at_ms, value);
-                entries.extend(entry.with_id(&workspace, &event.id));
-            }
-        }
-        Record::Attempted { workspace, endpoint, attempt } => {
-            if let Some(event) = PastEvent::of_attempt(&attempt).filter(|event| event.seq > 0) {
-                entries.push(end(&workspace, &endpoint, event.seq, event.at_ms, event.into()));
-            }
-            let key = Key::attempts(&workspace, &endpoint).number(!attempt.number);
-            let id = attempt.row.event_id.clone();
-            let entry = Entry::new(key, position, attempt.at_ms, to_json(&StoredAttempt::from(*attempt)));
-            entries.extend(entry.with_id(&workspace, &id));
-        }
-        Record::Dropped { workspace, endpoint, event, records_copies } => {
-            entries.push(end(&workspace, &endpoint, event.seq, event.at_ms, StoredEnd::of_drop(event, records_copies)));
-        }
-        Record::Requeued { workspace, endpoint, event, earlier_seq } => {
-            entries.push(end(
-                &workspace,
-                &endpoint,
-                earlier_seq,
-                event.at_ms,
-                StoredEnd::of_requeued(event, earlier_seq),
-            ));
-        }
-        Record::Unreadable | Record::Nothing => {}
-    }
-}
-
-/// Adds the entries that a record has in the indexes.
-pub fn add_indexes(entries: &mut Vec<Entry>, record: &Record, position: u64) {
-    match record {
-        Record::Routed { workspace, event, is_first_part: true, .. } => {
-            if let Some(contact) = event.contact {
-                let value = to_json(&StoredEvent { traceparent: None, ..StoredEvent::from(event) });
-                entries.push(Entry::new(Key::events_of(workspace, contact), position, event.at_ms, value));
-            }
-        }
-        Record::Attempted { workspace, endpoint, attempt } => {
-            let mut add = |index| {
-                let key = Key::attempt_index(workspace, endpoint, index).number(!attempt.number);
-                entries.push(Entry::new(key, position, attempt.at_ms, Vec::new()));
-            };
-            if let Some(contact) = attempt.row.contact {
-                add(AttemptIndex::Contact(contact));
-            }
-            if attempt.row.outcome != Outcome::Delivered || !matches!(attempt.row.status, Some(200..300)) {
-                add(AttemptIndex::Unusual);
-            }
-        }
-        _ => {}
     }
 }
 

@@ -8,6 +8,7 @@ mod deliveries;
 use std::ops::Range;
 
 use recadero_core::ids::{EventId, WorkspaceId};
+use recadero_core::store::StoreError;
 use recadero_core::store::event_log::{EventPage, EventQuery, LogCursor, LoggedEvent};
 use recadero_core::store::journal::{Gap, POSITIONS_PER_MS};
 use recadero_core::store::queued_event::QueuedEvent;
@@ -105,6 +106,9 @@ async fn ascending(view: View<'_>, query: &EventQuery) -> Result<EventPage> {
         if view.hidden_until_ms >= hole.period.since_ms {
             end = 0;
             end_ms = 0;
+        }
+        if end == 0 && query.cursor.is_none() {
+            return Err(StoreError::Unavailable("this process lacks the archive's newest files".to_owned()).into());
         }
     }
     let listed = list(&view, query, from.position.saturating_add(1)..end + 1).await?;

@@ -25,6 +25,9 @@ use crate::view::{Lookup, View};
 /// Most events are delivered within this time, so that few files have to be read.
 const NEARBY_MS: u64 = 60_000;
 
+/// During a burst, that time has many files. So many behind an event's own are tried first, and then so many.
+const NEARBY_FILES: [usize; 2] = [1, 4];
+
 /// How often the history of one endpoint is read from the store, and the number of endpoints that it is asked about at once.
 const HISTORY_CALLS_MAX: usize = 2;
 const CALLS_AT_ONCE: usize = 4;
@@ -111,6 +114,11 @@ impl<'q> Trail<'q> {
         self.facts.iter().any(|fact| fact.state == Some(EventState::Delivered))
     }
 
+    /// Whether no other file has to be read, if no event was queued again after `revised_ms`.
+    fn is_whole(&self, revised_ms: u64) -> bool {
+        self.is_delivered() || self.open.is_empty() && !self.may_lack_copies && self.queued.at_ms > revised_ms
+    }
+
     fn last_fact(&self, seq: u64) -> Option<Fact> {
         self.facts.iter().rfind(|fact| fact.seq == seq).copied()
     }
@@ -142,13 +150,19 @@ pub async fn last_known_states(view: &View<'_>, queued: &[Queued]) -> Result<Vec
 
 async fn trails<'q>(view: &View<'_>, queued: &'q [Queued]) -> Result<Vec<Trail<'q>>> {
     let mut trails: Vec<_> = queued.iter().map(Trail::new).collect();
-    read_ends(view, &mut trails, |queued| queued.at_ms..queued.at_ms + NEARBY_MS).await?;
-
-    let mut since_ms = u64::MAX;
-    for trail in trails.iter_mut().filter(|trail| !trail.is_delivered()) {
-        *trail = Trail::new(trail.queued);
-        since_ms = since_ms.min(trail.queued.at_ms);
+    let revised_ms = view.revised_ms();
+    for further_files in NEARBY_FILES {
+        let positions: BTreeSet<u64> =
+            trails.iter().filter(|trail| !trail.unread.is_empty()).map(|trail| trail.queued.position).collect();
+        let near = view.near(&positions, further_files);
+        read_ends(&near, &mut trails, |queued| queued.at_ms..queued.at_ms + NEARBY_MS).await?;
+        for trail in trails.iter_mut().filter(|trail| !trail.is_whole(revised_ms)) {
+            *trail = Trail::new(trail.queued);
+        }
     }
+
+    let others = trails.iter().filter(|trail| !trail.is_whole(revised_ms));
+    let since_ms = others.map(|trail| trail.queued.at_ms).fold(u64::MAX, u64::min);
     // With the same period, the lookups of an endpoint share one scan.
     while read_ends(view, &mut trails, |_| since_ms..u64::MAX).await? {}
     unrecorded_copies::follow(view, &mut trails, since_ms).await?;

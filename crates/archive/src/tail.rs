@@ -15,9 +15,10 @@ use std::time::Duration;
 use recadero_core::flow::sized_cache::SizedCache;
 use recadero_core::ids::{Partition, WorkspaceId};
 use recadero_core::keyed_permits::KeyedPermits;
+use recadero_core::store::format::FORMAT_NEWEST;
 use recadero_core::store::journal::{Gap, JournalStart, Record};
 
-use crate::entries::{add_indexes, add_record};
+use crate::entries::{add_record, is_revision};
 use crate::error::Result;
 use crate::table::{Entry, Run};
 use crate::writer::{RECORDS_PER_TURN, next_position};
@@ -99,6 +100,8 @@ pub struct Tail {
     pub until_ms: u64,
     /// The time of the records that cannot be read.
     pub damage: Option<Gap>,
+    /// The time of the last record that queues an earlier event, or 0.
+    pub revised_ms: u64,
     /// When it has reached a limit, in monotonic time.
     cut_short_at: Option<Duration>,
     records: u64,
@@ -251,8 +254,10 @@ impl Tail {
             return;
         }
         let first = entries.len();
-        add_indexes(entries, &record, self.position);
-        add_record(entries, record, self.position);
+        if is_revision(&record) {
+            self.revised_ms = self.until_ms;
+        }
+        add_record(entries, record, self.position, FORMAT_NEWEST);
         let bytes = entries[first..].iter().map(|it| it.key.len() + it.value.len() + OVERHEAD_BYTES).sum::<usize>();
         share.bytes += bytes;
         self.bytes += bytes;

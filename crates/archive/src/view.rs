@@ -43,6 +43,7 @@ pub struct Completeness {
 }
 
 /// What a workspace has in the archive at one moment.
+#[derive(Clone)]
 pub struct View<'a> {
     pub archive: &'a Archive,
     pub workspace: &'a WorkspaceId,

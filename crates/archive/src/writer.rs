@@ -10,7 +10,7 @@ use recadero_core::store::format::FORMAT_EVENT_LOG;
 use recadero_core::store::journal::{Gap, JournalPart, JournalStatus, POSITIONS_PER_MS, Record, give_way};
 
 use crate::due::WriteRule;
-use crate::entries::{add_indexes, add_record, workspace_of};
+use crate::entries::{add_record, is_revision, workspace_of};
 use crate::error::{Error, Result};
 use crate::files::{Label, last_position};
 use crate::notes::FileWriter;
@@ -142,8 +142,7 @@ impl Archive {
     async fn write_segment(&self, partition: Partition) -> Result<bool> {
         let store = self.journal()?;
         let mut part = store.read_journal(partition).await?;
-        let is_indexed = self.parts.store.format() >= FORMAT_EVENT_LOG;
-        let Some(segment) = Segment::of(&mut part, is_indexed).await? else { return Ok(part.has_more) };
+        let Some(segment) = Segment::of(&mut part, self.parts.store.format()).await? else { return Ok(part.has_more) };
         let position = *segment.label.positions.end();
         let positions = self.start_of_segment(partition, *segment.label.positions.start()).await?..=position;
         let label = Label { positions, id: self.next_file_id(), key: self.key_for(false), ..segment.label };
@@ -185,10 +184,11 @@ struct Segment {
 
 impl Segment {
     /// Takes the records out of a part. Whoever writes the same records gives them the same positions. `None` without any.
-    async fn of(part: &mut JournalPart, is_indexed: bool) -> Result<Option<Self>> {
+    async fn of(part: &mut JournalPart, format: u64) -> Result<Option<Self>> {
         let records = std::mem::take(&mut part.records);
         let Some(&(first_ms, _)) = records.first() else { return Ok(None) };
         let last_ms = records.iter().map(|(at_ms, _)| *at_ms).fold(first_ms, u64::max);
+        let has_revisions = records.iter().any(|(_, record)| is_revision(record));
         let mut position = part.position;
         let mut entries = Vec::new();
         let mut count = 0;
@@ -202,10 +202,7 @@ impl Segment {
             } else if record != Record::Nothing {
                 count += 1;
             }
-            if is_indexed {
-                add_indexes(&mut entries, &record, position);
-            }
-            add_record(&mut entries, record, position);
+            add_record(&mut entries, record, position, format);
             if number % RECORDS_PER_TURN == 0 {
                 tokio::task::yield_now().await;
             }
@@ -219,7 +216,12 @@ impl Segment {
         let newest_ms = entries.iter().map(|entry| entry.at_ms).fold(last_ms, u64::max);
         let has_notes = entries.len() > records_end;
         let positions = next_position(part.position, first_ms)..=position;
-        let label = Label { has_notes, is_indexed, ..Label::new(positions, oldest_ms, newest_ms) };
+        let label = Label {
+            has_notes,
+            is_indexed: format >= FORMAT_EVENT_LOG,
+            is_plain: !has_notes && !has_revisions,
+            ..Label::new(positions, oldest_ms, newest_ms)
+        };
         entries.sort_by(|one, other| one.key.cmp(&other.key));
         Ok(Some(Self { label, entries, records: count, unreadable: damage.map_or(0, |gap| gap.records) }))
     }

@@ -57,7 +57,10 @@ impl AdminStore for RedisStore {
     }
 
     async fn delete_workspace(&self, workspace: &WorkspaceId) -> Result<Option<u64>> {
-        let delete = |store: Self| async move { store.delete(workspace, None).await };
+        let delete = |store: Self| async move {
+            store.cut_unused_journal(workspace).await?;
+            store.delete(workspace, None).await
+        };
         self.change(StoreOperation::DeleteWorkspace, self.partition(workspace), delete).await
     }
 

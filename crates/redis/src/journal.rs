@@ -174,6 +174,20 @@ impl RedisStore {
         }
     }
 
+    /// Deletes the records of a workspace if the archive is off. Nobody empties the journal then, so erased data would stay in it.
+    pub(crate) async fn cut_unused_journal(&self, workspace: &WorkspaceId) -> Result<()> {
+        let partition = self.partition(workspace);
+        let mut exists = redis::cmd("EXISTS");
+        exists.arg(self.keys.of_partition(partition, "journal"));
+        if self.is_archiving() || self.connections.send(&exists).await? == Value::Int(0) {
+            return Ok(());
+        }
+        if self.registration.format() < FORMAT_WORKSPACE_CUTS {
+            return self.cut_journal(partition, 0).await.map(drop);
+        }
+        self.cut_journal_of(workspace, 0).await.map(drop)
+    }
+
     async fn note_time(&self, partition: Partition, field: &str, at_ms: u64) -> Result<()> {
         let mut command = redis::cmd("HSET");
         command.arg(self.keys.partition(partition)).arg(field).arg(at_ms);

@@ -158,3 +158,12 @@ async fn a_neighbour_s_large_events_leave_a_workspace_s_log_whole(kind: StoreKin
     assert_eq!((ids(page["data"].as_array().unwrap()), &page["incomplete"]), (vec!["e-0"], &Value::Null));
     assert_eq!(it.get(&format!("{EVENTS}/e-0")).await.status, 200);
 }
+
+#[tokio::test]
+async fn the_cursor_of_another_workspace_is_refused() {
+    let it = Archived::start(StoreKind::Memory).await;
+    let mut follower = Follower::default();
+    follower.catch_up(&it).await;
+    let refused = it.get(&format!("/v1/workspaces/other/events?order=asc&cursor={}", follower.cursor)).await;
+    assert!(refused.problem().starts_with("422 invalid_query "), "{refused:?}");
+}

@@ -94,3 +94,16 @@ async fn what_a_workspace_does_not_keep_is_hidden_for_good(kind: StoreKind) {
     it.after(HOUR).await.clean().await;
     assert!(!it.has_text("body of").await && !it.has_text("old-0").await && it.has_text("recent-0").await);
 }
+
+#[tokio::test]
+async fn the_next_owner_of_an_id_does_not_see_the_audit_log_of_the_previous_one() {
+    let it = Archived::start(StoreKind::Memory).await;
+    it.endpoint().await;
+    it.delete("/v1/workspaces/acme").await;
+    it.put("/v1/workspaces/acme", r#"{"plan": "advanced"}"#).await;
+    let own = it.endpoint().await;
+    let path = "/v1/audit?workspace=acme&action=endpoint_created";
+    let page = it.send_as(&it.token("acme", true).await, "GET", path, "").await.body;
+    assert!(own.ends_with(page["data"][0]["endpoint"].as_str().unwrap()) && page["data"][1].is_null(), "{page}");
+    assert_eq!(it.all(path).await.len(), 2, "administrators see both");
+}

@@ -10,7 +10,7 @@ use recadero_core::ids::{ContactHash, EndpointId, EventId, EventType, WorkspaceI
 use recadero_core::rate_limiter::{Rate, RateLimiter};
 use recadero_core::store::archive::Archive;
 use recadero_core::store::event_log::{Delivery, EventPage, EventQuery, LogCursor, LoggedEvent};
-use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG};
+use recadero_core::store::format::{FORMAT_ARCHIVE, FORMAT_EVENT_LOG, FORMAT_ORDERED_LOG};
 use serde::Serialize;
 use serde_json::value::RawValue;
 use utoipa::ToSchema;
@@ -201,7 +201,7 @@ pub async fn list(
     params: Params,
 ) -> Result<Json<EventPageView>, Problem> {
     audit::describe_void();
-    let query = read_query(&service, &params)?;
+    let query = read_query(&service, &workspace, &params)?;
     if query.with_payloads && !caller.has(Scopes::PAYLOADS_READ) {
         let detail = "this token lacks the scope payloads:read, which a list with payloads needs";
         return Err(Problem::new(Code::Forbidden, detail).with_reason(ProblemReason::ScopeRequired));
@@ -222,7 +222,7 @@ pub async fn list(
     }
     Ok(Json(EventPageView {
         data,
-        next_cursor: page.next.map(|cursor| encode_cursor(&cursor.to_string())),
+        next_cursor: page.next.map(|cursor| encode_cursor(&cursor_text(&service, &workspace, cursor))),
         has_more: page.has_more,
         stopped_early: page.has_stopped_early,
         incomplete: page.is_incomplete,
@@ -282,7 +282,12 @@ async fn why_not_found(service: &Service, workspace: &WorkspaceId) -> Result<Str
     Ok(format!("{detail}. Also, {unrouted}"))
 }
 
-fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem> {
+/// A cursor names its workspace, because it would skip events in the log of another.
+fn cursor_text(service: &Service, workspace: &WorkspaceId, cursor: LogCursor) -> String {
+    if service.store.format() >= FORMAT_ORDERED_LOG { format!("{cursor}@{workspace}") } else { cursor.to_string() }
+}
+
+fn read_query(service: &Service, workspace: &WorkspaceId, params: &Params) -> Result<EventQuery, Problem> {
     params.allow_only(&["limit", "cursor", "event_type", "contact_id", "since", "until", "order", "payloads"])?;
     if params.get("event_type").is_some_and(|name| name.contains(['*', ','])) {
         return Err(Problem::with_field(Code::InvalidQuery, "event_type", "has a wildcard or a comma; name one type"));
@@ -293,7 +298,7 @@ fn read_query(service: &Service, params: &Params) -> Result<EventQuery, Problem>
         contact: params.get("contact_id").map(ContactHash::of),
         since_ms,
         until_ms,
-        cursor: params.cursor(LogCursor::parse)?,
+        cursor: params.cursor(|text| LogCursor::parse(text.strip_suffix(&format!("@{workspace}")).unwrap_or(text)))?,
         is_ascending: params.one_of("order", ["desc", "asc"], |order| order)? == Some("asc"),
         with_payloads: params.one_of("payloads", ["true", "false"], |choice| choice)? == Some("true"),
         limit: params.limit()?,

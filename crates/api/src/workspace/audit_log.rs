@@ -160,6 +160,7 @@ pub async fn list(
     }
     let workspace = workspace.as_ref().or(caller.workspace());
     let rows = service.audit_log(workspace, &AuditFilter::from_params(&params)?, seek, limit + 1).await?;
+    let rows = service.visible_audit_rows(&caller, rows).await?;
     Ok(Json(Page::of(rows, limit, |row| row.number.to_string(), |row| AuditView::of(workspace, row))))
 }
 
@@ -184,6 +185,25 @@ impl AuditView {
 }
 
 impl Service {
+    /// Leaves out what a workspace's own tokens must not see: the entries up to its last deletion, which are an earlier owner's.
+    #[doc(hidden)]
+    pub async fn visible_audit_rows(&self, caller: &Caller, mut rows: Vec<AuditRow>) -> Result<Vec<AuditRow>, Problem> {
+        let Some(workspace) = caller.workspace() else { return Ok(rows) };
+        let Some(oldest) = rows.last().map(|row| row.number) else { return Ok(rows) };
+        let mut seek = Seek::First;
+        loop {
+            let batch = self.store.audit_log(Some(workspace), seek, PAGE_ROWS_MAX).await?;
+            if let Some(deletion) = batch.iter().find(|row| row.entry.action == AuditAction::WorkspaceDeleted) {
+                rows.retain(|row| row.number > deletion.number);
+                return Ok(rows);
+            }
+            match batch.last() {
+                Some(last) if last.number > oldest => seek = Seek::After(last.number),
+                _ => return Ok(rows),
+            }
+        }
+    }
+
     /// Returns at most `limit` matching entries, newest first.
     pub async fn audit_log(
         &self,

@@ -13,8 +13,11 @@ use crate::files::File;
 /// This much of a file's end is read first. It has the root, and is all of a small file.
 const TAIL_BYTES: u64 = 16 << 10;
 
-/// A reader that goes on beyond its first block reads ahead, twice as far each time.
-const READ_AHEAD_BYTES: Range<u64> = 32 << 10..512 << 10;
+/// A reader that goes from block to block reads ahead by as much as it has used, up to this. It thus wastes at most half.
+const READ_AHEAD_BYTES_MAX: u64 = 512 << 10;
+
+/// A block that is further than this from the previous one is a jump, after which a reader begins to count again.
+const JUMP_BYTES: u64 = 32 << 10;
 
 /// No block is larger: it has at most one event beyond its size.
 const BLOCK_BYTES_MAX: usize = 32 << 20;
@@ -32,7 +35,8 @@ pub struct Cursor<'a> {
     /// Parts of the file that were read, each with its offset.
     tail: (u64, Bytes),
     window: (u64, Bytes),
-    /// 0 until a block with data was read.
+    /// Where the last block with data was, and the size of those that have followed the last jump.
+    last_data: Option<Range<u64>>,
     read_ahead: u64,
 }
 
@@ -47,6 +51,7 @@ impl<'a> Cursor<'a> {
             decoded: Vec::new(),
             tail,
             window,
+            last_data: None,
             read_ahead: 0,
         };
         if cursor.file.is_stand_in() {
@@ -187,14 +192,10 @@ impl<'a> Cursor<'a> {
 
     /// Reads a block as it is stored. Only what a lookup needs goes through the cache.
     async fn fetch(&mut self, range: Range<u64>, has_data: bool) -> Result<Bytes> {
+        let read_ahead = if has_data { self.step_to(&range) } else { 0 };
         if let Some(block) = slice(&self.tail, &range).or_else(|| slice(&self.window, &range)) {
             return Ok(block);
         }
-        if !has_data {
-            return self.fetch_cached(range).await;
-        }
-        let read_ahead = self.read_ahead;
-        self.read_ahead = (2 * read_ahead).clamp(READ_AHEAD_BYTES.start, READ_AHEAD_BYTES.end);
         if read_ahead == 0 {
             return self.fetch_cached(range).await;
         }
@@ -206,6 +207,18 @@ impl<'a> Cursor<'a> {
         let objects = &self.archive.parts.storage.objects;
         self.window = (window.start, objects.get_range(&self.file.path, window).await?);
         slice(&self.window, &range).ok_or_else(|| self.unreadable("a block is cut off"))
+    }
+
+    /// Notes that a block with data is used. Returns how far to read ahead of it.
+    fn step_to(&mut self, block: &Range<u64>) -> u64 {
+        let distance = |last: Range<u64>| last.end.abs_diff(block.start).min(last.start.abs_diff(block.end));
+        if self.last_data.replace(block.clone()).is_none_or(|last| distance(last) > JUMP_BYTES) {
+            self.read_ahead = 0;
+            return 0;
+        }
+        let read_ahead = self.read_ahead;
+        self.read_ahead = READ_AHEAD_BYTES_MAX.min(read_ahead + block.end - block.start);
+        read_ahead
     }
 
     async fn fetch_cached(&self, range: Range<u64>) -> Result<Bytes> {

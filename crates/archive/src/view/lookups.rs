@@ -3,7 +3,7 @@
 //! One scan would wait for the storage once for each, and a scan for each would read the same blocks again and again. So
 //! neighbours share a scan, and the scans run at the same time.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use bytes::Bytes;
@@ -34,6 +34,35 @@ pub fn in_batches(mut lookups: Vec<Lookup>) -> Vec<Vec<Lookup>> {
 }
 
 impl View<'_> {
+    /// A view of the tail, the files that have these positions, and so many files behind each of those.
+    pub fn near(&self, positions: &BTreeSet<u64>, further_files: usize) -> Self {
+        let mut files = Vec::new();
+        let mut end = 0;
+        for (index, file) in self.files.iter().enumerate() {
+            if positions
+                .range(file.label.positions.start()..)
+                .next()
+                .is_some_and(|it| file.label.positions.contains(it))
+            {
+                end = index + 1 + further_files;
+            }
+            if index < end {
+                files.push(file.clone());
+            }
+        }
+        Self { files: files.into(), ..self.clone() }
+    }
+
+    /// A view of the tail, and of the files that may queue an earlier event.
+    pub fn revisions(&self) -> Self {
+        Self { files: self.files.iter().filter(|file| !file.label.is_plain).cloned().collect(), ..self.clone() }
+    }
+
+    /// No record after this time queues an earlier event.
+    pub fn revised_ms(&self) -> u64 {
+        self.revisions().files.iter().map(|file| file.label.newest_ms).fold(self.tail.revised_ms, u64::max)
+    }
+
     /// Finds all entries of the lookups. The caller applies the privacy.
     pub async fn look_up(&self, batches: Vec<Vec<Lookup>>) -> Result<Found> {
         self.look_up_some(batches, |_| true, usize::MAX).await

@@ -5,15 +5,15 @@ use std::sync::Arc;
 
 use askama::Template;
 use askama::filters::HtmlSafe;
-use axum::Router;
 use axum::extract::State;
 use axum::response::Response;
 use axum::routing::get;
+use axum::{Extension, Router};
 use recadero_api::access::auth::Staff;
 use recadero_api::request::page::Params;
 use recadero_api::request::path::{EndpointPath, WorkspacePath};
 use recadero_api::workspace::audit_log::AuditFilter;
-use recadero_api::{Problem, Service};
+use recadero_api::{Caller, Problem, Service};
 use recadero_core::clock::rfc3339;
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::reporting::audit::{ActorKind, AuditAction};
@@ -83,25 +83,28 @@ pub fn routes() -> Router<Arc<Service>> {
 
 async fn list_platform(
     page: Page,
+    Extension(caller): Extension<Caller>,
     _: Staff,
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
-    list(&service, page, None, None, &params).await
+    list(&service, &caller, page, None, None, &params).await
 }
 
 async fn list_workspace(
     page: Page,
+    Extension(caller): Extension<Caller>,
     WorkspacePath(workspace): WorkspacePath,
     State(service): State<Arc<Service>>,
     params: Params,
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
-    list(&service, page, Some(&workspace), None, &params).await
+    list(&service, &caller, page, Some(&workspace), None, &params).await
 }
 
 async fn list_endpoint(
     page: Page,
+    Extension(caller): Extension<Caller>,
     at: EndpointPath,
     State(service): State<Arc<Service>>,
     params: Params,
@@ -109,11 +112,12 @@ async fn list_endpoint(
     let endpoint = service.endpoint(&at.workspace, &at.endpoint).await?;
     let page = page.in_workspace(&service, &at.workspace).await?;
     let tab = EndpointTab::find(&service, &page, &at, &endpoint, Tab::Activity).await?;
-    list(&service, page, Some(&at.workspace), Some((tab, &at.endpoint)), &params).await
+    list(&service, &caller, page, Some(&at.workspace), Some((tab, &at.endpoint)), &params).await
 }
 
 async fn list(
     service: &Service,
+    caller: &Caller,
     page: Page,
     workspace: Option<&WorkspaceId>,
     endpoint: Option<(EndpointTab, &EndpointId)>,
@@ -130,6 +134,7 @@ async fn list(
     let of_endpoint = endpoint.as_ref().map(|(_, id)| id.to_string());
     let selected = AuditFilter { endpoint: of_endpoint.or(filter.endpoint.clone()), ..filter.clone() };
     let rows = service.audit_log(workspace, &selected, seek, PAGE_ROWS + 1).await?;
+    let rows = service.visible_audit_rows(caller, rows).await?;
     let Some(list) = ListPage::new(&seek, rows, PAGE_ROWS, |row| row.number.to_string()) else {
         return Ok(page.context.redirect_back(&href("")));
     };

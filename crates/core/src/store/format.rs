@@ -64,3 +64,8 @@ pub const FORMAT_EVENT_LOG: u64 = 6;
 /// record for damage.
 #[doc(hidden)]
 pub const FORMAT_REQUEUED: u64 = 7;
+
+/// The first format in which the archive keeps the recipients of events in the order of the log, and in which the log's cursors
+/// name their workspace. A release of format 6 would send missed events twice, and refuse the cursors.
+#[doc(hidden)]
+pub const FORMAT_ORDERED_LOG: u64 = 7;

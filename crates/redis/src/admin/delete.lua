@@ -3,7 +3,6 @@
 --
 --@flags allow-oom
 --@keys partition key disabled backlogs oldest oldest_enabled paced releasing replaying purging workspaces erasures visits
---@keys partition journal
 --@keys workspace key configs failures
 --@keys endpoint key failures
 --@include endpoint_state backlog token_generation partial_events routing external_ids erasures
@@ -49,7 +48,6 @@ if args.deletes_workspace then
   raise_token_generation(workspace.key, workspace.partition.key)
   delete_partial_events(workspace)
   if may_be_archived(workspace.partition) then mark_erased(workspace, ERASED_WORKSPACE) end
-  delete_unused_journal(workspace.partition)
 end
 if call('HLEN', workspace.configs) == 0 and call('HEXISTS', workspace.key, 'record') == 0 then
   call('ZREM', workspace.partition.workspaces, workspace_id(workspace))

@@ -5,10 +5,9 @@
 --@keys workspace key
 --@keys endpoint key log log_failures log_summaries dropped dropped_bodies dropped_by_number dropped_by_time
 --@keys lane queue kept
---@include dropped old_rows erasures all_lanes
+--@include dropped old_rows all_lanes
 --@constants ROW_BATCH_EVENTS
 local endpoint, contact, logged_contact = endpoints[1], args.contact, args.logged_contact
-delete_unused_journal(partitions[1])
 local waiting, payloads, dropped, rows = 0, 0, 0, 0
 -- A step examines about this many elements, and reads about this many bytes of events. Replacing an element in the middle of
 -- a long list takes longer than reading it.

@@ -51,6 +51,9 @@ impl ErasureStore for RedisStore {
     }
 
     async fn mark_erased(&self, workspace: &WorkspaceId, subject: &Erased) -> Result<Marked> {
+        if matches!(subject, Erased::Workspace | Erased::Events { .. }) {
+            self.cut_unused_journal(workspace).await?;
+        }
         let call = self.workspace_call(workspace, &MarkErased { subject: to_json(subject).into() });
         Ok(match self.run_change(StoreOperation::EraseContact, self.partition(workspace), &call).await? {
             MarkCode::Recorded => Marked::Recorded,

@@ -15,8 +15,3 @@ local function mark_erased(workspace, subject)
   call('HSET', erasures, id, (call('HGET', erasures, id) or '') .. at_ms .. ' ' .. subject .. '\n')
   call('HSET', workspace.key, 'erased_ms', at_ms)
 end
-
--- Nobody empties a journal while the archive is off, so erased data would stay in it until it expires.
-local function delete_unused_journal(partition)
-  if policy.archives == 0 then redis.call('UNLINK', partition.journal) end
-end
