@@ -34,7 +34,7 @@ use recadero_sender::install_crypto;
 
 use self::doctor::InvalidConfiguration;
 pub(crate) use self::endpoints::apply_endpoints;
-use crate::config::ConfigError;
+use crate::config::{ConfigError, environment};
 use crate::{command, dev};
 
 /// Deliver a platform's events as webhooks, in order
@@ -111,6 +111,9 @@ fn command_line() -> clap::Command {
 
 /// Parses the command line and runs the command.
 pub fn main() -> ExitCode {
+    if let Err(error) = environment::clean() {
+        return exit_code(Err(error.into()));
+    }
     install_crypto();
     let cli = Cli::from_arg_matches(&command_line().get_matches()).unwrap_or_else(|error| error.exit());
     exit_code(match cli.command {

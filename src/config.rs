@@ -9,6 +9,7 @@ mod archive;
 mod check;
 mod credentials;
 mod dev;
+pub(crate) mod environment;
 mod event_rules;
 mod event_types_file;
 mod options;
@@ -250,6 +251,8 @@ impl ServeOptions {
             };
             return Err(ConfigError::new(wrong, format!("must not be the same as --{other}")));
         }
+        settings.archive.as_ref().map(archive::open_storage).transpose()?;
+        environment::check_worker_threads()?;
         Ok(settings)
     }
 }

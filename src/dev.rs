@@ -53,7 +53,7 @@ use self::receivers::{CONNECTED, Receivers};
 use self::terminal::TerminalSink;
 use crate::app::{self, Components};
 use crate::command::{UsageError, stop_on_signals};
-use crate::config::DevOptions;
+use crate::config::{DevOptions, environment};
 use crate::public_port;
 
 /// The id of the demo's workspace.
@@ -141,8 +141,13 @@ pub fn run(options: Options, explorer: Router<Arc<Api>>) -> anyhow::Result<()> {
         return empty::run(&options, explorer);
     }
     if let Some(flag) = options.serve.given().first() {
-        bail!(UsageError { option: "empty", problem: format!("is missing; the plain demo does not take --{flag}") });
+        // Other values can be secrets.
+        let value = if flag == "preset" { "general" } else { "…" };
+        let problem =
+            format!("is missing; the plain demo does not take --{flag}; run `recadero dev --empty --{flag} {value}`");
+        bail!(UsageError { option: "empty", problem });
     }
+    environment::check_worker_threads()?;
     let address = options.http_addr.unwrap_or(DEFAULT_ADDRESS.parse()?);
     if !address.ip().is_loopback() {
         bail!(address_error("must be a loopback address: the demo requires no token"));
@@ -158,6 +163,7 @@ async fn demo(options: &Options, address: SocketAddr, explorer: Router<Arc<Api>>
     let mut timing = Timing::new(options.fast);
     timing.policy.verify_urls = options.verify_urls;
     let stop = stop_on_signals()?;
+    crate::printing::cancel_when_discarded(&stop);
     let listener = listen(address).await.map_err(address_error)?;
     let receivers = Receivers::start(timing.slow_delay).await.context("cannot start the demo's receivers")?;
 

@@ -20,15 +20,17 @@
 
 pub mod app;
 mod asyncapi;
-#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
-pub mod cli;
-#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
-pub mod command;
 pub mod config;
-#[allow(clippy::print_stdout, clippy::print_stderr, reason = "commands print")]
-pub mod dev;
 mod input;
 pub mod public_port;
+
+// Only the modules below this one have its macros, and may print.
+#[macro_use]
+mod printing;
+
+pub mod cli;
+pub mod command;
+pub mod dev;
 
 #[doc(hidden)]
 pub use recadero_archive as archive;

@@ -8,6 +8,7 @@ use bytes::Bytes;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_core::ids::{EndpointId, WorkspaceId};
 use recadero_core::parsing::text::{escape_invisible, one_line};
+use recadero_http::Trust;
 use reqwest::header::{CONTENT_TYPE, RETRY_AFTER};
 use reqwest::{Method, StatusCode};
 use serde::Deserialize;
@@ -16,6 +17,7 @@ use serde_json::value::RawValue;
 use url::Url;
 
 use super::unreachable::unreachable;
+use crate::config::{ConfigError, environment};
 use crate::input::flags::{self, ApiToken};
 
 /// The timeout of a request. It is longer than the API's own, so the API's error arrives first.
@@ -43,8 +45,8 @@ pub const OTHER_RELEASE: &str = "unexpected response; the API may be of another 
 pub struct Api {
     /// URL of the API
     #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
-    #[arg(default_value = "http://127.0.0.1:8080", value_parser = flags::url)]
-    api_url: Url,
+    #[arg(default_value = "http://127.0.0.1:8080", hide_env_values = true)]
+    api_url: String,
     /// Token for the API; a staff token or a workspace token works within its scopes
     #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN", hide_env_values = true)]
     api_token: String,
@@ -52,8 +54,21 @@ pub struct Api {
 
 impl Api {
     pub fn client(&self) -> anyhow::Result<Client> {
-        Client::new(self.api_url.clone(), ApiToken::parse(&self.api_token)?)
+        Client::new(api_url(&self.api_url)?, ApiToken::parse(&self.api_token)?)
     }
+}
+
+/// Parses the URL of the API. Clap's error would not name the variable, and would repeat a password.
+pub fn api_url(text: &str) -> Result<Url, ConfigError> {
+    flags::url(text).map_err(|problem| ConfigError {
+        option: "--api-url (RECADERO_API_URL)".to_owned(),
+        problem: problem.to_owned(),
+    })
+}
+
+/// Prepares the HTTP client of a command. It trusts the same certificates as deliveries.
+pub fn http_client(timeout: Duration) -> anyhow::Result<reqwest::ClientBuilder> {
+    Ok(recadero_http::client(timeout, Trust::System(environment::extra_roots()?.as_deref()))?)
 }
 
 /// A client of the HTTP API.
@@ -86,12 +101,12 @@ impl Refusal {
 impl Client {
     /// Creates a client for the API at `base`.
     pub fn new(base: Url, token: ApiToken) -> anyhow::Result<Self> {
-        Ok(Self { http: reqwest::Client::builder().timeout(TIMEOUT).build()?, base, token })
+        Ok(Self { http: http_client(TIMEOUT)?.build()?, base, token })
     }
 
     /// The same without any proxy that the environment names.
     pub fn direct(base: Url, token: ApiToken) -> anyhow::Result<Self> {
-        Ok(Self { http: reqwest::Client::builder().timeout(TIMEOUT).no_proxy().build()?, base, token })
+        Ok(Self { http: http_client(TIMEOUT)?.no_proxy().build()?, base, token })
     }
 
     /// Sends a request, and returns the body of the response. Every status other than 2xx is a [`Refusal`].

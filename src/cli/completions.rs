@@ -1,7 +1,5 @@
 //! `recadero completions`: prints a completion script.
 
-use std::io::{self, Write as _};
-
 use clap::CommandFactory;
 use clap_complete::{Shell, generate};
 
@@ -21,5 +19,5 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         // Linux limits an argument or a variable to 128 KiB, and almost half of this script is indentation.
         script = script.replace("    ", " ");
     }
-    Ok(io::stdout().write_all(script.as_bytes())?)
+    super::output::print(&script)
 }

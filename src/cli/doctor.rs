@@ -3,8 +3,6 @@
 mod archive;
 mod network;
 
-use std::io::Write;
-
 use recadero_core::clock::Clock;
 use recadero_core::observe::finding::{Finding, Severity};
 use url::Url;
@@ -26,7 +24,7 @@ const PLACEHOLDERS: [(&str, &str); 2] =
 /// Checks the options, RabbitMQ (exchanges and queues, permissions, alarms, policies), Redis (version, persistence,
 /// eviction, permissions, memory, latency), whether each role works, the keys of sources, ignored event types, the
 /// archive's storage, the SMTP server, name resolution, the clock and, with `--egress`, a delivery. Run it where the service
-/// runs, with the same options and variables. It changes nothing, apart from a small object that it writes to the archive
+/// runs, with the same options and variables. It changes nothing, apart from two objects that it writes to the archive
 /// and deletes.
 ///
 /// Prints one line for each finding, with what to do. The exit status is 0 if there are no problems, 1 if there are, and 2
@@ -79,14 +77,13 @@ fn configuration(severity: Severity, text: impl Into<String>) -> Finding {
 }
 
 fn print(findings: &[Finding], as_json: bool) {
-    let mut output = std::io::stdout().lock();
-    // A closed pipe ends the output.
-    let _ = match as_json {
-        true => serde_json::to_writer_pretty(&mut output, findings).map_err(Into::into).and_then(|()| writeln!(output)),
-        false => findings.iter().try_for_each(|Finding { severity, subject, text }| {
-            writeln!(output, "{:<8} {subject:<14} {text}", severity.as_str())
-        }),
-    };
+    if as_json {
+        println!("{}", serde_json::to_string_pretty(findings).expect("findings are texts"));
+        return;
+    }
+    for Finding { severity, subject, text } in findings {
+        println!("{:<8} {subject:<14} {text}", severity.as_str());
+    }
 }
 
 /// Finds all invalid options: each one is removed, and the others are checked again. The settings are those of the
@@ -98,7 +95,13 @@ fn check_configuration(mut options: ServeOptions) -> (Option<Settings>, Vec<Conf
             Ok(settings) => return (Some(settings), invalid),
             Err(error) => error,
         };
-        let flag = error.flag().unwrap_or("otel-exporter-otlp-endpoint").to_owned();
+        // The variable of a library stops mattering without the option that turns the library on.
+        let flag = match error.flag() {
+            Some(flag) => flag.to_owned(),
+            None if invalid.contains(&error) => break,
+            None if error.option.starts_with("AWS_") => "archive-url".to_owned(),
+            None => "otel-exporter-otlp-endpoint".to_owned(),
+        };
         let placeholder = PLACEHOLDERS.into_iter().find(|(name, _)| *name == flag);
         invalid.push(error);
         options = match placeholder {

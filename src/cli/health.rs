@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use anyhow::{Context, bail};
 use clap::builder::StringValueParser;
+use recadero_http::Trust;
 use serde::Deserialize;
 
 use crate::config::ConfigError;
@@ -48,8 +49,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         |_| ConfigError::new("ops-addr", format!("invalid value {text:?}: expected an address such as 127.0.0.1:9464"));
     let address = connectable(text.parse().map_err(invalid)?);
     super::block_on(async move {
-        // No CA certificates are needed. Loading the system's would fail in a container that has none.
-        let client = reqwest::Client::builder().no_proxy().tls_certs_only([]).timeout(TIMEOUT).build()?;
+        let client = recadero_http::client(TIMEOUT, Trust::Only(None))?.no_proxy().build()?;
         let path = if options.live { "healthz" } else { "readyz" };
         let response = client.get(format!("http://{address}/{path}")).send().await;
         let response = response.with_context(|| format!("cannot reach {address}"))?;

@@ -6,7 +6,6 @@ mod follow;
 mod forward;
 mod output;
 
-use std::io::Write;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
@@ -19,7 +18,8 @@ use axum::http::{HeaderMap, Method, StatusCode, Uri};
 use axum::response::{IntoResponse, Response};
 use recadero_core::clock::Clock;
 use recadero_core::credentials::custom_signature::CustomSignature;
-use recadero_core::ids::WorkspaceId;
+use recadero_core::ids::{EventType, WorkspaceId};
+use recadero_core::settings::subscription;
 use recadero_core::webhook::sign::{Diagnosis, Secret, TOLERANCE, diagnose_with};
 use recadero_core::webhook::{challenge, sign};
 use tokio::net::TcpListener;
@@ -27,10 +27,11 @@ use url::Url;
 
 use self::forward::Forwarder;
 use self::output::{Format, Received};
-use super::client::Client;
+use super::client::{Client, api_url};
 use crate::command::{Style, UsageError};
 use crate::config::{parse_duration, parse_signature};
 use crate::input::flags::{self, ApiToken, Cleaned};
+use crate::printing::until_closed;
 
 /// The maximum size of a body: the largest value of `RECADERO_MAX_EVENT_BYTES`, in the envelope of a batch.
 const BODY_BYTES_MAX: usize = (16 << 20) + 4096;
@@ -62,6 +63,9 @@ pub struct Options {
     /// Print one line of JSON for each request, or for each event of a batch
     #[arg(long)]
     json: bool,
+    /// Print and forward only events of this type, or of a wildcard such as order.*; repeat it, or use commas
+    #[arg(long = "type", value_name = "TYPE", value_delimiter = ',', value_parser = Cleaned(event_type))]
+    types: Vec<String>,
     /// Secret of the endpoint (whsec_…); without one, signatures are not verified
     ///
     /// Repeat the option during a secret rotation, with the newest secret first: a signature by any of the secrets is
@@ -80,8 +84,11 @@ pub struct Options {
     /// URL of another receiver, which gets each verified request and whose answer is returned
     ///
     /// Requests that do not verify are answered with 401. Without --secret, all requests are passed on.
-    #[arg(long, value_name = "URL", conflicts_with = "status", value_parser = flags::url, help_heading = ANSWERS)]
+    #[arg(long, value_name = "URL", conflicts_with = "status", value_parser = flags::receiver_url, help_heading = ANSWERS)]
     forward: Option<Url>,
+    /// Accept any TLS certificate of --forward, such as a self-signed one; that of the API is still verified
+    #[arg(long, requires = "forward", help_heading = ANSWERS)]
+    skip_verify: bool,
     /// Response status
     #[arg(long, default_value_t = 200, help_heading = ANSWERS)]
     #[arg(value_parser = Cleaned(clap::value_parser!(u16).range(200..=599)))]
@@ -96,7 +103,7 @@ pub struct Options {
     /// URL of the API
     // It is parsed later: without --workspace, its variable must not matter.
     #[arg(long, visible_alias = "api", value_name = "URL", env = "RECADERO_API_URL")]
-    #[arg(default_value = "http://127.0.0.1:8080", help_heading = FOLLOWING)]
+    #[arg(default_value = "http://127.0.0.1:8080", hide_env_values = true, help_heading = FOLLOWING)]
     api_url: String,
     /// Token with the scopes endpoints:read and payloads:read
     #[arg(long, visible_alias = "token", value_name = "TOKEN", env = "RECADERO_API_TOKEN")]
@@ -112,7 +119,18 @@ fn delay(text: &str) -> Result<Duration, &'static str> {
     parse_duration(&flags::cleaned(text)).ok_or("expected a duration such as 250ms or 6s")
 }
 
+fn event_type(text: &str) -> Result<String, &'static str> {
+    if text == subscription::ALL_EVENTS
+        || EventType::parse(text).or_else(|| subscription::parse_wildcard(text)).is_some()
+    {
+        return Ok(text.to_owned());
+    }
+    Err("expected an event type such as order.paid, or a wildcard such as order.*")
+}
+
 struct Listener {
+    /// Empty for all types.
+    types: Vec<String>,
     /// Newest first.
     secrets: Vec<Secret>,
     signature: Option<Arc<CustomSignature>>,
@@ -125,8 +143,9 @@ struct Listener {
 }
 
 pub fn run(options: Options) -> anyhow::Result<()> {
-    let is_set = |secret: &&String| !secret.is_empty();
-    let signature = options.signature.as_deref().filter(|text| !text.trim().is_empty()).map(parse_signature);
+    let is_set = |secret: &&String| !flags::cleaned(secret).is_empty();
+    let signature = options.signature.as_deref().map(flags::cleaned);
+    let signature = signature.as_deref().filter(|text| !text.is_empty()).map(parse_signature);
     let signature = signature.transpose().map_err(|problem| UsageError { option: "signature", problem })?;
     // Another sender's secret can have any text after `whsec_`.
     let foreign = |text: &str| signature.is_some().then(|| Secret::from_text(text));
@@ -140,18 +159,18 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         "a secret that does not begin with `whsec_` verifies only X-Webhook-Signature, unless it was imported as it is"
     };
     let listener = Listener {
+        types: options.types,
         secrets,
         signature,
         reject_invalid: options.reject_invalid || options.forward.is_some(),
-        forwarder: options.forward.map(Forwarder::new).transpose()?,
+        forwarder: options.forward.map(|url| Forwarder::new(url, options.skip_verify)).transpose()?,
         status: StatusCode::from_u16(options.status).context("--status")?,
         delay: options.delay,
         format: if options.json { Format::Json } else { Format::Text(Style::of_stdout()) },
         clock: Clock::system(),
     };
     if let (Some(workspace), Some(token)) = (options.workspace, options.api_token) {
-        let url = flags::url(&options.api_url)
-            .map_err(|problem| UsageError { option: "api-url", problem: problem.into() })?;
+        let url = api_url(&options.api_url)?;
         return super::block_on(follow::run(Client::new(url, ApiToken::parse(&token)?)?, workspace, listener));
     }
     super::block_on(async {
@@ -162,7 +181,11 @@ pub fn run(options: Options) -> anyhow::Result<()> {
         axum::serve(socket, app)
             .with_graceful_shutdown(async {
                 // If the handler cannot be installed, Ctrl-C still ends the process.
-                let _ = tokio::signal::ctrl_c().await;
+                tokio::select! {
+                    biased;
+                    Ok(()) = tokio::signal::ctrl_c() => {}
+                    () = until_closed() => {}
+                }
             })
             .await?;
         Ok(())
@@ -175,7 +198,9 @@ fn secret(text: &str) -> Result<Secret, UsageError> {
     let cleaned = Some(flags::cleaned(text)).filter(|text| text.starts_with(sign::PREFIX));
     Secret::parse(cleaned.as_deref().unwrap_or(text)).map_err(|problem| UsageError {
         option: "secret",
-        problem: format!("{problem}; copy it from where you created the endpoint or rotated its secret"),
+        problem: format!(
+            "{problem}; copy it (RECADERO_SECRET) from where you created the endpoint or rotated its secret"
+        ),
     })
 }
 
@@ -189,14 +214,6 @@ async fn receive(
     let now = listener.clock.unix();
     let diagnosis = listener.diagnose(&uri, &headers, &body, now);
     let is_refused = listener.reject_invalid && diagnosis.as_ref().is_some_and(|diagnosis| !diagnosis.is_genuine());
-    let (response, problem) = match &listener.forwarder {
-        _ if is_refused => (StatusCode::UNAUTHORIZED.into_response(), None),
-        None => ((listener.status, challenge::answer(&body)).into_response(), None),
-        Some(forwarder) => match forwarder.send(method, &headers, body.clone()).await {
-            Ok(response) => (response, None),
-            Err(problem) => (StatusCode::BAD_GATEWAY.into_response(), Some(problem)),
-        },
-    };
     let received = Received {
         at: now,
         headers: &headers,
@@ -205,17 +222,33 @@ async fn receive(
         is_from_log: false,
         signature: listener.signature.as_deref(),
         secrets: listener.secrets.len(),
-        // The usual answer is not worth a mention.
-        answer: (is_refused || listener.forwarder.is_some()).then_some(response.status()),
-        problem: problem.as_deref(),
+        answer: None,
+        problem: None,
     };
-    // If stdout is a closed pipe, continue to answer the sender.
-    let _ = std::io::stdout().write_all(received.write(listener.format).as_bytes());
+    if !is_refused && !received.has_type(|event_type| listener.wants(event_type)) {
+        return challenge::answer(&body).into_response();
+    }
+    let (response, problem) = match &listener.forwarder {
+        _ if is_refused => (StatusCode::UNAUTHORIZED.into_response(), None),
+        None => ((listener.status, challenge::answer(&body)).into_response(), None),
+        Some(forwarder) => match forwarder.send(method, &headers, body.clone()).await {
+            Ok(response) => (response, None),
+            Err(problem) => (StatusCode::BAD_GATEWAY.into_response(), Some(problem)),
+        },
+    };
+    // The usual answer is not worth a mention.
+    let answer = (is_refused || listener.forwarder.is_some()).then_some(response.status());
+    let received = Received { answer, problem: problem.as_deref(), ..received };
+    print!("{}", received.write(listener.format));
     tokio::time::sleep(listener.delay).await;
     response
 }
 
 impl Listener {
+    fn wants(&self, event_type: &str) -> bool {
+        self.types.is_empty() || self.types.iter().any(|wanted| subscription::includes(wanted, event_type))
+    }
+
     /// `None` if there are no secrets.
     fn diagnose(&self, uri: &Uri, headers: &HeaderMap, body: &[u8], now: Duration) -> Option<Diagnosis> {
         let context = sign::Context {

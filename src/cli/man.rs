@@ -1,7 +1,5 @@
 //! `recadero man`: prints manual pages, generated from the help texts.
 
-use std::io;
-
 use clap::CommandFactory;
 use clap_mangen::Man;
 
@@ -24,6 +22,7 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     }
     let name = page.get_display_name().unwrap_or(page.get_name()).to_owned();
     page = page.name(name).version(env!("CARGO_PKG_VERSION"));
-    Man::new(page).render(&mut io::stdout())?;
-    Ok(())
+    let mut text = Vec::new();
+    Man::new(page).render(&mut text)?;
+    super::output::print(&String::from_utf8(text)?)
 }

@@ -2,8 +2,6 @@
 //!
 //! Receivers and customers have written some of the text, so none of it reaches a terminal with its control characters.
 
-use std::io::{ErrorKind, Write};
-
 use recadero_core::parsing::text::{escape_invisible, one_line};
 use serde_json::Value;
 
@@ -17,10 +15,7 @@ const EXCERPT_CHARS_MAX: usize = 100;
 
 /// Prints a text. A reader that has seen enough, such as `head`, is not an error.
 pub fn print(text: &str) -> anyhow::Result<()> {
-    match std::io::stdout().write_all(text.as_bytes()) {
-        Err(error) if error.kind() != ErrorKind::BrokenPipe => Err(error.into()),
-        _ => Ok(()),
-    }
+    Ok(crate::printing::try_stdout(text)?)
 }
 
 /// A line of JSON for each record.

@@ -16,8 +16,9 @@ use recadero_core::ids::WorkspaceId;
 use tokio::time::interval;
 use url::Url;
 
-use self::destination::Destination;
+use self::destination::{Destination, UnknownType};
 use self::source::Source;
+use crate::command::UsageError;
 use crate::config::{AmqpOptions, EventRuleOptions, SourcesOptions};
 use crate::input::flags::{self, ApiToken, Cleaned};
 
@@ -51,7 +52,7 @@ pub struct Options {
     workspace: WorkspaceId,
     /// Event type of the samples; without it, all types with a sample take turns
     ///
-    /// It can be a standard type, one of --event-types-file, or with --api-url one that the service knows.
+    /// It can be a standard type, one of --event-types-file, or with --api-url one that the service accepts.
     #[arg(long = "type", value_name = "TYPE", conflicts_with = "file", help_heading = EVENTS)]
     #[arg(value_parser = Cleaned(clap::builder::StringValueParser::new()))]
     event_type: Option<String>,
@@ -106,7 +107,12 @@ pub fn run(options: Options) -> anyhow::Result<()> {
     super::block_on(async {
         let result = publish_all(&options, &destination).await;
         destination.close().await;
-        result
+        result.map_err(|error| match error.downcast_ref() {
+            Some(UnknownType(problem)) if options.event_type.is_some() => {
+                UsageError { option: "type", problem: problem.clone() }.into()
+            }
+            _ => error,
+        })
     })
 }
 

@@ -1,7 +1,5 @@
 //! `recadero scripts`: prints the Lua scripts as Redis runs them.
 
-use std::io::Write as _;
-
 use anyhow::Context as _;
 use recadero_redis::scripts;
 
@@ -31,7 +29,5 @@ pub fn run(options: Options) -> anyhow::Result<()> {
             script.text.clone()
         }
     };
-    // A closed pipe ends the output.
-    let _ = std::io::stdout().write_all(text.as_bytes());
-    Ok(())
+    super::output::print(&text)
 }

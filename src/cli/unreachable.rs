@@ -2,6 +2,7 @@
 
 use std::error::Error;
 
+use recadero_core::security::tls::advice;
 use url::Url;
 
 /// Says which server could not be reached, with its host and port, and why.
@@ -18,5 +19,8 @@ pub fn unreachable(url: &Url, error: &reqwest::Error) -> String {
     while let Some(source) = cause.source() {
         cause = source;
     }
-    format!("cannot reach {server}: {cause}")
+    match advice(&cause.to_string(), "RECADERO_CA_FILE") {
+        Some(advice) => format!("cannot reach {server}: {cause}; {advice}"),
+        None => format!("cannot reach {server}: {cause}"),
+    }
 }

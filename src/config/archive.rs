@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use recadero_archive::{Archive, Location, Parts};
+use recadero_archive::{Archive, Error, Location, Parts, Storage};
 use recadero_core::clock::Clock;
 use recadero_core::observe::telemetry::Telemetry;
 use recadero_core::settings::policy::{ArchivePolicy, ArchivedEvents, Policy};
@@ -70,6 +70,7 @@ impl StoredDataOptions {
     /// Validates the options. The name of the connections contains `command`.
     pub fn check(&self, command: &str) -> Result<(StoreSettings, Policy, Option<Location>), ConfigError> {
         let archive: ArchiveOptions = self.only().parse()?;
+        archive.archive_url.as_ref().map(open_storage).transpose()?;
         let policy = Policy { archive: archive.policy(), ..Policy::default() };
         Ok((self.only::<options::Store>().check(command)?, policy, archive.archive_url))
     }
@@ -84,7 +85,7 @@ pub fn open_archive(
     telemetry: Telemetry,
 ) -> Result<Archive, ConfigError> {
     Ok(Archive::new(Parts {
-        storage: location.open().map_err(|error| ConfigError::new("archive-url", error))?,
+        storage: open_storage(location)?,
         store,
         partitions: settings.partitions,
         policy: policy.archive.unwrap_or_default(),
@@ -94,4 +95,12 @@ pub fn open_archive(
         telemetry,
         seed: rand::random(),
     }))
+}
+
+/// Checks the variables `AWS_*`, and prepares the access to the files. This connects to nothing.
+pub(super) fn open_storage(location: &Location) -> Result<Storage, ConfigError> {
+    location.open().map_err(|error| match error {
+        Error::Variable { name, problem } => ConfigError { option: name, problem },
+        other => ConfigError::new("archive-url", other),
+    })
 }

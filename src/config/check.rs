@@ -147,7 +147,8 @@ pub fn pem_file(text: &str) -> Result<Vec<u8>, String> {
 
 /// Parses the URL of a collector, which may contain a password.
 pub fn collector_url(text: &str) -> Result<Sensitive, String> {
-    let url = Url::parse(text).ok().filter(is_web);
+    // The exporter has a stricter parser, whose error would repeat the URL with its password.
+    let url = Url::parse(text).ok().filter(|url| is_web(url) && text.parse::<http::Uri>().is_ok());
     url.map(|_| Sensitive::new(text))
         .ok_or_else(|| "invalid URL: expected one such as http://collector:4318".to_owned())
 }

@@ -3,6 +3,7 @@
 //! They are often set for a whole cluster, for programs that support other values. So a value that is invalid here is ignored
 //! with a warning, as the specification requires. The SDK reads most of them itself, and would ignore it in silence.
 
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use recadero_core::parsing::input::typed::choice;
@@ -29,13 +30,8 @@ const SAMPLERS: [(&str, bool, Option<f64>); 6] = [
 /// The timeout that stands for none.
 const TIMEOUT_MAX: Duration = Duration::from_secs(60 * 60);
 
-/// Whole numbers that the SDK reads itself, with the lowest that is used.
-const NUMBERS: [(&str, u64); 4] = [
-    ("OTEL_BSP_SCHEDULE_DELAY", 1),
-    ("OTEL_BSP_MAX_QUEUE_SIZE", 1),
-    ("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1),
-    ("OTEL_BSP_EXPORT_TIMEOUT", 0),
-];
+/// The SDK allocates its queue at the start, so the number of spans needs a bound.
+const SPANS_MAX: u32 = 1 << 20;
 
 const ONLY_HTTP: &str = "http/protobuf, the only supported protocol; collectors usually take it on port 4318";
 
@@ -101,15 +97,10 @@ impl Variables<'_> {
         };
         self.for_traces("COMPRESSION", |text| one_of(text, &["gzip", "none"]));
         self.for_traces("HEADERS", headers);
-        for (name, min) in NUMBERS {
-            let expected = format!("a whole number from {min}");
-            self.get(name, |text| {
-                text.parse::<u64>().ok().filter(|it| *it >= min).ok_or_else(|| invalid(text, &expected))
-            });
-        }
+        self.number("OTEL_BSP_EXPORT_TIMEOUT", 0..=u32::MAX);
         let timeout = self.for_traces("TIMEOUT", |text| match text.parse() {
             Ok(0) => Ok(TIMEOUT_MAX),
-            Ok(milliseconds) => Ok(Duration::from_millis(milliseconds)),
+            Ok(milliseconds) => Ok(Duration::from_millis(milliseconds).min(TIMEOUT_MAX)),
             Err(_) => Err(invalid(text, "a number of milliseconds")),
         });
         let attributes = (self.lookup)("OTEL_RESOURCE_ATTRIBUTES").unwrap_or_default();
@@ -120,7 +111,18 @@ impl Variables<'_> {
             roots: self.for_traces("CERTIFICATE", certificates),
             sampler: self.sampler(),
             is_named: (self.lookup)("OTEL_SERVICE_NAME").is_some() || attributes.split(',').any(is_service_name),
+            // The defaults are those of the specification.
+            batch_delay: Duration::from_millis(
+                self.number("OTEL_BSP_SCHEDULE_DELAY", 1..=u32::MAX).unwrap_or(5_000).into(),
+            ),
+            batch_spans_max: self.number("OTEL_BSP_MAX_EXPORT_BATCH_SIZE", 1..=SPANS_MAX).unwrap_or(512) as usize,
+            queued_spans_max: self.number("OTEL_BSP_MAX_QUEUE_SIZE", 1..=SPANS_MAX).unwrap_or(2_048) as usize,
         }))
+    }
+
+    fn number(&mut self, name: &str, range: RangeInclusive<u32>) -> Option<u32> {
+        let expected = format!("a whole number from {} to {}", range.start(), range.end());
+        self.get(name, |text| text.parse().ok().filter(|it| range.contains(it)).ok_or_else(|| invalid(text, &expected)))
     }
 
     fn sampler(&mut self) -> Sampler {

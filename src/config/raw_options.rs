@@ -53,7 +53,7 @@ impl ConfigError {
         Self::new(mentioned.map_or(name, flag), &problem)
     }
 
-    /// The option's flag without dashes. `None` for the variables of OpenTelemetry, which have none.
+    /// The option's flag without dashes. `None` for the variables of libraries, which have none.
     pub fn flag(&self) -> Option<&str> {
         self.option.strip_prefix("--")?.split(' ').next()
     }

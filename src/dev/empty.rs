@@ -3,7 +3,6 @@
 //! Its options are checked and its parts are built by the code of `serve`, so an application meets the same rules here
 //! as in production. Only store, broker, archive and mail are replaced.
 
-use std::io::Write;
 use std::net::{Ipv4Addr, Ipv6Addr, SocketAddr};
 use std::path::Path;
 use std::sync::Arc;
@@ -160,8 +159,7 @@ async fn apply(file: &Path, routes: Router, token: &Sensitive) -> anyhow::Result
 fn print_introduction(address: SocketAddr, token: Option<&Sensitive>) {
     let token = token.map_or("as in RECADERO_ADMIN_TOKENS", Sensitive::reveal);
     // If stdout is a closed pipe, the service continues without output.
-    let _ = writeln!(
-        std::io::stdout(),
+    println!(
         "Recadero without servers. Its data is lost when it ends. Press Ctrl-C to stop.\n\n\
          API:         http://{address} (try it at /docs)\n\
          Console:     http://{address}/console\n\
@@ -191,7 +189,7 @@ impl NotificationChannel for EmailPrinter {
         let Some((to, email)) = written else { return Ok(SendResult::NoRecipients) };
         let mut text = format!("e-mail to {}: {}\n", to.join(", "), email.subject);
         text.extend(email.text.lines().map(|line| format!("  | {line}\n")));
-        let _ = std::io::stdout().write_all(escape_invisible(&text).as_bytes());
+        print!("{}", escape_invisible(&text));
         Ok(SendResult::Sent)
     }
 }

@@ -2,7 +2,6 @@
 //! endpoint's state, and each e-mail. Successes that follow each other are only counted, so that they do not hide the rest.
 
 use std::collections::BTreeMap;
-use std::io::Write;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -223,8 +222,7 @@ struct Output {
 impl Output {
     fn print(&self, receiver: &str, text: &str) {
         let time = self.style.time_of_day(&rfc3339(self.clock.unix_ms()));
-        // If stdout is a closed pipe, the demo continues without output.
-        let _ = writeln!(std::io::stdout(), "{time}{receiver:>12}  {text}");
+        println!("{time}{receiver:>12}  {text}");
     }
 }
 

@@ -36,7 +36,18 @@ impl<P: TypedValueParser> TypedValueParser for Cleaned<P> {
 /// Parses the URL of a server.
 pub fn url(text: &str) -> Result<Url, &'static str> {
     let url = Url::parse(&cleaned(text)).ok().filter(|url| matches!(url.scheme(), "http" | "https"));
-    url.ok_or("expected a URL such as http://127.0.0.1:8080")
+    url.ok_or("expected a URL such as http://127.0.0.1:8080; begin it with http:// or https://")
+}
+
+/// Parses the URL of a receiver. One on this machine needs no `http://`.
+pub fn receiver_url(text: &str) -> Result<Url, &'static str> {
+    let is_local = |url: &Url| match url.host() {
+        Some(url::Host::Domain(name)) => recadero_http::is_local_name(name),
+        Some(url::Host::Ipv4(address)) => address.is_loopback(),
+        Some(url::Host::Ipv6(address)) => address.is_loopback(),
+        None => false,
+    };
+    url(text).or_else(|problem| url(&format!("http://{}", cleaned(text))).ok().filter(is_local).ok_or(problem))
 }
 
 /// Parses an address to listen on.
@@ -73,10 +84,10 @@ impl ApiToken {
     /// Removes what cannot be part of a token. The error does not repeat it.
     pub fn parse(text: &str) -> anyhow::Result<Self> {
         let token = trim(trim(text).strip_prefix("Bearer ").unwrap_or(text));
-        anyhow::ensure!(
-            !token.is_empty() && token.bytes().all(|byte| byte.is_ascii_graphic()),
-            "the token (RECADERO_API_TOKEN) is empty, or has a space or a character other than ASCII; copy it again"
-        );
+        if token.is_empty() || !token.bytes().all(|byte| byte.is_ascii_graphic()) {
+            let problem = "the token (RECADERO_API_TOKEN) is empty, or has a space or a character other than ASCII; copy it again";
+            anyhow::bail!(crate::command::UsageError { option: "api-token", problem: problem.to_owned() });
+        }
         Ok(Self(token.to_owned()))
     }
 

@@ -173,7 +173,7 @@ async fn publish_knows_the_types_of_the_operators_file_and_of_the_service() {
     }
     assert_eq!(publish(&["--type", "message.sent"], &file).await.0, 0, "the standard samples stay");
     let (status, printed) = publish(&["--type", "order.payed"], &[]).await;
-    assert!(status == 2 && printed.contains("expected one of order.paid;"), "{printed}");
+    assert!(status == 0 && printed.contains("expected one of order.paid;"), "{printed}");
     let (status, printed) = run(&["publish", "--check", "--type", "order.paid"], &file).await;
     assert!(status == 0 && printed.starts_with("1 events checked"), "without a service: {printed}");
 }

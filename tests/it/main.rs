@@ -44,6 +44,7 @@ mod intake_stopped;
 mod json_writers;
 mod limits;
 mod listen;
+mod machines;
 mod mail;
 mod moving;
 mod notices;

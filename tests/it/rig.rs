@@ -10,6 +10,7 @@
 //! - One set of servers for all tests: a test that kills Redis would affect the others.
 
 pub mod amqp_bytes;
+pub mod bucket;
 pub mod ca;
 pub mod cluster;
 pub mod guard;

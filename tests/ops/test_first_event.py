@@ -42,6 +42,8 @@ class WithoutServers(unittest.TestCase):
             commands = commands.replace(f"127.0.0.1:{default}", f"127.0.0.1:{site.ports[name]}")
         (site.etc / "commands.sh").write_text("\n".join([*prepare(site), commands, "wait"]))
         environment = {"RECADERO_HTTP_ADDR": f"127.0.0.1:{site.ports['api']}"}
+        # As in a slim image, there are no CA certificates.
+        environment |= {"SSL_CERT_FILE": "/dev/null", "SSL_CERT_DIR": "/nonexistent"}
         shell = site.processes["shell"] = Process("shell", "bash", site.etc / "commands.sh", environment=environment)
         try:
             until("the output", lambda: all(re.search(pattern, shell.printed()) for pattern in expected))

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use recadero_core::observe::finding::{Finding, Severity};
+use recadero_http::Trust;
 use serde::de::DeserializeOwned;
 use url::Url;
 
@@ -32,7 +33,7 @@ impl<'a> Management<'a> {
             None if url.is_encrypted() => return Err("the password is not sent without TLS".to_owned()),
             None => format!("http://{}:{MANAGEMENT_PORT}", url.host()),
         };
-        let client = reqwest::Client::builder().timeout(TIMEOUT);
+        let client = recadero_http::client(TIMEOUT, Trust::System(None)).map_err(|error| error.to_string())?;
         // A proxy from the environment would see the password, although nobody has asked for this request.
         let client = if management_url.is_some() { client } else { client.no_proxy() }.build();
         Ok(Self { client: client.map_err(|_| "cannot create an HTTP client")?, base, url })

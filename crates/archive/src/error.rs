@@ -1,7 +1,6 @@
 //! Why work on the archive fails.
 
 use std::io;
-use std::path::PathBuf;
 
 use recadero_core::security::tls::advice;
 use recadero_core::store::StoreError;
@@ -18,13 +17,13 @@ pub enum Error {
     /// The object storage has failed.
     #[error("the archive's storage has failed: {}", with_cause(.0))]
     Storage(#[from] object_store::Error),
-    /// The root certificates for the object storage cannot be used.
-    #[error("cannot use {}, the file in AWS_CA_BUNDLE: {cause}", file.display())]
-    Roots {
-        /// Its path.
-        file: PathBuf,
-        /// What is wrong with it.
-        cause: String,
+    /// One of the variables `AWS_*` cannot be used.
+    #[error("{name}: {problem}")]
+    Variable {
+        /// Its name.
+        name: String,
+        /// What is wrong with it. This has no secret.
+        problem: String,
     },
     /// The archive is not the store's.
     #[error(transparent)]

@@ -61,7 +61,7 @@ pub use self::export::{Exported, Selection};
 pub use self::housekeeping::{Cleaned, Inventory};
 use self::identity::LastCheck;
 use self::notes::KnownErasures;
-pub use self::storage::{Location, Storage};
+pub use self::storage::{DeletedVersion, Location, Storage};
 use self::table::Cache;
 use self::tail::Tails;
 use self::view::Listings;

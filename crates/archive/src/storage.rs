@@ -1,28 +1,27 @@
 //! Where the files are: a folder, or a bucket of S3.
 
+mod connector;
+mod s3;
+mod trial;
+
 use std::fmt;
 use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::TryStreamExt;
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey};
 use object_store::local::LocalFileSystem;
 use object_store::path::Path;
 use object_store::prefix::PrefixStore;
-use object_store::{Certificate, ClientOptions, ObjectStore, ObjectStoreExt, RetryConfig};
+use object_store::{ObjectStore, ObjectStoreExt};
 use percent_encoding::percent_decode_str;
 use recadero_core::ids::Partition;
-use recadero_core::parsing::input::file;
 use url::Url;
 
+pub use self::trial::DeletedVersion;
 use crate::error::{Error, Result};
 use crate::files::File;
 use crate::{Archive, table};
-
-/// How often a request to S3 is repeated, and for how long. All work that fails is tried again later.
-const RETRIES_MAX: usize = 2;
-const RETRY_TIME_MAX: Duration = Duration::from_secs(10);
 
 /// The time limit of a listing. Files that were merged outlast it, so no listing misses both them and their successor.
 pub const LISTING_TIME_MAX: Duration = Duration::from_secs(5);
@@ -56,7 +55,8 @@ impl Location {
         }
         let location = match (url.scheme(), url.host_str()) {
             ("file", None) if text.contains("//") => url.to_file_path().ok().map(Self::Folder),
-            ("s3", Some(bucket)) => {
+            // Ceph names the bucket of another tenant with an encoded colon.
+            ("s3", Some(bucket)) if s3::is_name(&bucket.replace("%3A", "")) => {
                 let prefix = percent_decode_str(url.path()).decode_utf8().ok().and_then(|path| Path::parse(path).ok());
                 prefix.map(|prefix| Self::S3(bucket.to_owned(), prefix))
             }
@@ -73,43 +73,8 @@ impl Location {
                 let objects = PrefixStore::new(LocalFileSystem::new().with_fsync(true), prefix);
                 Ok(Storage { objects: Arc::new(objects), folder: Some(folder.clone()) })
             }
-            Self::S3(bucket, prefix) => {
-                let retry =
-                    RetryConfig { max_retries: RETRIES_MAX, retry_timeout: RETRY_TIME_MAX, ..RetryConfig::default() };
-                let builder = AmazonS3Builder::from_env().with_client_options(client_options()?);
-                // As in Amazon's own clients, an endpoint with `http://` needs no further permission.
-                let builder = builder.with_bucket_name(bucket).with_allow_http(true);
-                // Files are deleted one at a time anyway, and some servers lack the other form.
-                let builder = builder.with_disable_bulk_delete(true);
-                Ok(Storage::of(Arc::new(PrefixStore::new(builder.with_retry(retry).build()?, prefix.clone()))))
-            }
+            Self::S3(bucket, prefix) => Ok(Storage::of(Arc::new(PrefixStore::new(s3::open(bucket)?, prefix.clone())))),
         }
-    }
-}
-
-/// The settings of the HTTP client in the variables `AWS_*`. The library reads all of them but `AWS_CA_BUNDLE`, and forgets
-/// them when it is given root certificates.
-fn client_options() -> Result<ClientOptions> {
-    let mut options = ClientOptions::new();
-    for (name, value) in std::env::vars_os() {
-        if let (Some(name), Some(value)) = (name.to_str(), value.to_str())
-            && name.starts_with("AWS_")
-            && let Ok(AmazonS3ConfigKey::Client(key)) = name.to_ascii_lowercase().parse()
-        {
-            options = options.with_config(key, value);
-        }
-    }
-    let Some(path) = std::env::var_os("AWS_CA_BUNDLE").filter(|path| !path.is_empty()) else { return Ok(options) };
-    let roots = read_roots(path.as_ref()).map_err(|cause| Error::Roots { file: path.into(), cause })?;
-    Ok(roots.into_iter().fold(options, ClientOptions::with_root_certificate))
-}
-
-fn read_roots(path: &std::path::Path) -> std::result::Result<Vec<Certificate>, String> {
-    let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
-    let pem = file::pem(&bytes).map_err(|error| error.to_string())?;
-    match Certificate::from_pem_bundle(pem.as_bytes()) {
-        Ok(roots) if !roots.is_empty() => Ok(roots),
-        _ => Err("it has no valid certificate in PEM format".to_owned()),
     }
 }
 
@@ -148,24 +113,6 @@ impl Storage {
         let paths = self.objects.list(None).map_ok(|object| object.location);
         self.objects.delete_stream(Box::pin(paths)).try_collect::<Vec<_>>().await?;
         Ok(())
-    }
-
-    /// Writes, lists, reads and deletes a small object with this number. Returns whether the storage has kept a version of it.
-    pub async fn try_out(&self, id: u64) -> Result<bool> {
-        const CONTENT: &[u8] = b"recadero doctor";
-        let folder = Path::from("doctor");
-        let path = Path::from(format!("{folder}/{id:016x}"));
-        let version = self.objects.put(&path, CONTENT.into()).await?.version;
-        let listed = self.objects.list(Some(&folder)).try_collect::<Vec<_>>().await;
-        let read = self.objects.get_range(&path, 1..CONTENT.len() as u64).await;
-        self.objects.delete(&path).await?;
-        if listed?.iter().all(|object| object.location != path) || read? != CONTENT[1..] {
-            return Err(Error::Unreadable {
-                file: path.to_string(),
-                cause: "it is not there after writing".to_owned(),
-            });
-        }
-        Ok(version.is_some_and(|version| !["", "null"].contains(&version.as_str())))
     }
 }
 

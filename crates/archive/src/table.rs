@@ -22,7 +22,7 @@ use bytes::{Buf, BufMut, Bytes};
 pub use self::cache::Cache;
 pub use self::read::{estimate, try_block};
 pub use self::scan::{Bounds, Direction, OPENED_AT_ONCE, Run, Scan};
-pub use self::write::Writer;
+pub use self::write::{UPLOAD_PART_BYTES, Writer};
 
 /// The version of the files. It is in the name of their folder too, so no release finds files that it cannot read.
 pub const VERSION: u8 = 1;

@@ -9,7 +9,7 @@ use rustls::client::danger::{HandshakeSignatureValid, ServerCertVerified, Server
 use rustls::pki_types::{CertificateDer, ServerName, UnixTime};
 use rustls::{DigitallySignedStruct, Error, SignatureScheme};
 
-use crate::tls::{ExtraRoots, SetupError, roots};
+use crate::tls::{ExtraRoots, SetupError};
 use crate::tls_sessions::TlsSessions;
 
 /// The roots that deliveries trust.
@@ -47,9 +47,11 @@ fn verifier(
     system: &[CertificateDer<'static>],
     extra_pem: Option<&[u8]>,
 ) -> Result<Arc<WebPkiServerVerifier>, SetupError> {
-    let roots = Arc::new(roots(system.to_vec(), extra_pem)?);
+    let roots = recadero_http::roots(system.to_vec(), extra_pem).map_err(|error| SetupError::ExtraRoots(error.0))?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
-    Ok(WebPkiServerVerifier::builder_with_provider(roots, provider).build().expect("there is a root, and no CRL"))
+    Ok(WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider)
+        .build()
+        .expect("there is a root, and no CRL"))
 }
 
 /// Takes part in each full handshake of the connections that share some sessions.

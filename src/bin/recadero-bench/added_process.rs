@@ -50,7 +50,7 @@ impl Sampler {
     /// Starts to take samples.
     pub fn start(addresses: [SocketAddr; 2], clock: Clock) -> anyhow::Result<Self> {
         let stop = CancellationToken::new();
-        let client = reqwest::Client::builder().no_proxy().timeout(METRICS_TIMEOUT).build()?;
+        let client = recadero_http::client(METRICS_TIMEOUT, recadero_http::Trust::Only(None))?.no_proxy().build()?;
         let samples = tokio::spawn(take_samples(addresses, clock, client, stop.clone()));
         Ok(Self { stop, samples })
     }

@@ -24,6 +24,9 @@ use super::followers;
 use super::plan::Plan;
 use super::reserved_address::ReservedAddress;
 
+/// It is longer than the API's own timeout.
+const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+
 /// The refresh interval of a page (`crates/console/templates/console/live.html`).
 const REFRESH_INTERVAL: Duration = Duration::from_secs(2);
 
@@ -72,7 +75,7 @@ impl Readers {
 
     /// Starts `count` followers instead, distributed evenly over the workspaces and over their pause.
     pub fn follow(console: &Console, plan: Plan, workspaces: u64, count: u32) -> anyhow::Result<Self> {
-        let client = reqwest::Client::builder().no_proxy().build()?;
+        let client = recadero_http::client(REQUEST_TIMEOUT, recadero_http::Trust::Only(None))?.no_proxy().build()?;
         let pages = Arc::new(AtomicU64::new(0));
         let mut tasks = JoinSet::new();
         for number in 0..count {

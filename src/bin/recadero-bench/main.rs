@@ -18,6 +18,11 @@
 //! Rejected: running the service in this process, as `recadero dev` does. It would share the runtime with the load, and
 //! their costs could not be separated.
 
+#[macro_use]
+#[path = "../../printing.rs"]
+#[allow(unused, reason = "the commands of the library use the rest")]
+mod printing;
+
 mod added_process;
 mod authority;
 mod backlog;

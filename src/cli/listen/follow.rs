@@ -14,11 +14,12 @@ use recadero_core::webhook::sign::Secret;
 use reqwest::StatusCode;
 
 use super::Listener;
+use super::forward::is_receiver_down;
 use super::output::Received;
 use crate::cli::client::{Client, OTHER_RELEASE, Page, Record, Refusal, with_query, workspace_path};
 use crate::cli::output::{print, warn_of_gaps};
-use crate::cli::unreachable::unreachable;
 use crate::command::stop_on_signals;
+use crate::printing::until_closed;
 
 /// The pause after the last event, and before another try of the API or the receiver.
 const PAUSE: Duration = Duration::from_secs(1);
@@ -26,7 +27,7 @@ const PAUSE: Duration = Duration::from_secs(1);
 /// After this time without an answer, the user is told what the command waits for.
 const SLOW_AFTER: Duration = Duration::from_secs(5);
 
-/// Follows the log until a signal stops it.
+/// Follows the log until a signal stops it, or nobody reads the output.
 pub async fn run(client: Client, workspace: WorkspaceId, mut listener: Listener) -> anyhow::Result<()> {
     let stop = stop_on_signals()?;
     let log = Log { client, workspace };
@@ -41,7 +42,12 @@ pub async fn run(client: Client, workspace: WorkspaceId, mut listener: Listener)
         eprintln!("listening to the events of {} from now on; press Ctrl-C to stop", log.workspace);
         follow(&log, newest, &listener).await
     };
-    stop.run_until_cancelled(following).await.unwrap_or(Ok(()))
+    tokio::select! {
+        biased;
+        () = stop.cancelled() => Ok(()),
+        () = until_closed() => Ok(()),
+        result = following => result,
+    }
 }
 
 /// `newest` is the last event from before the start.
@@ -62,7 +68,9 @@ async fn follow(log: &Log, newest: Option<Record>, listener: &Listener) -> anyho
                 }
                 continue;
             }
-            deliver(event, &log.workspace, listener).await?;
+            if listener.wants(&event.text("event_type")) {
+                deliver(event, &log.workspace, listener).await?;
+            }
         }
         if page.rest.value("has_more") != true {
             tokio::time::sleep(PAUSE).await;
@@ -165,7 +173,7 @@ async fn warning_if_slow<T>(id: &EventId, answer: impl Future<Output = T>) -> T 
     answer.await
 }
 
-/// Posts an event and prints it. It waits while the receiver takes no connections, as during its restart.
+/// Posts an event and prints it. It waits while the receiver is down, as during its restart.
 async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -> anyhow::Result<()> {
     let id = EventId::parse(&event.text("event_id")).context(OTHER_RELEASE)?;
     let event_type = EventType::parse(&event.text("event_type")).context(OTHER_RELEASE)?;
@@ -199,15 +207,15 @@ async fn deliver(event: &Record, workspace: &WorkspaceId, listener: &Listener) -
             }
             match warning_if_slow(&id, forwarder.post(headers.clone(), body.clone())).await {
                 Ok(status) => answer = Some(status),
-                Err(error) if error.is_connect() => {
+                Err(error) if is_receiver_down(&error) => {
                     if !has_waited {
-                        eprintln!("warning: {}; events wait for it", unreachable(forwarder.url(), &error));
+                        eprintln!("warning: {}; events wait for it, beginning with {id}", forwarder.explain(&error));
                     }
                     has_waited = true;
                     tokio::time::sleep(PAUSE).await;
                     continue;
                 }
-                Err(error) => problem = Some(unreachable(forwarder.url(), &error)),
+                Err(error) => problem = Some(forwarder.explain(&error)),
             }
         }
         let received = Received {

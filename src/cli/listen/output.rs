@@ -78,6 +78,14 @@ impl Received<'_> {
         }
     }
 
+    /// Whether the event, or any event of a batch, has a type that is wanted.
+    pub fn has_type(&self, is_wanted: impl Fn(&str) -> bool) -> bool {
+        match batch::members(self.headers, self.body) {
+            Some(members) => members.iter().any(|member| is_wanted(&member.event_type)),
+            None => is_wanted(self.event_type().unwrap_or_default()),
+        }
+    }
+
     fn header(&self, name: HeaderName) -> Option<&str> {
         self.headers.get(name)?.to_str().ok()
     }

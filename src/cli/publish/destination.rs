@@ -12,6 +12,7 @@ use serde_json::Value;
 use url::Url;
 
 use super::source::Event;
+use crate::cli::client::http_client;
 use crate::cli::unreachable::unreachable;
 use crate::config::Amqp;
 use crate::input::flags::ApiToken;
@@ -45,7 +46,7 @@ impl Destination {
 
     /// Publishes over HTTP.
     pub fn api(url: &Url, token: ApiToken) -> anyhow::Result<Self> {
-        let http = reqwest::Client::builder().timeout(TIMEOUT).build()?;
+        let http = http_client(TIMEOUT)?.build()?;
         Ok(Self::Api { http, url: url.clone(), token })
     }
 
@@ -76,6 +77,7 @@ impl Destination {
                     post(http, &path, token, &event).await.map_err(|error| match error {
                         PostError::Unreachable(error) => anyhow!("{}", unreachable(url, &error)),
                         PostError::Refused(problem) => anyhow!("{}: {problem}", event.id),
+                        PostError::UnknownType(problem) => anyhow!(UnknownType(problem)).context(event.id.to_string()),
                     })?;
                     confirmed(1);
                 }
@@ -92,9 +94,15 @@ impl Destination {
     }
 }
 
+/// The service does not accept the type of an event.
+#[derive(Debug, thiserror::Error)]
+#[error("{0}")]
+pub struct UnknownType(pub String);
+
 enum PostError {
     Unreachable(reqwest::Error),
     Refused(String),
+    UnknownType(String),
 }
 
 impl From<reqwest::Error> for PostError {
@@ -120,6 +128,8 @@ async fn post(http: &reqwest::Client, url: &str, token: &ApiToken, event: &Event
         }
         let body: Value = serde_json::from_slice(&response.bytes().await?).unwrap_or_default();
         let detail = body["detail"].as_str().unwrap_or("no detail");
-        return Err(PostError::Refused(format!("HTTP {}: {detail}{}", status.as_u16(), token.advice(status.as_u16()))));
+        let problem = format!("HTTP {}: {detail}{}", status.as_u16(), token.advice(status.as_u16()));
+        let is_of_type = body["code"] == "invalid_event_type";
+        return Err(if is_of_type { PostError::UnknownType(problem) } else { PostError::Refused(problem) });
     }
 }

@@ -50,45 +50,54 @@ fn with_its_type(mut description: Description) -> anyhow::Result<Description> {
 
 async fn described(options: &Options) -> anyhow::Result<Vec<Description>> {
     let types = options.rules.check()?.types;
-    // An installation that does not offer the standard types can still accept them.
-    let standard: Vec<_> = KNOWN_EVENT_TYPES.iter().map(Description::from).collect();
+    let of_service = of_service(options).await;
     let Some(name) = &options.event_type else {
-        if !options.rules.has_types_file() {
-            // A token that may only publish cannot list types.
-            let of_service = of_service(options).await.unwrap_or_default();
-            let is_standard = |it: &Description| find(it.event_type.as_str(), &standard).is_some();
-            if !of_service.is_empty() && !of_service.iter().any(is_standard) {
-                return Ok(of_service);
+        return match of_service {
+            Some(of_service) if !options.rules.has_types_file() => {
+                let problem = "is missing, and the service lists no event types; name one, as in --type order.paid, or \
+                               publish your own events with --file";
+                ensure!(!of_service.is_empty(), UsageError { option: "type", problem: problem.to_owned() });
+                Ok(of_service)
             }
-        }
-        return Ok(if types.descriptions().is_empty() { standard } else { types.descriptions().to_vec() });
+            _ if types.descriptions().is_empty() => Ok(standard()),
+            _ => Ok(types.descriptions().to_vec()),
+        };
     };
-    if let Some(description) = find(name, types.descriptions()).or_else(|| find(name, &standard)) {
-        return Ok(vec![description]);
-    }
-    let of_service = of_service(options).await?;
+    let of_service = of_service.unwrap_or_default();
+    let of_file = if options.rules.has_types_file() { types.descriptions() } else { &[] };
+    let described = find(name, of_file).or_else(|| find(name, &of_service)).or_else(|| find(name, &standard()));
     let bare = || types.typed(name).cloned().or_else(|| types.accept(name)).map(Description::bare);
-    if let Some(description) = find(name, &of_service).or_else(bare) {
+    if let Some(description) = described.or_else(bare) {
         return Ok(vec![description]);
     }
-    // A service that lists no types may accept any, and otherwise says so itself.
+    // A service may accept types that it does not list, and otherwise says so itself.
     if options.api.is_some()
-        && of_service.is_empty()
         && let Some(event_type) = EventType::parse(name)
     {
+        if !of_service.is_empty() {
+            let known = expected(of_service.iter().map(|description| &description.event_type));
+            eprintln!("warning: the service does not list {name}{known}; trying it without a sample");
+        }
         return Ok(vec![Description::bare(event_type)]);
     }
-    let mut names: Vec<_> = match of_service.is_empty() {
-        true => types.iter().map(EventType::as_str).collect(),
-        false => of_service.iter().map(|description| description.event_type.as_str()).collect(),
-    };
+    let known = expected(types.iter());
+    let advice = "name your own types with --event-types-file, or publish your own events with --file";
+    bail!(UsageError { option: "type", problem: format!("{name:?} is not a known event type{known}; {advice}") })
+}
+
+/// An installation that does not offer the standard types can still accept them.
+fn standard() -> Vec<Description> {
+    KNOWN_EVENT_TYPES.iter().map(Description::from).collect()
+}
+
+/// The part of a message that names the known types.
+fn expected<'a>(types: impl Iterator<Item = &'a EventType>) -> String {
+    let mut names: Vec<_> = types.map(EventType::as_str).collect();
     if names.len() > NAMED_TYPES_MAX {
         names.truncate(NAMED_TYPES_MAX);
         names.push("…");
     }
-    let known = if names.is_empty() { String::new() } else { format!("; expected one of {}", names.join(", ")) };
-    let advice = "name your own types with --event-types-file, or publish your own events with --file";
-    bail!(UsageError { option: "type", problem: format!("{name:?} is not a known event type{known}; {advice}") })
+    if names.is_empty() { String::new() } else { format!("; expected one of {}", names.join(", ")) }
 }
 
 fn find(name: &str, descriptions: &[Description]) -> Option<Description> {
@@ -97,9 +106,10 @@ fn find(name: &str, descriptions: &[Description]) -> Option<Description> {
 }
 
 /// The types of the service that gets the events, if they are published over HTTP.
-async fn of_service(options: &Options) -> anyhow::Result<Vec<Description>> {
-    let (Some(url), Some(token)) = (&options.api, &options.token) else { return Ok(Vec::new()) };
-    let page = Client::new(url.clone(), ApiToken::parse(token)?)?.page("/v1/event-types").await?;
+/// `None` also if they cannot be listed, as with a token that may only publish. Publishing reports any other cause.
+async fn of_service(options: &Options) -> Option<Vec<Description>> {
+    let token = ApiToken::parse(options.token.as_ref()?).ok()?;
+    let page = Client::new(options.api.clone()?, token).ok()?.page("/v1/event-types").await.ok()?;
     let mut descriptions = Vec::new();
     for record in page.records {
         let Some(mut description) = EventType::parse(&record.text("event_type")).map(Description::bare) else {
@@ -110,5 +120,5 @@ async fn of_service(options: &Options) -> anyhow::Result<Vec<Description>> {
         }
         descriptions.push(description);
     }
-    Ok(descriptions)
+    Some(descriptions)
 }

@@ -24,6 +24,14 @@ class Service {
         return new Service(url, token, [dev]);
     }
 
+    /** Starts `recadero dev --empty --preset general`, which disables a failing endpoint at once. */
+    static async empty() {
+        const command = [BINARY, "dev", "--empty", "--preset", "general", "--retry-delays", "10ms", "--http-addr", "127.0.0.1:0"];
+        const dev = new Process("dev", command, { RECADERO_ADMIN_TOKENS: ADMIN_TOKEN });
+        const [, url] = await dev.waitForOutput(/API: +(\S+) /);
+        return new Service(url, ADMIN_TOKEN, [dev]);
+    }
+
     /** Starts `recadero serve`. `variables` are additional environment variables, and `ofRedis` those of Redis. */
     static async serve(variables = {}, ofRedis = {}) {
         const [amqpPort, redisPort, httpPort, opsPort] = await freePorts(4);

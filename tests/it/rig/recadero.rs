@@ -18,7 +18,7 @@ pub const ADMIN_TOKEN: &str = "an-admin-token-for-tests-0123456789";
 
 /// The binary under test: the one of this build, or the one that `RECADERO_TEST_PROGRAM` names, such as an optimised
 /// one.
-static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
+pub static PROGRAM: LazyLock<PathBuf> = LazyLock::new(|| {
     std::env::var_os("RECADERO_TEST_PROGRAM").unwrap_or_else(|| env!("CARGO_BIN_EXE_recadero").into()).into()
 });
 

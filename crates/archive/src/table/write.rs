@@ -16,7 +16,7 @@ const DATA_BLOCK_BYTES: usize = 64 << 10;
 const INDEX_BLOCK_BYTES: usize = 16 << 10;
 
 /// A larger file is uploaded in parts of this size, one at a time.
-const UPLOAD_PART_BYTES: usize = 8 << 20;
+pub const UPLOAD_PART_BYTES: usize = 8 << 20;
 
 /// Higher levels save a few percent, and take the time from deliveries.
 const COMPRESSION_LEVEL: i32 = 1;

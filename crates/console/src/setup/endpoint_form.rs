@@ -162,7 +162,8 @@ async fn add(
     form: FormData,
 ) -> Result<Response, Problem> {
     let page = page.in_workspace(&service, &workspace).await?;
-    let fields = Fields::from_form(&service.event_types, &form);
+    let mut fields = Fields::from_form(&service.event_types, &form);
+    fields.prefer_typed_events(&service.event_types, false);
     let idempotency_key =
         Uuid::parse_str(form.get("key")).map_or_else(|_| new_idempotency_key(), |key| key.to_string());
     let mut errors = Errors::default();
@@ -206,7 +207,9 @@ async fn edit(
     State(service): State<Arc<Service>>,
     form: FormData,
 ) -> Result<Response, Problem> {
-    let fields = Fields::from_form(&service.event_types, &form);
+    let mut fields = Fields::from_form(&service.event_types, &form);
+    let current = service.endpoint(&at.workspace, &at.endpoint).await?.config;
+    fields.prefer_typed_events(&service.event_types, current.events.iter().any(|event| event.as_str() != ALL_EVENTS));
     let version: u64 = form.get("key").parse().unwrap_or_default();
     let mut errors = Errors::default();
     errors.check(local_url::check_name(&service, &fields.url));
@@ -222,7 +225,7 @@ async fn edit(
         }
         Err(problem) if problem.status() == StatusCode::NOT_FOUND => Err(problem),
         Err(problem) => {
-            let fields = fields.with_current_secrets(&service.endpoint(&at.workspace, &at.endpoint).await?.config);
+            let fields = fields.with_current_secrets(&current);
             let page = page.in_workspace(&service, &at.workspace).await?;
             show_edit_form(&service, page, &at, fields, version, Some(problem)).await
         }

@@ -1,7 +1,9 @@
-//! Undoes what frameworks do to the body of an AMQP message: compression, and a byte order mark.
+//! Undoes what frameworks do to the body of an AMQP message: the sections of AMQP 1.0, compression, and a byte order mark.
 //!
 //! The first bytes decide, because `content_encoding` is unreliable: Celery names its compression in a header, and some
 //! clients declare `gzip` for plain text. Only a raw deflate stream, which has no such bytes, must be declared.
+
+mod sections;
 
 use std::io::Read;
 
@@ -25,6 +27,8 @@ pub(super) fn unpack<'a>(body: &Bytes, encoding: Option<&'a str>, max_bytes: usi
     if body.len() > max_bytes {
         return Err(reject_too_large(body.len(), max_bytes));
     }
+    let content = sections::content(body)?;
+    let body = content.as_ref().unwrap_or(body);
     let mut rest = &body[..];
     let inflated = match rest {
         [0x1f, 0x8b, ..] => Some(inflate("gzip", MultiGzDecoder::new(&mut rest), max_bytes)?),

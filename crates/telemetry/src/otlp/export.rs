@@ -8,7 +8,6 @@
 use std::collections::HashMap;
 use std::fmt;
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::time::Duration;
 
 use async_trait::async_trait;
 use bytes::{Bytes, BytesMut};
@@ -18,6 +17,7 @@ use opentelemetry_http::{HttpClient, HttpError};
 use opentelemetry_otlp::{Protocol, SpanExporter, WithExportConfig, WithHttpConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::{BatchConfigBuilder, BatchSpanProcessor, SpanProcessor};
+use recadero_http::Trust;
 use tokio::runtime::Handle;
 
 use super::TracingSettings;
@@ -33,12 +33,9 @@ pub struct ExportError(String);
 /// Creates the span processor.
 pub(super) fn processor(tracing: &TracingSettings, instance: &str) -> Result<BatchSpanProcessor, ExportError> {
     let to_error = |error: &dyn fmt::Display| ExportError(error.to_string());
-    let mut client = reqwest::Client::builder().timeout(tracing.timeout).redirect(reqwest::redirect::Policy::none());
-    if let Some(pem) = &tracing.roots {
-        let roots = reqwest::Certificate::from_pem_bundle(pem).map_err(|error| to_error(&error))?;
-        client = client.tls_certs_merge(roots);
-    }
-    let client = client.build().map_err(|error| to_error(&error))?;
+    let trust = Trust::System(tracing.roots.as_deref());
+    let client = recadero_http::client(tracing.timeout, trust).map_err(|error| to_error(&error))?;
+    let client = client.redirect(reqwest::redirect::Policy::none()).build().map_err(|error| to_error(&error))?;
     let client = Client { client, runtime: Handle::current(), is_healthy: AtomicBool::new(true) };
     let exporter = SpanExporter::builder()
         .with_http()
@@ -52,23 +49,13 @@ pub(super) fn processor(tracing: &TracingSettings, instance: &str) -> Result<Bat
         )]))
         .build()
         .map_err(|error| to_error(&error))?;
-    let mut processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches().build()).build();
+    let batches = BatchConfigBuilder::default()
+        .with_scheduled_delay(tracing.batch_delay)
+        .with_max_queue_size(tracing.queued_spans_max)
+        .with_max_export_batch_size(tracing.batch_spans_max);
+    let mut processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches.build()).build();
     processor.set_resource(&resource(tracing, instance));
     Ok(processor)
-}
-
-/// The SDK would take 0 from these variables, and then export nothing or never rest. They get the defaults of the
-/// specification.
-fn batches() -> BatchConfigBuilder {
-    let is_zero = |name| std::env::var(name).is_ok_and(|text| text.parse() == Ok(0_u64));
-    let mut batches = BatchConfigBuilder::default();
-    if is_zero("OTEL_BSP_SCHEDULE_DELAY") {
-        batches = batches.with_scheduled_delay(Duration::from_secs(5));
-    }
-    if is_zero("OTEL_BSP_MAX_QUEUE_SIZE") {
-        batches = batches.with_max_queue_size(2_048).with_max_export_batch_size(512);
-    }
-    if is_zero("OTEL_BSP_MAX_EXPORT_BATCH_SIZE") { batches.with_max_export_batch_size(512) } else { batches }
 }
 
 /// Describes this process. The service is named by OpenTelemetry's variables, or else `recadero`.

@@ -18,6 +18,12 @@ pub struct TracingSettings {
     pub sampler: Sampler,
     /// Whether OpenTelemetry's variables set the name of the service.
     pub is_named: bool,
+    /// How long spans wait to share a request.
+    pub batch_delay: Duration,
+    /// The maximum number of spans in a request.
+    pub batch_spans_max: usize,
+    /// The maximum number of spans that wait.
+    pub queued_spans_max: usize,
 }
 
 /// Which traces are recorded.

@@ -102,6 +102,14 @@ impl Fields {
         .with_current_secrets(config)
     }
 
+    /// Without known types, the form begins with "All events". Whoever then types some wants only those. If the endpoint
+    /// already had types, "All events" is what the user has chosen.
+    pub fn prefer_typed_events(&mut self, types: &EventTypes, had_types: bool) {
+        if !had_types && types.iter().next().is_none() && self.events.iter().any(|event| event != ALL_EVENTS) {
+            self.events.retain(|event| event != ALL_EVENTS);
+        }
+    }
+
     /// The value of the field for unknown types, and for wildcards other than those with a checkbox. `None` if the form
     /// does not need the field.
     pub fn other_events(&self, types: &EventTypes, checkboxes: &[&str]) -> Option<String> {

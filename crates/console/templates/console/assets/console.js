@@ -8,7 +8,9 @@ root.classList.add('scripted');
 // Times are in UTC. Show them in the reader's time zone, without the date if it is today, and UTC in a tooltip.
 const region = navigator.languages.find((language) => language.startsWith(root.lang)) ?? root.lang;
 const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone;
-const format = (at, options) => new Intl.DateTimeFormat(region, options).format(at);
+// "AM" and "a. m." stay on the line of their time.
+const unbroken = (text) => text.replace(/\s[ap]\.?\s?m\b/i, (period) => period.replace(/\s/g, '\u00a0'));
+const format = (at, options) => unbroken(new Intl.DateTimeFormat(region, options).format(at));
 
 function localizeTime(time) {
   time.dataset.local = '';
@@ -19,6 +21,8 @@ function localizeTime(time) {
   const date = at.toDateString() === new Date().toDateString() ? {} : { dateStyle: 'medium' };
   const deadline = { day: 'numeric', month: 'short', hour: 'numeric', minute: '2-digit' };
   time.textContent = format(at, 'minute' in time.dataset ? deadline : { ...date, timeStyle: 'medium' });
+  // "p.m." at the end of a sentence needs only one full stop.
+  if (time.nextSibling?.textContent.startsWith('.')) time.textContent = time.textContent.replace(/\.$/, '');
 }
 
 // The labels and tooltips of charts begin with an hour.
@@ -127,6 +131,13 @@ document.addEventListener('keydown', (event) => {
   } else if (document.querySelector('#panel:not([hidden])')) {
     leavePanel();
   }
+});
+
+// Without a catalogue, a webhook gets either all events or the types in the field.
+document.addEventListener('input', ({ target }) => {
+  const field = document.querySelector('[data-only-types]');
+  if (target === field && field.value.trim()) field.form.querySelector('[name=events][value=""]').checked = true;
+  else if (field && target.id === 'events') field.value = '';
 });
 
 // A long catalogue of event types can be filtered. The options of a type are loaded when someone asks for them.

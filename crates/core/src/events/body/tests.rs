@@ -103,3 +103,13 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn the_strings_and_bytes_of_amqp_1_0_are_unwrapped_and_other_values_are_named() {
+    for body in [&b"\0Sw\xa1\x02{}"[..], b"\0Sw\xb0\0\0\0\x02{}", b"\0Su\xa0\x01{\0Su\xa0\x01}\0Sx\xc1\x01\0"] {
+        assert_eq!(unpacked(body, None, 200).as_deref(), Ok(&b"{}"[..]), "{body:?}");
+    }
+    for body in [&b"\0Sw\xc1\x01\0"[..], b"\0Sv\x45", b"\0Sw", b"\0Sw\xb1\xff\xff\xff\xff{}", b"\0Sw\xa1\x02{}x"] {
+        assert!(unpacked(body, None, 200).is_err_and(|detail| detail.contains("AMQP 1.0")), "{body:?}");
+    }
+}
